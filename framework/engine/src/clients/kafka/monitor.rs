@@ -17,6 +17,7 @@ mod members;
 mod offsets;
 mod oversized;
 mod read_back;
+mod reader;
 mod record_times;
 mod sample;
 mod topics;

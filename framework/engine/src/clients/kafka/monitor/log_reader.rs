@@ -6,14 +6,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rdkafka::consumer::Consumer;
-use rdkafka::error::KafkaError;
-use rdkafka::{Offset, TopicPartitionList};
-
-use super::sample::READING;
-use super::{Monitor, MonitorClient, client_of, config, locked};
+use super::Monitor;
+use super::reader::{PartitionReader, ReaderEvent};
+use crate::clients::kafka::ClientError;
 use crate::clients::kafka::ffi::RawRecord;
-use crate::clients::kafka::{ClientError, ErrorCode};
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
@@ -26,7 +22,7 @@ const PIECE_RECORDS: usize = 10_000;
 
 /// Reads one partition with a client of its own.
 pub(crate) struct LogReader {
-    client: Arc<MonitorClient>,
+    reader: Arc<PartitionReader>,
     place: TopicPartition,
 }
 
@@ -67,12 +63,8 @@ impl Monitor {
         place: &TopicPartition,
         overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
-        let mut config = config(&locked(&self.0.properties));
-        config.set("group.id", group);
-        for (key, value) in READING.iter().chain(overrides) {
-            config.set(*key, *value);
-        }
-        Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
+        let reader = PartitionReader::new(&self.reader_config(group, overrides))?;
+        Ok(LogReader { reader: Arc::new(reader), place: place.clone() })
     }
 }
 
@@ -85,30 +77,32 @@ impl LogReader {
     /// Starts to read at `from`. The partition is assigned again each time, so that no end-of-partition event
     /// from an earlier read is delivered.
     pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
-        let mut list = TopicPartitionList::new();
-        list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(from))
-            .and_then(|()| self.client.assign(&list))
+        self.reader
+            .assign(&self.place.topic, [(self.place.partition, from)])
             .map_err(|error| error.to_string())
     }
 
     /// Reads the next records of the range `left`, and advances its start past them.
     pub(crate) async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
         if left.is_empty() {
-            return self.client.unassign().map(|()| None).map_err(|error| error.to_string());
+            return self.reader.unassign().map(|()| None).map_err(|error| error.to_string());
         }
-        let (client, place, within) = (Arc::clone(&self.client), self.place.clone(), *left);
-        let read = tokio::task::spawn_blocking(move || piece(&client, place, within));
+        let reader = Arc::clone(&self.reader);
+        let place = self.place.clone();
+        let within = *left;
+        let read = tokio::task::spawn_blocking(move || piece(&reader, place, within));
         let part = read.await.map_err(|error| error.to_string())??;
         left.from = part.interval().to;
         Ok(Some(part))
     }
 }
 
-fn piece(client: &MonitorClient, place: TopicPartition, within: Interval) -> Result<Part, String> {
-    let (mut slice, mut heard) = (SliceBuilder::new(place, within.from), Instant::now());
+fn piece(reader: &PartitionReader, place: TopicPartition, within: Interval) -> Result<Part, String> {
+    let mut slice = SliceBuilder::new(place, within.from);
+    let mut heard = Instant::now();
     while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.bytes() < PIECE_BYTES {
-        match client.poll(Duration::from_millis(100)) {
-            Some(Ok(message)) => {
+        match reader.poll() {
+            ReaderEvent::Record(message) => {
                 let record = RawRecord::of(&message);
                 if record.offset() >= within.to {
                     slice.pass_to(within.to);
@@ -124,19 +118,13 @@ fn piece(client: &MonitorClient, place: TopicPartition, within: Interval) -> Res
                 }
                 heard = Instant::now();
             }
-            Some(Err(KafkaError::PartitionEOF(_))) => slice.pass_to(within.to),
-            // After any other error, such as a damaged batch, the client may continue without some records.
-            Some(Err(error)) if !is_of_a_connection(&error) => return Err(error.to_string()),
+            ReaderEvent::End(_) => slice.pass_to(within.to),
+            ReaderEvent::Failed(error) => return Err(error.to_string()),
             _ if heard.elapsed() > SILENCE_MAX => {
                 return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));
             }
-            _ => {}
+            ReaderEvent::Disconnected(_) | ReaderEvent::Idle => {}
         }
     }
     Ok(Part::whole(Arc::new(slice.build())))
-}
-
-pub(super) fn is_of_a_connection(error: &KafkaError) -> bool {
-    use ErrorCode::{AllBrokersDown, BrokerTransportFailure, Resolve};
-    matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure | Resolve))
 }

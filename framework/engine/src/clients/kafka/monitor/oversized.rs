@@ -6,11 +6,11 @@
 
 use std::time::{Duration, Instant};
 
+use rdkafka::ClientConfig;
 use rdkafka::consumer::Consumer;
-use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-use super::sample::READING;
-use super::{Monitor, client_of, config, locked};
+use super::Monitor;
+use super::reader::{PartitionReader, ReaderEvent};
 use crate::model::record::TopicPartition;
 
 /// The time limit for probing one partition.
@@ -46,12 +46,7 @@ impl Monitor {
         limit: u64,
         positions: Vec<(TopicPartition, i64)>,
     ) -> Vec<(TopicPartition, i64, OversizedResponse)> {
-        let mut config = config(&locked(&self.0.properties));
-        config.set("group.id", group);
-        for (key, value) in READING {
-            config.set(key, value);
-        }
-        config.set("receive.message.max.bytes", limit.to_string());
+        let config = self.reader_config(group, &[("receive.message.max.bytes", &limit.to_string())]);
         let look = move || {
             let found = positions.into_iter().filter_map(|(place, offset)| {
                 let refused = refused(&config, &place, offset)?;
@@ -67,17 +62,15 @@ impl Monitor {
 /// Probes one position. It uses a new client, because a client whose connection was closed waits before it
 /// reconnects.
 fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option<OversizedResponse> {
-    let client = client_of(config).ok()?;
-    let mut list = TopicPartitionList::new();
-    list.add_partition_offset(&place.topic, place.partition, Offset::Offset(offset)).ok()?;
-    client.assign(&list).ok()?;
+    let reader = PartitionReader::new(config).ok()?;
+    reader.assign(&place.topic, [(place.partition, offset)]).ok()?;
     let deadline = Instant::now() + LOOK_MAX;
     while Instant::now() < deadline {
-        match client.poll(Duration::from_millis(100)) {
+        match reader.poll() {
             // A record or the end of the partition shows that the position can be read.
-            Some(Ok(_)) | Some(Err(rdkafka::error::KafkaError::PartitionEOF(_))) => return None,
+            ReaderEvent::Record(_) | ReaderEvent::End(_) => return None,
             _ => {
-                let words = client.context().words.get();
+                let words = reader.client.context().words.get();
                 if let Some(refused) = words.as_deref().and_then(OversizedResponse::in_words) {
                     return Some(refused);
                 }

@@ -11,8 +11,7 @@ use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaError;
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
-use super::log_reader::is_of_a_connection;
-use super::sample::READING;
+use super::reader::{READING, is_of_a_connection};
 use super::{
     Monitor, MonitorClient, MonitorError, PartitionBounds, TopicWritability, client_of, config, locked,
 };

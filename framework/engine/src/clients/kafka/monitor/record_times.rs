@@ -1,7 +1,6 @@
 //! Reads the timestamp of the next record in many partitions, which gives their lag in seconds.
 //!
-//! Partitions are assigned, never subscribed to, so no group is joined and nothing is committed. Keys, values
-//! and headers never leave this module.
+//! Keys, values and headers never leave this module.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -9,11 +8,10 @@ use std::time::{Duration, Instant};
 
 use rdkafka::consumer::Consumer;
 use rdkafka::error::{KafkaError, KafkaResult};
-use rdkafka::{Message, Offset, TopicPartitionList};
+use rdkafka::{Message, TopicPartitionList};
 
-use super::log_reader::is_of_a_connection;
-use super::sample::{READING, SMALL_RESPONSES};
-use super::{Monitor, MonitorClient, client_of, config, locked};
+use super::Monitor;
+use super::reader::{PartitionReader, ReaderEvent, SMALL_RESPONSES};
 use crate::clients::kafka::{ClientError, ErrorCode};
 use crate::model::record::TopicPartition;
 
@@ -46,7 +44,7 @@ pub enum NextRecord {
 /// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
 #[doc(hidden)]
 pub struct RecordTimeReader {
-    client: MonitorClient,
+    reader: PartitionReader,
     /// When each topic was last read.
     visited: HashMap<Arc<str>, Instant>,
     /// When the brokers last denied access to a topic.
@@ -65,15 +63,15 @@ impl Monitor {
         group: &str,
         reads_uncommitted: bool,
     ) -> Result<RecordTimeReader, ClientError> {
-        let mut config = config(&locked(&self.0.properties));
-        config.set("group.id", group);
-        for (key, value) in READING.into_iter().chain(SMALL_RESPONSES).chain(SMALL_FETCHES) {
-            config.set(key, value);
-        }
+        let mut config = self.reader_config(group, &[SMALL_RESPONSES.as_slice(), &SMALL_FETCHES].concat());
         if reads_uncommitted {
             config.set("isolation.level", "read_uncommitted");
         }
-        Ok(RecordTimeReader { client: client_of(&config)?, visited: HashMap::new(), denied: HashMap::new() })
+        Ok(RecordTimeReader {
+            reader: PartitionReader::new(&config)?,
+            visited: HashMap::new(),
+            denied: HashMap::new(),
+        })
     }
 }
 
@@ -86,11 +84,9 @@ impl RecordTimeReader {
         limit: Duration,
     ) -> HashMap<TopicPartition, NextRecord> {
         let deadline = Instant::now() + limit;
-        // Events have queued up since the last call.
-        while Instant::now() < deadline && self.client.poll(Duration::ZERO).is_some() {}
+        self.reader.discard_events(deadline);
         self.denied.retain(|_, since| since.elapsed() < DENIED_PAUSE);
 
-        // The event for the end of a partition does not name its topic, so topics are read one at a time.
         let mut topics: BTreeMap<Arc<str>, BTreeMap<i32, i64>> = BTreeMap::new();
         for (place, offset) in offsets.iter().filter(|(place, _)| !self.denied.contains_key(&place.topic)) {
             topics.entry(Arc::clone(&place.topic)).or_default().insert(place.partition, *offset);
@@ -103,7 +99,7 @@ impl RecordTimeReader {
         let mut found = HashMap::new();
         for (topic, offsets) in topics.into_iter().take_while(|_| Instant::now() < deadline) {
             self.visited.insert(Arc::clone(&topic), Instant::now());
-            match self.read_topic(&topic, offsets, deadline, &mut found).and(self.client.unassign()) {
+            match self.read_topic(&topic, offsets, deadline, &mut found).and(self.reader.unassign()) {
                 Ok(()) => {}
                 Err(error) if error.rdkafka_error_code() == Some(ErrorCode::TopicAuthorizationFailed) => {
                     tracing::info!(
@@ -124,26 +120,22 @@ impl RecordTimeReader {
         deadline: Instant,
         found: &mut HashMap<TopicPartition, NextRecord>,
     ) -> KafkaResult<()> {
-        let mut assignment = TopicPartitionList::new();
-        for (partition, offset) in &offsets {
-            assignment.add_partition_offset(topic, *partition, Offset::Offset(*offset))?;
-        }
-        self.client.assign(&assignment)?;
+        self.reader.assign(topic, offsets.clone())?;
         while !offsets.is_empty() && Instant::now() < deadline {
-            let (partition, next) = match self.client.poll(Duration::from_millis(50)) {
-                Some(Ok(record)) if record.topic() == &**topic => {
+            let (partition, next) = match self.reader.poll() {
+                ReaderEvent::Record(record) if record.topic() == &**topic => {
                     let timestamp = record.timestamp().to_millis().filter(|millis| *millis >= 0);
                     (record.partition(), timestamp.map_or(NextRecord::Undated, NextRecord::At))
                 }
-                Some(Err(KafkaError::PartitionEOF(partition))) => (partition, NextRecord::Nothing),
-                Some(Err(error)) if !is_harmless(&error) => return Err(error),
+                ReaderEvent::End(partition) => (partition, NextRecord::Nothing),
+                ReaderEvent::Failed(error) if !is_harmless(&error) => return Err(error),
                 _ => continue,
             };
             if offsets.remove(&partition).is_some() {
                 found.insert(TopicPartition::new(Arc::clone(topic), partition), next);
                 let mut finished = TopicPartitionList::new();
                 finished.add_partition(topic, partition);
-                self.client.incremental_unassign(&finished)?;
+                self.reader.client.incremental_unassign(&finished)?;
             }
         }
         Ok(())
@@ -152,5 +144,5 @@ impl RecordTimeReader {
 
 /// librdkafka looks for the coordinator of the group, although fetching does not need it.
 fn is_harmless(error: &KafkaError) -> bool {
-    is_of_a_connection(error) || error.rdkafka_error_code() == Some(ErrorCode::GroupAuthorizationFailed)
+    error.rdkafka_error_code() == Some(ErrorCode::GroupAuthorizationFailed)
 }

@@ -1,19 +1,18 @@
 //! Reads a sample of the first records of a topic, for checks and previews.
 //!
-//! Invariants: partitions are assigned and never subscribed to, so no group is joined or rebalanced. Nothing
-//! is committed. A sample must not be used for writing.
+//! A sample may be incomplete, and must not be used for writing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rdkafka::TopicPartitionList;
 use rdkafka::consumer::Consumer;
-use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
-use rdkafka::{Offset, TopicPartitionList};
 use tokio::sync::oneshot;
 
-use super::{Monitor, MonitorClient, MonitorError, PartitionBounds, client_of, config, locked};
+use super::reader::{PartitionReader, ReaderEvent, SMALL_RESPONSES};
+use super::{Monitor, MonitorError, PartitionBounds};
 use crate::clients::kafka::ffi::RawRecord;
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::after;
@@ -21,25 +20,6 @@ use crate::model::record::TopicPartition;
 
 /// The maximum time to wait for the records of one topic.
 const READ_MAX: Duration = Duration::from_secs(10);
-/// The properties of a consumer that reads outside a group. It still needs a `group.id`, because librdkafka
-/// assigns nothing without one.
-pub(super) const READING: [(&str, &str); 9] = [
-    ("enable.auto.commit", "false"),
-    ("enable.auto.offset.store", "false"),
-    ("auto.offset.reset", "error"),
-    ("isolation.level", "read_committed"),
-    ("enable.partition.eof", "true"),
-    ("check.crcs", "true"),
-    ("queued.max.messages.kbytes", "1024"),
-    ("fetch.wait.max.ms", "50"),
-    // By default, librdkafka waits for a second before it fetches again after its queue was full.
-    ("fetch.queue.backoff.ms", "5"),
-];
-
-/// The properties of a consumer that needs only a few records. A response is decompressed as a whole, so it is
-/// kept small. librdkafka requires `message.max.bytes` to follow, which does not limit the size of a record.
-pub(super) const SMALL_RESPONSES: [(&str, &str); 2] =
-    [("fetch.max.bytes", "65536"), ("message.max.bytes", "65536")];
 
 impl Monitor {
     /// Returns up to `each` records from the start of each partition. A partition that delivers none in time
@@ -53,11 +33,7 @@ impl Monitor {
         partitions: &[(TopicPartition, PartitionBounds)],
         each: usize,
     ) -> Result<Vec<Part>, MonitorError> {
-        let mut config = config(&locked(&self.0.properties));
-        config.set("group.id", group);
-        for (key, value) in READING.into_iter().chain(SMALL_RESPONSES) {
-            config.set(key, value);
-        }
+        let config = self.reader_config(group, &SMALL_RESPONSES);
         let wanted: Vec<(TopicPartition, PartitionBounds)> =
             partitions.iter().filter(|(_, ends)| ends.log_start < ends.last_stable).cloned().collect();
         if wanted.is_empty() || each == 0 {
@@ -66,10 +42,10 @@ impl Monitor {
         let (sender, sample) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
             // The sample is sent before the client is closed, which takes a tenth of a second.
-            let client = client_of(&config);
+            let reader = PartitionReader::new(&config);
             let is_cancelled = || sender.is_closed();
             let parts =
-                client.as_ref().map_err(failed).and_then(|client| read(client, &wanted, each, &is_cancelled));
+                reader.as_ref().map_err(failed).and_then(|reader| read(reader, &wanted, each, &is_cancelled));
             let _ = sender.send(parts);
         });
         sample.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
@@ -81,7 +57,7 @@ fn failed(error: impl ToString) -> MonitorError {
 }
 
 fn read(
-    client: &MonitorClient,
+    reader: &PartitionReader,
     wanted: &[(TopicPartition, PartitionBounds)],
     each: usize,
     is_cancelled: &dyn Fn() -> bool,
@@ -91,21 +67,16 @@ fn read(
     for partition in wanted {
         topics.entry(&partition.0.topic).or_default().push(partition);
     }
-    // Topics are read one at a time, because an end-of-partition event does not name its topic.
-    for partitions in topics.values() {
-        let mut list = TopicPartitionList::new();
-        for (place, ends) in partitions {
-            let start = Offset::Offset(ends.log_start);
-            list.add_partition_offset(&place.topic, place.partition, start).map_err(failed)?;
-        }
-        client.assign(&list).map_err(failed)?;
-        parts.append(&mut records(client, partitions, each, is_cancelled)?);
+    for (topic, partitions) in &topics {
+        let starts = partitions.iter().map(|(place, ends)| (place.partition, ends.log_start));
+        reader.assign(topic, starts).map_err(failed)?;
+        parts.append(&mut records(reader, partitions, each, is_cancelled)?);
     }
     Ok(parts)
 }
 
 fn records(
-    client: &MonitorClient,
+    reader: &PartitionReader,
     partitions: &[&(TopicPartition, PartitionBounds)],
     each: usize,
     is_cancelled: &dyn Fn() -> bool,
@@ -117,13 +88,16 @@ fn records(
             (place.partition, (SliceBuilder::new(place.clone(), ends.log_start), ends.last_stable))
         })
         .collect();
-    let (deadline, mut trouble) = (Instant::now() + READ_MAX, None);
+    let deadline = Instant::now() + READ_MAX;
+    let mut last_error = None;
     while !open.is_empty() && Instant::now() < deadline && !is_cancelled() {
-        match client.poll(Duration::from_millis(100)) {
-            None => {}
-            Some(Err(KafkaError::PartitionEOF(partition))) => drop(open.remove(&partition)),
-            Some(Err(error)) => trouble = Some(error.to_string()),
-            Some(Ok(message)) => {
+        match reader.poll() {
+            ReaderEvent::Idle => {}
+            ReaderEvent::End(partition) => drop(open.remove(&partition)),
+            ReaderEvent::Disconnected(error) | ReaderEvent::Failed(error) => {
+                last_error = Some(error.to_string())
+            }
+            ReaderEvent::Record(message) => {
                 let Some((slice, end)) = slices.get_mut(&message.partition()) else { continue };
                 let record = RawRecord::of(&message);
                 if slice.len() < each && record.offset() >= slice.to() {
@@ -142,7 +116,7 @@ fn records(
                     // A partition with a backlog would keep filling the queue, and delay the others.
                     let mut done = TopicPartitionList::new();
                     done.add_partition(message.topic(), message.partition());
-                    client.pause(&done).map_err(failed)?;
+                    reader.client.pause(&done).map_err(failed)?;
                 }
             }
         }
@@ -157,7 +131,7 @@ fn records(
     if read.is_empty() && !open.is_empty() {
         let seconds = READ_MAX.as_secs();
         return Err(MonitorError::Transient(
-            trouble.unwrap_or_else(|| format!("no record arrived within {seconds} s")),
+            last_error.unwrap_or_else(|| format!("no record arrived within {seconds} s")),
         ));
     }
     Ok(read)
