@@ -11,13 +11,7 @@ use oncesink_engine::{Class, Failure};
 
 /// Splits a URL with several hosts into one URL for each host, in order.
 pub fn split_url(url: &str) -> Vec<String> {
-    let Some(mut parts) = UrlParts::split(url) else { return vec![url.to_owned()] };
-    let mut urls = Vec::new();
-    for host in parts.hosts.split(',') {
-        parts.hosts = host;
-        urls.push(parts.join());
-    }
-    urls
+    UrlParts::split(url).map_or_else(|| vec![url.to_owned()], |parts| parts.url_for_each_host())
 }
 
 /// The index of the server that was last found to accept writes. It starts at the first server.

@@ -3,6 +3,7 @@
 
 use oncesink::Failure;
 use oncesink::config::Secret;
+use oncesink::config::address::UrlParts;
 use oncesink::plan::dry::toml_string;
 use oncesink::plan::time_zone::DatabaseZone;
 use percent_encoding::percent_decode_str;
@@ -82,25 +83,21 @@ pub(super) fn without_password(url: &str) -> String {
         !((text.starts_with("${env:") || text.starts_with("${file:"))
             && text.find('}') == Some(text.len() - 1))
     };
-    let (address, query) = url.split_once('?').unwrap_or((url, ""));
-    let mut bare = address.to_owned();
-    if let (Some(start), Some(end)) = (address.find("://").map(|at| at + "://".len()), address.rfind('@')) {
-        let is_of_reference =
-            |at: usize| address[..at].ends_with("${env") || address[..at].ends_with("${file");
-        let colon = address
-            .match_indices(':')
-            .map(|(at, _)| at)
-            .find(|at| (start..end).contains(at) && !is_of_reference(*at));
-        if let Some(colon) = colon.filter(|colon| is_secret(&address[colon + 1..end])) {
-            bare.replace_range(colon..end, "");
+    let url = match UrlParts::split_template(url) {
+        Some(mut parts) => {
+            parts.password = parts.password.filter(|password| !is_secret(password));
+            parts.join()
         }
-    }
+        None => url.to_owned(),
+    };
+    // A query can also follow a reference that contains the scheme.
+    let Some((address, query)) = url.split_once('?') else { return url };
     let is_password = |pair: &str| {
         pair.split_once('=')
             .is_some_and(|(name, value)| percent_decode_str(name).eq(*b"password") && is_secret(value))
     };
     let pairs: Vec<&str> = query.split('&').filter(|pair| !is_password(pair)).collect();
-    if pairs.is_empty() || address == url { bare } else { format!("{bare}?{}", pairs.join("&")) }
+    if pairs.is_empty() { address.to_owned() } else { format!("{address}?{}", pairs.join("&")) }
 }
 
 #[cfg(test)]
@@ -114,6 +111,10 @@ mod tests {
                 "postgres://app:a:b@c@db:5432/shop?sslmode=require",
                 "postgres://app@db:5432/shop?sslmode=require",
             ),
+            ("mysql://${file:/run/usér?}:x@db/${file:/a@b}", "mysql://${file:/run/usér?}@db/${file:/a@b}"),
+            ("mysql://app:x${file:/run/db}@db/shop", "mysql://app@db/shop"),
+            ("mysql://app:$${env:x@db/${env:NAME}", "mysql://app@db/${env:NAME}"),
+            ("${env:URL}?password=x", "${env:URL}"),
             ("postgres://db/shop?password=x", "postgres://db/shop"),
             ("postgres://db/shop?pass%77ord=x&user=a@b", "postgres://db/shop?user=a@b"),
             ("mysql://${env:USER}:x${env:Y}@db/shop", "mysql://${env:USER}@db/shop"),

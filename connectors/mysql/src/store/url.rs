@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use oncesink_engine::Failure;
+use oncesink_engine::config::address::UrlParts;
 use oncesink_engine::config::{Secret, address};
 use oncesink_sql::hosts;
 use sqlx::ConnectOptions;
@@ -58,10 +59,10 @@ pub fn check_url(url: &str) -> Result<(), String> {
 }
 
 fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
-    let Some((scheme, _)) = url.split_once("://") else {
+    let Some(parts) = UrlParts::split(url) else {
         return Err(format!("this is not of the form {FORM}"));
     };
-    if !SCHEMES.contains(&scheme) {
+    if !SCHEMES.contains(&parts.scheme) {
         return Err(format!("this is not a MySQL or MariaDB URL; write {FORM}"));
     }
     let url = ParsedUrl::parse(url)?.for_driver();

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
+use oncesink_engine::config::address::UrlParts;
 use percent_encoding::percent_decode_str;
 use url::Url;
 
@@ -118,10 +119,8 @@ impl Address {
 
 /// Splits a URL with a list of hosts into at least one ordinary URL.
 fn url_for_each_host(text: &str) -> Result<Vec<Url>, String> {
-    let (scheme, rest) = text.split_once("://").ok_or_else(|| invalid("it has no host"))?;
-    let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let (login, hosts) = authority.split_at(authority.rfind('@').map_or(0, |at| at + 1));
-    let urls = hosts.split(',').map(|host| Url::parse(&format!("{scheme}://{login}{host}{tail}")));
+    let parts = UrlParts::split(text).ok_or_else(|| invalid("it has no host"))?;
+    let urls = parts.url_for_each_host().into_iter().map(|url| Url::parse(&url));
     urls.collect::<Result<_, _>>().map_err(|error| invalid(&format!("of an {error}")))
 }
 

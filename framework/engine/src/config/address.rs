@@ -30,14 +30,50 @@ pub struct UrlParts<'u> {
 impl<'u> UrlParts<'u> {
     /// Splits a URL as the drivers do. Returns `None` if it has no `://`.
     pub fn split(url: &'u str) -> Option<Self> {
-        let (scheme, rest) = url.split_once("://")?;
-        let (address, query) = split_off(rest, '?');
-        let (authority, path) = address.split_at(address.find(['/', '#']).unwrap_or(address.len()));
-        let Some((login, hosts)) = authority.rsplit_once('@') else {
-            return Some(Self { scheme, user: None, password: None, hosts: authority, path, query });
-        };
-        let (user, password) = split_off(login, ':');
-        Some(Self { scheme, user: Some(user), password, hosts, path, query })
+        Self::split_like(url, url)
+    }
+
+    /// Splits a URL whose `${env:...}` and `${file:...}` references are not resolved yet. A character inside a
+    /// reference is not a delimiter.
+    pub fn split_template(url: &'u str) -> Option<Self> {
+        let mut masked = url.to_owned();
+        for (start, _) in url.match_indices("${env:").chain(url.match_indices("${file:")) {
+            let is_escaped = url[..start].ends_with('$');
+            if !is_escaped && let Some(length) = url[start..].find('}') {
+                masked.replace_range(start..start + length, &"_".repeat(length));
+            }
+        }
+        Self::split_like(url, &masked)
+    }
+
+    /// Splits `url` at the delimiters of `pattern`, which has the same length.
+    fn split_like(url: &'u str, pattern: &str) -> Option<Self> {
+        let scheme_end = pattern.find("://")?;
+        let start = scheme_end + "://".len();
+        let first =
+            |delimiters: &[char]| pattern[start..].find(delimiters).map_or(url.len(), |at| start + at);
+        let hosts_end = first(&['/', '?', '#']);
+        let path_end = first(&['?']);
+        let colon = first(&[':']);
+        let login_end = pattern[start..hosts_end].rfind('@').map(|at| start + at);
+        Some(Self {
+            scheme: &url[..scheme_end],
+            user: login_end.map(|end| &url[start..end.min(colon)]),
+            password: login_end.filter(|end| colon < *end).map(|end| &url[colon + 1..end]),
+            hosts: &url[login_end.map_or(start, |end| end + 1)..hosts_end],
+            path: &url[hosts_end..path_end],
+            query: url[path_end..].strip_prefix('?'),
+        })
+    }
+
+    /// Returns one URL for each host, in order. Each includes the password.
+    pub fn url_for_each_host(&self) -> Vec<String> {
+        self.hosts.split(',').map(|hosts| Self { hosts, ..*self }.join()).collect()
+    }
+
+    /// Returns the URL without its login, query and fragment.
+    pub(crate) fn location(&self) -> String {
+        format!("{}://{}{}", self.scheme, self.hosts, split_off(self.path, '#').0)
     }
 
     /// Puts the URL together again, including its password.
@@ -103,15 +139,16 @@ pub fn is_cut(url: &str, takes: impl Fn(&str) -> bool) -> bool {
     })
 }
 
-/// Returns the scheme of a malformed URL and the text after its last `@`, or `None` if the URL is
+/// Returns a malformed URL without the text between its scheme and its last `@`, or `None` if the URL is
 /// well-formed. An unknown scheme is hidden, because it may be part of a password.
-pub(crate) fn without_user(url: &str, is_scheme: impl Fn(&str) -> bool) -> Option<(&str, &str)> {
+pub(crate) fn without_user(url: &str, is_scheme: impl Fn(&str) -> bool) -> Option<String> {
     let parameter = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "_-[].%".contains(c));
     if !is_cut(url, |name| !name.is_empty() && parameter(name)) {
         return None;
     }
     let (scheme, rest) = url.split_once("://")?;
-    Some((if is_scheme(scheme) { scheme } else { "***" }, rest.rsplit_once('@')?.1))
+    let scheme = if is_scheme(scheme) { scheme } else { "***" };
+    Some(format!("{scheme}://{}", rest.rsplit_once('@')?.1))
 }
 
 #[cfg(test)]
@@ -130,6 +167,13 @@ mod tests {
             assert_eq!(parts.join(), url);
             let found = parts.parameter("password").or(parts.password.map(decode));
             assert_eq!((parts.hosts, found.as_deref()), (hosts, password));
+        }
+    }
+
+    #[test]
+    fn a_location_has_no_login_query_or_fragment() {
+        for url in ["redis://:a@b@h,i/0", "redis://h,i/0?password=a@b", "redis://u:@h,i/0#a?b"] {
+            assert_eq!(UrlParts::split(url).unwrap().location(), "redis://h,i/0");
         }
     }
 

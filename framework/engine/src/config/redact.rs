@@ -44,10 +44,10 @@ fn is_reference(text: &str) -> bool {
 
 /// Hides the passwords in a URL's user information and parameters. Any other text is returned unchanged.
 fn shown(key: &str, text: &str, kinds: &[SinkKind]) -> String {
-    if let Some((scheme, place)) =
+    if let Some(url) =
         address::without_user(text, |scheme| kinds.iter().any(|kind| kind.schemes.contains(&scheme)))
     {
-        return shown(key, &format!("{scheme}://{place}"), kinds).replacen("://", &format!("://{STARS}@"), 1);
+        return shown(key, &url, kinds).replacen("://", &format!("://{STARS}@"), 1);
     }
     let Some(url) = address::UrlParts::split(text) else {
         let is_file =

@@ -130,18 +130,14 @@ impl TargetSection {
     /// Returns the URL without its user information and parameters, for use in messages.
     pub fn shown(&self) -> String {
         let url = self.url.expose();
-        let Some((scheme, rest)) = url.split_once("://") else {
+        let is_scheme = |scheme: &str| self.known.is_some_and(|kind| kind.schemes.contains(&scheme));
+        let repaired = address::without_user(url, is_scheme);
+        let Some(parts) = address::UrlParts::split(repaired.as_deref().unwrap_or(url)) else {
             let scheme = url.split(':').next().unwrap_or_default();
             let plain = self.known.is_some_and(|kind| kind.is_file(scheme)) || !url.contains(['@', '?', '#']);
             return if plain { url.to_owned() } else { String::new() };
         };
-        let (scheme, rest) = address::without_user(url, |scheme| {
-            self.known.is_some_and(|kind| kind.schemes.contains(&scheme))
-        })
-        .unwrap_or((scheme, rest));
-        let rest = rest.split(['?', '#']).next().unwrap_or(rest);
-        let place = rest.rsplit_once('@').map_or(rest, |(_, place)| place);
-        format!("{scheme}://{place}")
+        parts.location()
     }
 }
 
