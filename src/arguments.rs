@@ -32,7 +32,7 @@ fn examples(lines: &[&str]) -> String {
 #[command(after_help = examples(&["init orders --target postgres://app@localhost/shop --create", "run"]))]
 pub(crate) struct CliArguments {
     /// The configuration file
-    #[arg(long, global = true, value_name = "FILE", default_value = oncesink::command_hints::DEFAULT_CONFIG)]
+    #[arg(long, global = true, value_name = "FILE", default_value = oncesink::internal::command_hints::DEFAULT_CONFIG)]
     #[arg(display_order = 100)]
     pub(crate) config: PathBuf,
 

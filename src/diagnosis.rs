@@ -9,11 +9,11 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
-use oncesink::kafka::{GroupMembers, PartitionBounds, TopicState};
-use oncesink::store::StoredState;
-use oncesink::store::halts::{HaltKind, NeededReset};
-use oncesink::store::operator_rules::{LockedRow, StatusRow, waits_at_record};
-use oncesink::store::pauses::{PauseScope, Pauses};
+use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
+use oncesink::internal::store::halts::{HaltKind, NeededReset};
+use oncesink::internal::store::pauses::{PauseScope, Pauses};
+use oncesink::internal::store::{StoredState, waits_at_record};
+use oncesink::store::operator_rules::{LockedRow, StatusRow};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
 

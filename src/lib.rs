@@ -41,11 +41,11 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use oncesink::Sink;
-use oncesink::config::{
-    Config, Environment, LibrdkafkaValidator, ResolvedConfig, SupportedKindsAndProperties,
-};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
 use oncesink::entries::EntryStore;
-use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase, HandlerSink};
+use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase};
+use oncesink::internal::HandlerSink;
+use oncesink::internal::config::ResolvedConfig;
 
 use crate::arguments::{CliArguments, CliCommand};
 use crate::commands::CommandContext;
@@ -71,11 +71,11 @@ impl Command {
     pub fn bundled() -> Self {
         let mut registry = ConnectorRegistry::default();
         for entry in [
-            RegistryEntry::sql::<oncesink_postgres::Postgres>(|| oncesink_postgres::DRY)
+            RegistryEntry::sql::<oncesink_postgres::internal::Postgres>(|| oncesink_postgres::internal::DRY)
                 .with_relay::<oncesink::postgres::Postgres>(),
-            RegistryEntry::sql::<oncesink_mysql::Mysql>(|| oncesink_mysql::DRY)
+            RegistryEntry::sql::<oncesink_mysql::internal::Mysql>(|| oncesink_mysql::internal::DRY)
                 .with_relay::<oncesink::mysql::Mysql>(),
-            RegistryEntry::sql::<oncesink_sqlite::Sqlite>(|| oncesink_sqlite::DRY),
+            RegistryEntry::sql::<oncesink_sqlite::internal::Sqlite>(|| oncesink_sqlite::internal::DRY),
             RegistryEntry::new::<EntryStore<oncesink_redis::Redis>, oncesink_redis::RedisSink>()
                 .without_columns(),
             RegistryEntry::new::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>(),
@@ -150,9 +150,9 @@ impl Command {
         let kinds = self.registry.kinds();
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         if let Some(program) = std::env::args_os().next() {
-            oncesink::command_hints::name_program(program.as_ref());
+            oncesink::internal::command_hints::name_program(program.as_ref());
         }
-        oncesink::command_hints::name_config(&path);
+        oncesink::internal::command_hints::name_config(&path);
         let environment = self.environment.unwrap_or_else(Environment::process);
         match &command {
             CliCommand::Import(import) => {
@@ -185,7 +185,7 @@ impl Command {
         let (text, name) = read_config(self.config_text, &path, &command)?;
         let config = Config::parse_with(&text, &name, &environment, &known, !command.needs_connector())?;
         self.registry.check(&config)?;
-        oncesink::command_hints::name_implied_sinks(
+        oncesink::internal::command_hints::name_implied_sinks(
             partition_selector::implied_sinks(&config),
             config.sinks.len() == 1,
         );
@@ -218,7 +218,7 @@ fn read_config(
     command: &CliCommand,
 ) -> Result<(String, String), CliError> {
     if let Some(text) = in_code {
-        if path != Path::new(oncesink::command_hints::DEFAULT_CONFIG) {
+        if path != Path::new(oncesink::internal::command_hints::DEFAULT_CONFIG) {
             return Err(CliError::configuration("this program is configured in its code; remove --config"));
         }
         return Ok((

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::config::SinkSection;
-use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
+use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::position::StartPolicy;
 use oncesink::{TopicPartition, Topics};
 

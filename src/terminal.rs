@@ -4,7 +4,7 @@
 
 use std::io::IsTerminal;
 
-use oncesink::command_hints;
+use oncesink::internal::command_hints;
 
 /// The width of a terminal that does not report one.
 const DEFAULT_WIDTH: usize = 80;

@@ -80,9 +80,6 @@
 /// ```
 #[doc(inline)]
 pub use oncesink_engine::Sink;
-/// An alias of `command_hints`, kept for compatibility.
-#[doc(hidden)]
-pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Class, CommitFailure, ConfigSource, Counts, DataError, DeadLetter,
@@ -91,17 +88,8 @@ pub use oncesink_engine::{
     Statements, TopicPartition, Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics,
     position, run,
 };
-#[doc(hidden)]
-pub use oncesink_engine::{DeliveryGuarantee, TopicIdSupport};
-#[doc(hidden)]
-pub use oncesink_engine::{FailureCause, host_name, id_paths, observer, refuse_swapped, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
-#[cfg(feature = "verify")]
-#[doc(hidden)]
-pub use oncesink_sql::verify;
-#[doc(hidden)]
-pub use oncesink_sql::{TableSink, offsets};
 #[doc(inline)]
 pub use oncesink_sql::{plan, value};
 
@@ -110,14 +98,11 @@ pub use oncesink_sql::{plan, value};
 pub mod relay {
     #[doc(inline)]
     pub use oncesink_engine::relay::*;
-    #[doc(hidden)]
-    pub use oncesink_sql::outbox::{OutboxStore, dead_events};
     #[doc(inline)]
-    pub use oncesink_sql::outbox::{SqlOutbox, migrate, migration_text};
+    pub use oncesink_sql::internal::outbox::{SqlOutbox, migrate, migration_text};
 
-    // This name was released, and must keep working.
     #[doc(hidden)]
-    pub use self::SqlOutbox as Published;
+    pub use crate::released::relay::*;
 }
 
 /// The configuration file, which defines the topics to read and the targets to write to.
@@ -126,7 +111,7 @@ pub mod config {
     pub use oncesink_engine::config::*;
 
     const PARTS: [&[u8]; 2] =
-        [oncesink_engine::config::REFERENCE.as_bytes(), oncesink_sql::REFERENCE.as_bytes()];
+        [oncesink_engine::config::REFERENCE.as_bytes(), oncesink_sql::internal::REFERENCE.as_bytes()];
 
     /// The concatenation of both parts, computed at compile time.
     const WHOLE: [u8; PARTS[0].len() + PARTS[1].len()] = {
@@ -203,9 +188,8 @@ pub use store::postgres;
 #[cfg(feature = "sqlite")]
 pub use store::sqlite;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    DeliveryGuarantee as Promise, RecordIter as Records, SinkOutcome as Ended, StartupCheckReport as Checked,
-    TopicIdSupport as TopicIds,
-};
+pub mod internal;
+mod released;
+#[doc(hidden)]
+pub use crate::released::root::*;

@@ -85,7 +85,7 @@ pub(crate) struct DeleteArgs {
     pub(crate) filter: DeadLetterFilterArgs,
 
     /// Select only dead letters that the sink last rejected at least this long ago, such as 30days or 12h
-    #[arg(long, value_name = "DURATION", value_parser = oncesink::config::parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = oncesink::internal::config::parse_duration)]
     pub(crate) older_than: Option<Duration>,
 
     /// Select only dead letters with this status

@@ -85,7 +85,7 @@ pub(super) fn parse_position(text: &str) -> Result<ResetPosition, String> {
     {
         return Ok(ResetPosition::Offset(offset));
     }
-    oncesink::config::parse_policy(text).map(ResetPosition::Policy).ok_or_else(|| {
+    oncesink::internal::config::parse_policy(text).map(ResetPosition::Policy).ok_or_else(|| {
         "expected earliest, latest, stored, an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()
     })
 }

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::entries::TargetCheck;
-use oncesink::kafka::{Monitor, MonitorError, TopicState};
-use oncesink::store::halts::HaltKind;
+use oncesink::internal::kafka::{Monitor, MonitorError, TopicState};
+use oncesink::internal::store::halts::HaltKind;
+use oncesink::internal::store::{StoredSinkName, StoredState};
+use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
-use oncesink::store::{StoredSinkName, StoredState};
-use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hints};
+use oncesink::{SinkError, Topics, command_hints};
 use serde::Serialize;
 
 use super::check_capacity::event_id_capacity;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::entries::EventIdCapacity;
+use oncesink::internal::entries::EventIdCapacity;
 
 use super::check::CheckFinding;
 use super::{CommandContext, cluster, store_result};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use oncesink::config::SinkSection;
-use oncesink::store::{ConnectionBudget, ServerCapacity};
+use oncesink::internal::store::{ConnectionBudget, ServerCapacity};
 
 use super::check::CheckFinding;
 use crate::output::counted;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
-use oncesink::plan::dry::DdlPlan;
+use oncesink::internal::offline::DdlPlan;
 use oncesink::{Part, Record};
 use serde::Serialize;
 

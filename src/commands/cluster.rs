@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Monitor, MonitorError, PartitionBounds, TopicFacts, TopicState};
+use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds, TopicFacts, TopicState};
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! `config`: prints the effective configuration, or the JSON Schema of the configuration file.
 
-use oncesink::config::{ResolvedConfig, ResolvedOption};
+use oncesink::internal::config::{ResolvedConfig, ResolvedOption};
 use serde::Serialize;
 
 use crate::exit::{CliError, Exit};

@@ -1,6 +1,6 @@
 //! The `dedupe` command, which decides what happens to the stored event ids when the `dedupe` option changes.
 
-use oncesink::id_paths::StoredIdsAction;
+use oncesink::internal::id_paths::StoredIdsAction;
 use serde_json::json;
 
 use super::{CommandContext, cluster, store_result};

@@ -3,7 +3,7 @@
 //!
 //! This module must not contact a database or a broker. Its callers pass in the offsets.
 
-use oncesink::kafka::PartitionBounds;
+use oncesink::internal::kafka::PartitionBounds;
 use oncesink::store::operator_rules::StatusRow;
 
 /// The planned change of one partition's offset in a `reset`.

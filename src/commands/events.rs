@@ -1,7 +1,7 @@
 //! `events`: lists who paused, resumed, skipped or reset what, and why.
 
 use oncesink::config::SinkSection;
-use oncesink::store::controls::{EventFilter, StoredEvent};
+use oncesink::internal::store::controls::{EventFilter, StoredEvent};
 use serde::Serialize;
 
 use super::pause::unsupported;

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use oncesink::Topics;
 use oncesink::config::SinkSection;
-use oncesink::kafka::{GroupMember, GroupMembers, Monitor};
-use oncesink::store::StoredState;
-use oncesink::store::halts::{ASSIGNED_TO, group_conflict};
+use oncesink::internal::kafka::{GroupMember, GroupMembers, Monitor};
+use oncesink::internal::store::StoredState;
+use oncesink::internal::store::halts::{ASSIGNED_TO, group_conflict};
 use oncesink::store::operator_rules::StatusRow;
 
 use super::CommandContext;

@@ -84,7 +84,7 @@ fn label(sink: &SinkSection) -> String {
 pub(crate) fn sink_error(sink: &SinkSection, failure: oncesink::Failure) -> CliError {
     // Commands query only oncesink's internal tables, so `migrate` is the fix for a missing table.
     let no_table = failure.sql_state.as_deref() == Some("42P01")
-        || failure.has_cause(oncesink::FailureCause::MissingTable);
+        || failure.has_cause(oncesink::internal::FailureCause::MissingTable);
     let remedy =
         if no_table { format!(". Run: {}", command_hints::command("migrate")) } else { String::new() };
     CliError::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
@@ -163,7 +163,7 @@ pub(crate) fn operator_name() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
     // Containers and services often run without these variables.
     let user = user.or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::geteuid()).ok()??.name));
-    let host = oncesink::host_name().unwrap_or_else(|| "unknown".to_owned());
+    let host = oncesink::internal::host_name().unwrap_or_else(|| "unknown".to_owned());
     format!("{}@{host}", user.as_deref().unwrap_or("unknown"))
 }
 

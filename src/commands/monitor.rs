@@ -7,8 +7,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use oncesink::config::{Config, Environment, ResolvedConfig, SupportedKindsAndProperties};
-use oncesink::plan::dry::toml_string;
+use oncesink::config::{Config, Environment, SupportedKindsAndProperties};
+use oncesink::internal::config::ResolvedConfig;
+use oncesink::internal::offline::toml_string;
 use oncesink::store::operator_rules::OffsetMeaning;
 
 use super::CommandContext;
@@ -121,7 +122,7 @@ pub(crate) fn run(
 ) -> Result<Exit, CliError> {
     let has_sinks = monitor.target.is_none();
     if has_sinks {
-        oncesink::command_hints::name_implied_sinks(
+        oncesink::internal::command_hints::name_implied_sinks(
             partition_selector::implied_sinks(&config),
             config.sinks.len() == 1,
         );

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Monitor, TopicState};
+use oncesink::internal::kafka::{Monitor, TopicState};
 use oncesink::{SinkError, Topics};
 
 use super::{CommandContext, cluster, group_conflict, operator_name};

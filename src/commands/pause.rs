@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
-use oncesink::store::StoredState;
-use oncesink::store::halts::HaltKind;
+use oncesink::internal::store::StoredState;
+use oncesink::internal::store::halts::HaltKind;
+use oncesink::internal::store::pauses::PauseScope;
 use oncesink::store::operator_rules::{CommandError, OffsetMove};
-use oncesink::store::pauses::PauseScope;
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 

@@ -4,8 +4,8 @@
 //! or log a value.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::offline::DecodedRecord;
 use oncesink::plan::Preview;
-use oncesink::plan::dry::DecodedRecord;
 use oncesink::{BadRecord, Record, TopicPartition};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;

@@ -1,14 +1,15 @@
 //! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Monitor, PartitionBounds};
-use oncesink::offsets::undo::ResetOutcome;
+use oncesink::internal::kafka::{Monitor, PartitionBounds};
+use oncesink::internal::offsets::undo::ResetOutcome;
+use oncesink::internal::store::StoredSinkName;
 use oncesink::position::StartPolicy;
+use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
     CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow, other_log, reset_all,
     reset_one,
 };
-use oncesink::store::{StoredSinkName, TopicIdentity};
 use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 

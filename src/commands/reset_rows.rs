@@ -5,9 +5,9 @@ use std::time::UNIX_EPOCH;
 
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
-use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
-use oncesink::offsets::SqlStore;
-use oncesink::offsets::undo::{
+use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
+use oncesink::internal::offsets::SqlStore;
+use oncesink::internal::offsets::undo::{
     self, FindRowsByOffset, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
 };
 use oncesink::store::TopicIdentity;
@@ -50,7 +50,7 @@ where
     async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &operator_name())?;
-        oncesink::refuse_swapped(&store, &sink.group, topic).await?;
+        oncesink::internal::refuse_swapped(&store, &sink.group, topic).await?;
         let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
         let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
         store.rollback(tx).await;

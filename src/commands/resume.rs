@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 
 use oncesink::config::{OnExpired, SinkSection};
-use oncesink::kafka::PartitionBounds;
+use oncesink::internal::kafka::PartitionBounds;
+use oncesink::internal::store::halts::HaltKind;
+use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::position::StartPolicy;
-use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resumed, standing};
-use oncesink::store::pauses::{PauseScope, Pauses};
 use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
@@ -57,7 +57,7 @@ enum DeadLetterRangeEnd {
 }
 
 fn until(text: &str) -> Result<DeadLetterRangeEnd, String> {
-    match (text.parse::<i64>(), oncesink::config::parse_policy(text)) {
+    match (text.parse::<i64>(), oncesink::internal::config::parse_policy(text)) {
         (Ok(offset @ 0..), _) => Ok(DeadLetterRangeEnd::Offset(offset)),
         (_, Some(StartPolicy::Timestamp(time))) => Ok(DeadLetterRangeEnd::Time(time)),
         _ => Err("expected an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()),

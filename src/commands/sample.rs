@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
+use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::position::StartPolicy;
 use oncesink::{Part, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;

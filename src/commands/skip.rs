@@ -2,7 +2,8 @@
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::store::operator_rules::{LockedRow, skipped_record, standing};
+use oncesink::internal::store::skipped_record;
+use oncesink::store::operator_rules::{LockedRow, standing};
 use serde_json::json;
 
 use super::{CommandContext, OffsetMoveJson, cluster, label, partition, place, relay, store_result};

@@ -8,8 +8,8 @@ use std::ffi::CStr;
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, OnBadRecord, SinkSection};
-use oncesink::kafka::producer::TRANSACTION_TIMEOUT;
-use oncesink::kafka::{
+use oncesink::internal::kafka::producer::TRANSACTION_TIMEOUT;
+use oncesink::internal::kafka::{
     Monitor, MonitorError, ProducerPermission, TopicWritability, TransactionContents,
     TransactionalIdResponse, dead_letter_topic, target_topics, transactional_prefix,
 };

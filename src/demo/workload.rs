@@ -8,9 +8,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
-use oncesink::plan::dry::{self, ProposalRequest, TableProposal};
+use oncesink::internal::offline::{self, ProposalRequest, TableProposal};
 use oncesink::{Part, Record, SinkError, SliceBuilder, TopicPartition};
-use oncesink_sqlite::DRY;
+use oncesink_sqlite::internal::DRY;
 use serde_json::value::RawValue;
 
 use super::file;
@@ -148,7 +148,7 @@ fn single_row_values<'e>(
         &Environment::default(),
         &SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds },
     )?;
-    let tables = dry::tables(sql, file::DATABASE, DRY.dialect()).map_err(CliError::preflight)?;
+    let tables = offline::tables(sql, file::DATABASE, DRY.dialect()).map_err(CliError::preflight)?;
     let mut values = Vec::new();
     for (entry, effects) in
         entries.iter().zip(registry.trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)

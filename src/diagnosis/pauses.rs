@@ -1,6 +1,6 @@
 //! Pauses of whole topics and sinks, and the commands that end pauses.
 
-use oncesink::store::pauses::{PauseScope, Pauses};
+use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::{TopicPartition, command_hints};
 use serde::{Deserialize, Serialize};
 

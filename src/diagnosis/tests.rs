@@ -1,4 +1,4 @@
-use oncesink::kafka::GroupMember;
+use oncesink::internal::kafka::GroupMember;
 
 use super::*;
 

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use oncesink::config::{
-    Config, Environment, LibrdkafkaValidator, REFERENCE, RELAY_REFERENCE, SupportedKindsAndProperties,
-};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, REFERENCE, SupportedKindsAndProperties};
+use oncesink::internal::config::RELAY_REFERENCE;
 use oncesink_test_support::documents;
 use toml::{Table, Value};
 

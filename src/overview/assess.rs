@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncesink::kafka::NextRecord;
-use oncesink::store::StoredState;
+use oncesink::internal::kafka::NextRecord;
+use oncesink::internal::store::StoredState;
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
 
@@ -74,7 +74,7 @@ pub(super) struct SnapshotBuilder {
 
 impl SnapshotBuilder {
     pub(super) fn new(served_by: &'static str, interval: Duration, stale_after: Duration) -> Self {
-        let host = oncesink::host_name().unwrap_or_else(|| "host".to_owned());
+        let host = oncesink::internal::host_name().unwrap_or_else(|| "host".to_owned());
         let process = format!("{host}/{}", std::process::id());
         Self {
             used_by: SnapshotUse::Page,

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use oncesink::TopicPartition;
 use oncesink::config::KafkaSection;
-use oncesink::kafka::{
+use oncesink::internal::kafka::{
     GroupMembers, Monitor, MonitorError, NextRecord, PartitionBounds, RecordTimeReader, TopicState,
 };
 

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::observer::{OffsetsSnapshot, StoreObserver, USE_A_VIEW};
+use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver, USE_A_VIEW};
+use oncesink::internal::store::pauses::Pauses;
+use oncesink::internal::store::{StoredSinkName, StoredState};
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
-use oncesink::store::pauses::Pauses;
-use oncesink::store::{StoredSinkName, StoredState};
 use oncesink::{Failure, TopicPartition};
 
 use super::collector::MonitorScope;

@@ -1,6 +1,6 @@
 //! Prepares events for the status page. One command can write an event for each of many partitions.
 
-use oncesink::store::controls;
+use oncesink::internal::store::controls;
 
 use super::snapshot::OperatorEvent;
 

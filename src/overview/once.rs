@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
+use oncesink::internal::store::pauses::Pauses;
 use oncesink::store::operator_rules::StatusRow;
-use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
 use tokio::time::Instant;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::kafka::TopicState;
+use oncesink::internal::kafka::TopicState;
 use oncesink::{TopicPartition, command_hints};
 
 use super::assess::ProcessStalls;

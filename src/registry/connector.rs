@@ -6,11 +6,11 @@ use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
+use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink::internal::store::StoredSinkName;
+use oncesink::internal::tables::TableWarning;
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
-use oncesink::observer::{OffsetsSnapshot, StoreObserver};
-use oncesink::store::StoredSinkName;
 use oncesink::store::operator_rules::CommandError;
-use oncesink::tables::TableWarning;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
 };
@@ -203,7 +203,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         who: &str,
     ) -> Result<StartupCheckReport, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        oncesink::rehearse::<S, K>(kafka, sink, &store, &self.config_source(sink)).await
+        oncesink::internal::rehearse::<S, K>(kafka, sink, &store, &self.config_source(sink)).await
     }
 
     async fn inspect(

@@ -2,12 +2,14 @@
 
 use std::marker::PhantomData;
 
-use oncesink::offsets::undo::FindRowsByOffset;
+use oncesink::internal::TableSink;
+use oncesink::internal::offline::OfflineConnector;
+use oncesink::internal::offsets::undo::FindRowsByOffset;
+use oncesink::internal::outbox::OutboxStore;
+use oncesink::internal::verify::VerifiableDatabase;
 use oncesink::plan::ConfiguredTableMappings;
-use oncesink::plan::dry::OfflineConnector;
-use oncesink::relay::{OutboxStore, SqlOutbox};
-use oncesink::verify::VerifiableDatabase;
-use oncesink::{ConfigSource, OperableStore, Sink, TableSink};
+use oncesink::relay::SqlOutbox;
+use oncesink::{ConfigSource, OperableStore, Sink};
 
 use super::connector::{AnyConnector, TypedConnector};
 use super::relay::{self, RelaySupport};

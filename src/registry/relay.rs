@@ -2,8 +2,9 @@
 
 use async_trait::async_trait;
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::relay::dead_events::{self, DeadEvent};
-use oncesink::relay::{self, OutboxSnapshot, OutboxStore, OutboxTableConfig, Relay, SqlOutbox};
+use oncesink::internal::outbox::OutboxStore;
+use oncesink::internal::outbox::dead_events::{self, DeadEvent};
+use oncesink::relay::{self, OutboxSnapshot, OutboxTableConfig, Relay, SqlOutbox};
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{Failure, OperableStore, Part, SinkTask};
 

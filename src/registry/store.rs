@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink::entries::TargetCheck;
-use oncesink::id_paths::{self, StoredIdsAction};
 use oncesink::inbox::{self, DedupeOptions, SeenIds};
-use oncesink::kafka::Monitor;
+use oncesink::internal::id_paths::{self, StoredIdsAction};
+use oncesink::internal::kafka::Monitor;
+use oncesink::internal::store::StoreCheckWithCause;
+use oncesink::internal::store::controls::OperatorControls;
 use oncesink::letters::DeadLetterStore;
 use oncesink::store::TopicIdentity;
-use oncesink::store::controls::OperatorControls;
 use oncesink::store::operator_rules::{
-    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport, StoreCheckWithCause,
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
 use oncesink::tables::{self, Tables};
 use oncesink::{Failure, OperableStore, TopicPartition};

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::{SinkKind, SinkSection};
+use oncesink::internal::offline::{DdlPlan, DeclaredTable, DryRun, OfflineConnector, read_ddl_plan};
+use oncesink::internal::verify::VerifiableDatabase;
 use oncesink::plan::ConfiguredTableMappings;
-use oncesink::plan::dry::{DdlPlan, DeclaredTable, DryRun, OfflineConnector, read_ddl_plan};
 use oncesink::store::Store;
-use oncesink::verify::VerifiableDatabase;
 use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
 
 use super::ConnectorRegistry;

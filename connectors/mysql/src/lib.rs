@@ -18,10 +18,6 @@ pub mod store;
 mod quote;
 
 mod catalog;
-#[doc(hidden)]
-pub use catalog::declared::DRY;
-#[doc(hidden)]
-pub use catalog::{column_types, folded_collations};
 
 mod value;
 
@@ -31,12 +27,13 @@ mod equal_keys;
 mod verify;
 mod write;
 
+mod sink;
 #[cfg(feature = "testing")]
 mod test_table;
-#[cfg(feature = "testing")]
-#[doc(hidden)]
-pub use test_table::of_every_type;
-mod sink;
-#[doc(hidden)]
-pub use sink::Mysql;
 pub use sink::{TableSink, Tables};
+
+#[doc(hidden)]
+pub mod internal;
+mod released;
+#[doc(hidden)]
+pub use crate::released::root::*;

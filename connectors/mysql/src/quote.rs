@@ -2,7 +2,7 @@
 //!
 //! Invariant: every identifier that this connector puts into a statement goes through [`identifier`].
 
-use oncesink_sql::plan::dialect::MYSQL;
+use oncesink_sql::internal::dialect::MYSQL;
 
 /// Quotes an identifier, which may contain any characters.
 pub(crate) fn identifier(name: &str) -> String {

@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::{Batch, Class, Failure, FailureCause, SinkError};
-use oncesink_sql::definition;
-use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::plan::replica::TableObject;
+use oncesink_engine::internal::FailureCause;
+use oncesink_engine::{Batch, Class, Failure, SinkError};
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::dialect::MYSQL;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::{AcceptedValueKind, Changes};
-use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 

@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
+use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation};
 use oncesink_sql::plan::RecordPosition;
-use oncesink_sql::sink::{BatchChanges, BatchSummary, Operation};
 
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;

@@ -17,10 +17,6 @@ pub mod store;
 mod quote;
 
 mod catalog;
-#[doc(hidden)]
-pub use catalog::column_types;
-#[doc(hidden)]
-pub use catalog::declared::DRY;
 
 mod value;
 
@@ -34,12 +30,13 @@ mod custom_sql;
 mod verify;
 mod write;
 
+mod sink;
 #[cfg(feature = "testing")]
 mod test_table;
-#[cfg(feature = "testing")]
-#[doc(hidden)]
-pub use test_table::of_every_type;
-mod sink;
-#[doc(hidden)]
-pub use sink::Postgres;
 pub use sink::{TableSink, Tables};
+
+#[doc(hidden)]
+pub mod internal;
+mod released;
+#[doc(hidden)]
+pub use crate::released::root::*;

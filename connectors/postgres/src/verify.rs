@@ -8,11 +8,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Class, Failure, SinkError};
-use oncesink_sql::definition;
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::sink::BatchChanges;
+use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::Changes;
-use oncesink_sql::plan::replica::TableObject;
-use oncesink_sql::sink::BatchChanges;
-use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 

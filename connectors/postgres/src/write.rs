@@ -7,8 +7,8 @@
 use std::sync::atomic::Ordering;
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
+use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Table as _;
-use oncesink_sql::sink::{MissingRow, Operation};
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;

@@ -5,7 +5,7 @@
 use std::borrow::Cow;
 
 use oncesink_engine::{BadRecord, Counts, Reason, Record};
-use oncesink_mapping::extract::{Action, Extracted, ExtractedRow, RowConsumer};
+use oncesink_mapping::internal::extract::{Action, Extracted, ExtractedRow, RowConsumer};
 use oncesink_mapping::value::ConversionError;
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 

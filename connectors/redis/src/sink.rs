@@ -9,7 +9,7 @@ use oncesink_engine::{
     Account, Batch, Encoded, Failure, MappingSummary, Preview, Record, Sink, SinkError, Statements, Touches,
     Written,
 };
-use oncesink_mapping::extract::Extractor;
+use oncesink_mapping::internal::extract::Extractor;
 
 use crate::config::{Command, OperationMapping, RedisConfig};
 use crate::encode::OperationEncoder;

@@ -5,7 +5,8 @@
 //! offsets in an adopted table mean, because that is never guessed.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{OffsetMeaning, OffsetsTableProblem};
+use oncesink_engine::internal::store::OffsetsTableProblem;
+use oncesink_engine::store::operator_rules::OffsetMeaning;
 
 /// The tables that version 1 creates in addition to the offsets table and the migrations table.
 pub const COMPANION_TABLES: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];

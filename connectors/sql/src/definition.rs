@@ -1,6 +1,6 @@
 //! Reads the definitions of tables and triggers, for the facts that the catalogs show only there.
 
-use oncesink_mapping::plan::dialect::{SqlDialect, SqlTokenKind};
+use oncesink_mapping::internal::dialect::{SqlDialect, SqlTokenKind};
 
 /// Returns the column definitions and table constraints of a statement, each as a list of words. Quoted text
 /// and text in parentheses stay within one word.
@@ -116,7 +116,7 @@ fn words<'t>(text: &'t str, dialect: &SqlDialect) -> Vec<&'t str> {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_mapping::plan::dialect::{MYSQL, SQLITE};
+    use oncesink_mapping::internal::dialect::{MYSQL, SQLITE};
 
     use super::*;
 

@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use oncesink_engine::config::address::UrlParts;
+use oncesink_engine::internal::config::address::UrlParts;
 use oncesink_engine::{Class, Failure};
 
 /// Splits a URL with several hosts into one URL for each host, in order.

@@ -6,26 +6,24 @@
 // Some shared code serves only `verify`. The build with that feature still reports what is really unused.
 #![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
 
-#[doc(hidden)]
-pub mod bookkeeping;
-#[doc(hidden)]
-pub mod definition;
-#[doc(hidden)]
-pub mod hosts;
-#[doc(hidden)]
-pub mod offsets;
-#[doc(hidden)]
-pub mod outbox;
-#[doc(hidden)]
-pub mod pool;
-#[doc(hidden)]
-pub mod url_parameters;
+mod bookkeeping;
+mod definition;
+mod hosts;
+mod outbox;
+mod pool;
+mod url_parameters;
 #[cfg(feature = "verify")]
-#[doc(hidden)]
-pub mod verify;
+mod verify;
 
 pub use oncesink_mapping::{
     Change, Database, Decode, MaybeUnchanged, Operation, TableSink, plan, statement, value,
 };
+
 #[doc(hidden)]
-pub use oncesink_mapping::{REFERENCE, extract, sink};
+pub mod internal;
+
+// Documented signatures and the exported macros use these two modules, so their paths must keep working.
+#[doc(hidden)]
+pub mod offsets;
+#[doc(hidden)]
+pub use oncesink_mapping::internal::sink;

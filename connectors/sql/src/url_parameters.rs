@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncesink_engine::config::address::parameters;
+use oncesink_engine::internal::config::address::parameters;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// Splits a URL into its address and its parameters, which are decoded as the drivers decode them.

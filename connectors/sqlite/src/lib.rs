@@ -16,8 +16,6 @@
 pub mod store;
 
 mod catalog;
-#[doc(hidden)]
-pub use catalog::declared::DRY;
 
 mod value;
 
@@ -27,12 +25,13 @@ mod statement;
 mod verify;
 mod write;
 
+mod sink;
 #[cfg(feature = "testing")]
 mod test_table;
-#[cfg(feature = "testing")]
-#[doc(hidden)]
-pub use test_table::of_every_type;
-mod sink;
-#[doc(hidden)]
-pub use sink::Sqlite;
 pub use sink::{TableSink, Tables};
+
+#[doc(hidden)]
+pub mod internal;
+mod released;
+#[doc(hidden)]
+pub use crate::released::root::*;

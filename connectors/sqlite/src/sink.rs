@@ -2,10 +2,11 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::dry::TableFactory;
+use oncesink_sql::Database;
+use oncesink_sql::internal::offline::TableFactory;
+use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
-use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, Table};
 use crate::store::Tx;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Batch, Failure, SinkError};
-use oncesink_sql::definition;
-use oncesink_sql::plan::dialect::SQLITE;
-use oncesink_sql::plan::replica::TableObject;
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::dialect::SQLITE;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
-use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::{Executor, Row};
 
 use crate::catalog::{ColumnType, Table, read_objects};

@@ -5,8 +5,8 @@
 //! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
+use oncesink_sql::internal::sink::{MissingRow, Operation, Run, Step, StepRow};
 use oncesink_sql::plan::{Mode, Table as _};
-use oncesink_sql::sink::{MissingRow, Operation, Run, Step, StepRow};
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Row};
 

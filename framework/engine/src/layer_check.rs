@@ -11,7 +11,7 @@ fn imports_point_only_downwards() {
             &["config"],
             &["runtime"],
             &["services"],
-            &["model_check", "layer_check"],
+            &["internal", "released", "model_check", "layer_check"],
         ],
     );
 }

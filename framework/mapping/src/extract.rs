@@ -8,7 +8,8 @@ mod times;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use oncesink_engine::{Account, BadRecord, Failure, Reason, Record, names};
+use oncesink_engine::internal::names;
+use oncesink_engine::{Account, BadRecord, Failure, Reason, Record};
 
 use self::times::TimeOutput;
 use crate::batch::encode::TopicMappings;

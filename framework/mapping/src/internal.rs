@@ -1,9 +1,48 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
+pub use crate::batch::text_version;
+pub use crate::config::REFERENCE;
+pub use crate::config::naming::snake_case;
+pub use crate::config::router::{RegexRouter, ReplacementPart};
+pub use crate::expression::ColumnExpression;
 pub use crate::origin::{FindRowsByOffset, ProducedRows, ProducedTableRows, TableWithSourceOffsets};
+pub use crate::sink;
+pub use crate::table::index_advice::Partitioning;
 pub use crate::verify::access::statement_access;
 pub use crate::verify::destination::DestinationTable;
 pub use crate::verify::row_change::{
     Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RecordChanges, RowChange,
 };
 pub use crate::verify::scratch::inserts;
+
+pub mod extract {
+    pub use crate::extract::*;
+}
+
+pub mod offline {
+    pub use crate::offline::*;
+}
+
+/// The description of a database's SQL.
+pub mod dialect {
+    pub use crate::dialect::ddl::{ColumnChange, DdlForms, PlainIndex};
+    pub use crate::dialect::mysql::{MYSQL, MYSQL_TEXT_FUNCTIONS};
+    pub use crate::dialect::names::NameRules;
+    pub use crate::dialect::postgres::{POSTGRES, POSTGRES_TEXT_FUNCTIONS};
+    pub use crate::dialect::sqlite::SQLITE;
+    pub use crate::dialect::tokens::{LexicalRules, SqlToken, SqlTokenKind};
+    pub use crate::dialect::types::{ColumnType, TypeRules, decimal_size};
+    pub use crate::dialect::{Capabilities, SqlDialect, TextFunctions};
+}
+
+/// What a connector needs for replica mode.
+pub mod replica {
+    pub use crate::replica::is_configured;
+    pub use crate::table::object::{SqlCommand, TableObject};
+}
+
+/// What a connector needs for the time zone of its sessions.
+pub mod time_zone {
+    pub use crate::table::object::Computation;
+    pub use crate::value::session_zone::{DatabaseZone, SessionZone};
+}

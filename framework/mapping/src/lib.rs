@@ -22,14 +22,13 @@ mod route;
 pub mod statement;
 
 mod ddl;
-#[doc(hidden)]
-pub mod extract;
-#[doc(hidden)]
-pub mod offline;
+mod extract;
+mod offline;
 mod origin;
 mod preview;
 mod read_tables;
 mod replica;
+// The documented trait `Database` uses the types of this module, so its path must keep working.
 #[doc(hidden)]
 pub mod sink;
 mod verify;
@@ -39,8 +38,7 @@ pub mod internal;
 #[cfg(test)]
 mod layer_check;
 pub mod plan;
+mod released;
 
-#[doc(hidden)]
-pub use config::REFERENCE;
 pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
 pub use sink::{Database, TableSink};

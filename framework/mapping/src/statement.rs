@@ -4,7 +4,7 @@
 //! Invariant: the SQL text comes only from the configuration file. The plan treats a statement as a table
 //! whose columns are its parameters, and runs it once for each row.
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use crate::config::TableMappingSection;
 use crate::convert::options::ValueConversion;

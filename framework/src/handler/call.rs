@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
-use oncesink_engine::custom_sink::{self, IDLE_MAX};
+use oncesink_engine::internal::custom_sink::{self, IDLE_MAX};
 use oncesink_engine::{Class, Failure, Record, SinkError, Topics};
 
 use super::database::HandlerDatabase;

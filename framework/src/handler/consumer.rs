@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use oncesink_engine::config::{Config, Secret, SinkKind};
-use oncesink_engine::custom_sink::DEFAULT_TIMEOUT;
-use oncesink_engine::tables::DEFAULT_HANDLER_TARGET;
+use oncesink_engine::internal::custom_sink::DEFAULT_TIMEOUT;
+use oncesink_engine::internal::tables::DEFAULT_HANDLER_TARGET;
 use oncesink_engine::{ConfigSource, Isolation, Topics};
 use serde::Serialize;
 
@@ -19,7 +19,7 @@ use super::relay::{RelaySupport, SqlRelay};
 use super::route::{Route, TypedRoute};
 use super::sink::{HandlerSink, KIND};
 use super::time_limit::CallTimeLimit;
-use crate::relay::OutboxStore;
+use crate::internal::outbox::OutboxStore;
 
 /// A topic or a pattern, and its handler.
 type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);

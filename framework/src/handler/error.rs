@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::fmt;
 
-use oncesink_engine::custom_sink::{self, classify_missing_row};
+use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
 use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, Record, SinkError};
 use sqlx::error::DatabaseError;
 

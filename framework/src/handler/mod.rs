@@ -54,7 +54,7 @@ mod rejections;
 mod relay;
 mod route;
 mod run;
-mod sink;
+pub(crate) mod sink;
 pub mod standard;
 mod time_limit;
 
@@ -67,5 +67,4 @@ pub use health::Health;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub use outbox::{OutboxConnection, emit};
 pub use rejections::Rejections;
-#[doc(hidden)]
-pub use sink::HandlerSink;
+pub(crate) use sink::HandlerSink;

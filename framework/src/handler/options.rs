@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 use super::error::ConsumerError;
-use crate::plan::time_zone::SessionZone;
+use crate::internal::time_zone::SessionZone;
 
 /// The sections of the configuration, and the mistakes that were found while they were collected.
 #[derive(Clone, Default)]

@@ -4,7 +4,8 @@ use async_trait::async_trait;
 use oncesink_engine::config::{KafkaSection, SinkSection};
 use oncesink_engine::{Failure, SinkTask};
 
-use crate::relay::{self, OutboxStore, OutboxTableConfig, Relay, SqlOutbox};
+use crate::internal::outbox::OutboxStore;
+use crate::relay::{self, OutboxTableConfig, Relay, SqlOutbox};
 
 /// The operations of a relay on the store `D`. They are behind a trait, because not every store has them.
 #[async_trait]

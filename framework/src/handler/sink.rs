@@ -8,9 +8,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use oncesink_engine::{
-    Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written, custom_sink,
-};
+use oncesink_engine::internal::custom_sink;
+use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
 use super::call::{TopicHandler, check_for_ignored_error};

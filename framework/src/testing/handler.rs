@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::custom_sink::is_not_ready;
+use oncesink_engine::internal::custom_sink::is_not_ready;
+use oncesink_engine::internal::store::begin_for;
 use oncesink_engine::relay::OUTBOX;
 use oncesink_engine::schemas::Schemas;
-use oncesink_engine::store::begin_for;
 use oncesink_engine::{
     Batch, Class, CommitFailure, Failure, Part, Sink, SinkError, SliceBuilder, TopicPartition,
 };
-use oncesink_sql::offsets::{SqlStore, SqlTransaction};
+use oncesink_sql::internal::offsets::{SqlStore, SqlTransaction};
 
 use super::message::TestRecord;
 use crate::decode::Decode;

@@ -263,7 +263,7 @@ impl Kit<super::MysqlTarget> {
     /// Creates a kit for MySQL or MariaDB. Set the server with [`url`](Kit::url) or the environment variable
     /// `ONCESINK_TEST_MYSQL`, as in `mysql://user@host`. The account must be allowed to create databases.
     pub fn mysql() -> Self {
-        crate::mysql::register_error_classifier();
+        crate::internal::mysql::register_error_classifier();
         Self::of(super::MysqlTarget::default())
     }
 }
@@ -274,7 +274,7 @@ impl Kit<super::PostgresTarget> {
     /// `ONCESINK_TEST_POSTGRES`, as in `postgres://user@host/database`. The role must be allowed to create
     /// schemas.
     pub fn postgres() -> Self {
-        crate::postgres::register_error_classifier();
+        crate::internal::postgres::register_error_classifier();
         Self::of(super::PostgresTarget::default())
     }
 }
@@ -285,7 +285,7 @@ impl Kit<super::SqliteTarget> {
     /// names another. [`Scenario::FrozenOwner`] is declared to differ, because only one process at a time can
     /// own a database file.
     pub fn sqlite() -> Self {
-        crate::sqlite::register_error_classifier();
+        crate::internal::sqlite::register_error_classifier();
         Self::of(super::SqliteTarget::default()).differs(
             Scenario::FrozenOwner,
             "only one process can write to a SQLite file, so oncesink names a frozen process and waits \

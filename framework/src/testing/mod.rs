@@ -88,9 +88,5 @@ pub use target::PostgresTarget;
 pub use target::SqliteTarget;
 pub use target::{EntryFixture, EntryKitTarget, KafkaTarget, SqlTarget, Target};
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    ConnectorUnderTest as Subject, ReportLine as Line, ScenarioFailure as Finding, ScenarioResult as Verdict,
-    TestRecord as Message,
-};
+pub use crate::released::testing::*;

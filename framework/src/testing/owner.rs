@@ -8,10 +8,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use oncesink_engine::attempt::{
+use oncesink_engine::config::OnBadRecord;
+use oncesink_engine::internal::attempt::{
     CommitGate, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
 };
-use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wanted};
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Part, Reason, Sink, TopicPartition};
 use uuid::Uuid;

@@ -88,7 +88,7 @@ macro_rules! on {
             #[test]
             fn a_typed_value_is_written_as_its_json_is_into_every_type_of_column() {
                 for options in [json!({}), json!({"zone": "Europe/Berlin", "times": "epoch-ms"})] {
-                    let sink = $connector::of_every_type(section(&options), TOPIC).unwrap();
+                    let sink = $connector::internal::of_every_type(section(&options), TOPIC).unwrap();
                     assert_typed_equals_json(sink.mappings(), &options);
                 }
             }
@@ -107,7 +107,7 @@ macro_rules! on {
                     // A delete allocates, which shows that the counter works.
                     (&by_key, true, 7.0),
                 ] {
-                    let sink = $connector::of_every_type(section(keys), TOPIC).unwrap();
+                    let sink = $connector::internal::of_every_type(section(keys), TOPIC).unwrap();
                     let record = |n: usize| (Some(n.to_string()), (!deletes).then(|| order($types, n)));
                     let found = allocations(record, |batch| drop(sink.encode(batch).unwrap()));
                     assert!(found <= most + GROWTH && (most == 0.0 || found >= 1.0), "{found} for a record of {keys}");

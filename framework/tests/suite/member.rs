@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use oncesink::TopicPartition;
-use oncesink::kafka::{
+use oncesink::internal::kafka::{
     AssignmentEpoch, ClaimNumber, ConsumerCommand, ConsumerEvent, ConsumerHandle, ConsumerSettings,
     ErrorCode, FetchStart, QueueItem, WriterQueueReader,
 };
@@ -90,7 +90,7 @@ impl Member {
         tune(&mut settings);
         let (sender, events) = tokio::sync::mpsc::unbounded_channel();
         let (handle, queues) =
-            oncesink::kafka::start(&settings, writers, sender).expect("starting a consumer");
+            oncesink::internal::kafka::start(&settings, writers, sender).expect("starting a consumer");
         let topic = topic.to_owned();
         Self { handle, queues, topic, events, passed: Vec::new(), tenures: HashMap::new(), claims: 0 }
     }

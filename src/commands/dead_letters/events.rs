@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use oncesink::command_hints::command;
 use oncesink::config::{RelaySection, SinkSection};
-use oncesink::kafka::TopicState;
+use oncesink::internal::kafka::TopicState;
+use oncesink::internal::outbox::dead_events::DeadEvent;
 use oncesink::letters::NEW;
-use oncesink::relay::dead_events::DeadEvent;
 use serde_json::{Value, json};
 
 use super::list::{bytes, cell, columns};

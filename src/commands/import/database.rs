@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use oncesink::config::SinkKind;
-use oncesink::config::address;
-use oncesink::plan::time_zone::SessionZone;
+use oncesink::internal::config::address;
+use oncesink::internal::time_zone::SessionZone;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::draft::ConfigDraft;

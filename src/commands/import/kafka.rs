@@ -2,7 +2,7 @@
 //! batch size and the error handling.
 
 use oncesink::config::{KafkaPropertyValidator, LibrdkafkaValidator};
-use oncesink::kafka::FORCED_PROPERTIES;
+use oncesink::internal::kafka::FORCED_PROPERTIES;
 
 use super::draft::ConfigDraft;
 use super::kubernetes;

@@ -1,6 +1,7 @@
 //! Converts the connector's topics, and its rules for the names of tables and columns.
 
-use oncesink::plan::{RegexRouter, ReplacementPart, expand};
+use oncesink::internal::{RegexRouter, ReplacementPart};
+use oncesink::plan::expand;
 use toml::{Table, Value};
 
 use super::ConnectorVendor;

@@ -1,6 +1,7 @@
 //! Tests the import of single settings. The tests of whole connectors are in `tests/connectors`.
 
-use oncesink::plan::{RegexRouter, expand};
+use oncesink::internal::RegexRouter;
+use oncesink::plan::expand;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Converts the settings for time zones and for numbers that stand for times.
 
-use oncesink::plan::time_zone::SessionZone;
+use oncesink::internal::time_zone::SessionZone;
 
 use super::ConnectorVendor;
 use super::draft::ConfigDraft;

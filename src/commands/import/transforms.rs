@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::plan::RegexRouter;
+use oncesink::internal::RegexRouter;
 use toml::Table;
 
 use super::converters::NULL_DEFAULT;

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
-use oncesink::offsets::SqlStore;
-use oncesink::plan::dry;
-use oncesink::plan::time_zone::DatabaseZone;
+use oncesink::internal::offline;
+use oncesink::internal::offsets::SqlStore;
+use oncesink::internal::time_zone::DatabaseZone;
 use oncesink::{CommitFailure, Failure, OperableStore, Statements};
 
 use super::topics::SampledTopic;
@@ -47,7 +47,7 @@ pub(super) async fn add_required_keys(
     let mut lines = Vec::new();
     if creator.requires_primary_key(sink).await.map_err(|failure| sink_error(sink, failure))? {
         for SampledTopic { proposal, .. } in topics {
-            let keyed = dry::with_primary_key(&proposal.sql, dialect);
+            let keyed = offline::with_primary_key(&proposal.sql, dialect);
             if keyed != proposal.sql {
                 proposal.sql = keyed;
                 lines.push(format!(

@@ -4,7 +4,7 @@
 //! A database that already has offsets keeps their group, because another name would start it from the beginning.
 
 use oncesink::config::SinkSection;
-use oncesink::config::address::UrlParts;
+use oncesink::internal::config::address::UrlParts;
 
 use super::target::without_password;
 use crate::registry::ConnectorRegistry;
@@ -40,7 +40,7 @@ pub(super) fn default_name(sink: &SinkSection) -> String {
 /// Returns the group for a database without offsets.
 fn derived_name(sink: &SinkSection, is_file: bool) -> String {
     let url = sink.target.url.expose();
-    let host = oncesink::host_name().unwrap_or_default();
+    let host = oncesink::internal::host_name().unwrap_or_default();
     // The URL of a local server or of a file means another database on each machine.
     let identity = match UrlParts::split(url).filter(|_| !is_file) {
         Some(parts) if is_local(parts.hosts) => format!("{} {host}", without_password(url)),

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use oncesink::command_hints::command;
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
-use oncesink::plan::dry::{self, toml_string};
+use oncesink::internal::offline::{self, toml_string};
 use serde_json::json;
 
 use self::create::DdlScript;
@@ -225,7 +225,7 @@ fn note_bad_records(
     sink: &SinkSection,
     topic: &mut SampledTopic,
 ) -> Result<(), CliError> {
-    let tables = dry::tables(&topic.proposal.sql, "the new tables", registry.offline(sink)?.dialect())
+    let tables = offline::tables(&topic.proposal.sql, "the new tables", registry.offline(sink)?.dialect())
         .map_err(CliError::preflight)?;
     let trial = registry.trial(sink, &tables, &topic.name, &topic.records())?;
     let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();

@@ -3,9 +3,9 @@
 
 use oncesink::Failure;
 use oncesink::config::Secret;
-use oncesink::config::address::UrlParts;
-use oncesink::plan::dry::toml_string;
-use oncesink::plan::time_zone::DatabaseZone;
+use oncesink::internal::config::address::UrlParts;
+use oncesink::internal::offline::toml_string;
+use oncesink::internal::time_zone::DatabaseZone;
 use percent_encoding::percent_decode_str;
 
 use crate::exit::CliError;

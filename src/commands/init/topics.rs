@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use oncesink::config::{Config, KafkaSection};
-use oncesink::kafka::Monitor;
-use oncesink::plan::dry::{DdlPlan, OfflineConnector, ProposalRequest, TableProposal};
+use oncesink::internal::kafka::Monitor;
+use oncesink::internal::offline::{DdlPlan, OfflineConnector, ProposalRequest, TableProposal};
 use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 

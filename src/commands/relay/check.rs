@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use oncesink::Class;
 use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
-use oncesink::relay::{OutboxSnapshot, promise, transactional_id};
-use oncesink::store::StoredState;
+use oncesink::internal::relay::{promise, transactional_id};
+use oncesink::internal::store::StoredState;
+use oncesink::relay::OutboxSnapshot;
 
 use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
@@ -59,7 +60,7 @@ pub(crate) async fn check(
         found.checks.extend(
             transactions::checklist(
                 &context.config.kafka,
-                oncesink::kafka::TransactionContents::Records,
+                oncesink::internal::kafka::TransactionContents::Records,
                 &id,
                 &sink.group,
                 &topics,

@@ -1,7 +1,7 @@
 //! `migrate` for a relay: creates its tables and its ledger topic.
 
 use oncesink::config::{RelaySection, SinkSection};
-use oncesink::relay::{create_ledger, create_ledger_command};
+use oncesink::internal::relay::{create_ledger, create_ledger_command};
 
 use super::ledger_topic;
 use crate::commands::{CommandContext, sink_error, with_completed_steps};

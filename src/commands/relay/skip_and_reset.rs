@@ -3,7 +3,7 @@
 
 use oncesink::command_hints::command;
 use oncesink::config::SinkSection;
-use oncesink::store::StoredState;
+use oncesink::internal::store::StoredState;
 use serde_json::json;
 
 use crate::arguments::SkipArgs;

@@ -5,7 +5,7 @@
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::store::StoredState;
+use oncesink::internal::store::StoredState;
 use serde::Serialize;
 
 use crate::commands::cluster::StoredTopicStatus;

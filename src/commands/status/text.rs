@@ -185,7 +185,7 @@ fn age(then: i64, now: i64) -> String {
 #[cfg(test)]
 mod tests {
     use oncesink::TopicPartition;
-    use oncesink::kafka::{PartitionBounds, TopicState};
+    use oncesink::internal::kafka::{PartitionBounds, TopicState};
     use oncesink::store::operator_rules::StatusRow;
 
     use super::*;

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
-use oncesink::plan::dry::{self, DeclaredTable};
+use oncesink::internal::offline::{self, DeclaredTable};
 use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
 
@@ -83,7 +83,7 @@ pub(crate) fn run(
     let dialect = registry.offline(sink)?.dialect();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
     let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
-    let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
+    let tables = offline::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;
     let entries = json_file::read(&test.records, "--records")?;
     let results = map_records(registry, sink, &tables, &records::parse(&entries, test, sink)?)?;

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use oncesink::SinkError;
-use oncesink::plan::dry::RowEffect;
+use oncesink::internal::offline::RowEffect;
 use oncesink::value::{self, Decimal};
 use serde_json::json;
 use serde_json::value::RawValue;

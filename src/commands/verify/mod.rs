@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use clap::Args;
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::SinkSection;
-use oncesink::verify::{
+use oncesink::internal::verify::{
     MismatchCounts, OffsetRange, RepairOptions, SinkReport, VerifiableDatabase, Verification, VerifyOutcome,
     VerifyRequest,
 };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use oncesink::command_hints::command;
-use oncesink::verify::{
+use oncesink::internal::verify::{
     MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
     VerificationGap, VerifyOutcome,
 };

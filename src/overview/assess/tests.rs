@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use oncesink::kafka::{GroupMember, GroupMembers, PartitionBounds, TopicState};
+use oncesink::internal::kafka::{GroupMember, GroupMembers, PartitionBounds, TopicState};
 
 use super::*;
 use crate::overview::databases::bare_row;

@@ -23,7 +23,7 @@ pub(crate) fn run(input: &[u8]) {
     let _ = oncesink::plan::expand(keys["table"].as_str().unwrap_or("${topic}"), TOPIC);
     let batch = Batch::new(vec![part(lines)]);
 
-    if let Ok(tables) = oncesink_postgres::of_every_type(config.clone(), TOPIC) {
+    if let Ok(tables) = oncesink_postgres::internal::of_every_type(config.clone(), TOPIC) {
         check::<oncesink::postgres::Postgres, _>(
             &tables,
             tables.mappings().encode(&batch),
@@ -31,10 +31,10 @@ pub(crate) fn run(input: &[u8]) {
             config.mode(),
         );
     }
-    if let Ok(tables) = oncesink_mysql::of_every_type(config.clone(), TOPIC) {
+    if let Ok(tables) = oncesink_mysql::internal::of_every_type(config.clone(), TOPIC) {
         check::<oncesink::mysql::Mysql, _>(&tables, tables.mappings().encode(&batch), &batch, config.mode());
     }
-    if let Ok(tables) = oncesink_sqlite::of_every_type(config.clone(), TOPIC) {
+    if let Ok(tables) = oncesink_sqlite::internal::of_every_type(config.clone(), TOPIC) {
         check::<oncesink::sqlite::Sqlite, _>(
             &tables,
             tables.mappings().encode(&batch),

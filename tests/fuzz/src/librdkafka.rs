@@ -4,7 +4,7 @@
 //! (`name=value`, a line each) or `topics` (names and patterns, and behind an empty line the names that a cluster has).
 
 use oncesink::Topics;
-use oncesink::kafka::{ConsumerSettings, check_property, offline};
+use oncesink::internal::kafka::{ConsumerSettings, check_property, offline};
 
 pub(crate) fn run(input: &[u8]) {
     let end = input.iter().position(|byte| *byte == b'\n').unwrap_or(input.len());

@@ -1,7 +1,7 @@
 //! The stored form of events, and the manual's statement for pruning them.
 
+use oncesink::internal::store::events::{Event, EventKind, EventPurpose, TableAccess};
 use oncesink::position::Interval;
-use oncesink::store::events::{Event, EventKind, EventPurpose, TableAccess};
 use oncesink_test_support::kafka::Record;
 
 use crate::harness::{TestDatabase, TestPipeline, on_all};

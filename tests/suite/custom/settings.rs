@@ -42,7 +42,7 @@ async fn invalid_settings_are_refused_without_showing_a_password() {
 #[test]
 fn a_client_that_cannot_be_created_does_not_show_the_value() {
     let properties = [("sasl.pasword".to_owned(), "hunter2".to_owned())].into();
-    let error = oncesink::kafka::Monitor::new(&properties).map(drop).unwrap_err().to_string();
+    let error = oncesink::internal::kafka::Monitor::new(&properties).map(drop).unwrap_err().to_string();
     assert!(error.contains("sasl.pasword") && !error.contains("hunter2"), "{error}");
 }
 

@@ -1,6 +1,7 @@
 //! `docs/reference/metrics.md` lists exactly the metrics that the code defines.
 
-use oncesink::metrics::{Metric, MetricKind, catalog};
+use oncesink::internal::metrics::catalog;
+use oncesink::metrics::{Metric, MetricKind};
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/reference/metrics.md";

@@ -19,7 +19,7 @@ use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity
 use oncesink::{
     BadRecord, Batch, Class, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition, async_trait,
 };
-use oncesink_engine::attempt::{PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt};
+use oncesink_engine::internal::attempt::{PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt};
 use oncesink_test_support::unique;
 
 /// A record that has no offset yet.

@@ -4,12 +4,12 @@
 use std::error::Error;
 use std::fmt::Write as _;
 
-use oncesink::config::{
-    Config, Environment, LibrdkafkaValidator, ResolvedConfig, Secret, SupportedKindsAndProperties,
-};
+use oncesink::SinkSettings;
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, Secret, SupportedKindsAndProperties};
+use oncesink::internal::config::ResolvedConfig;
+use oncesink::internal::kafka;
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::Store;
-use oncesink::{SinkSettings, kafka};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;

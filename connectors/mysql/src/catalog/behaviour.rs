@@ -3,9 +3,9 @@
 //! The server lists triggers only for an account with the TRIGGER privilege. For any other account, every
 //! table is written in the order that a trigger would need.
 
-use oncesink_sql::definition;
-use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::sink::TableBehaviour;
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::dialect::MYSQL;
+use oncesink_sql::internal::sink::TableBehaviour;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 

@@ -1,9 +1,9 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server. It
 //! assumes MySQL and the character set utf8mb4.
 
+use oncesink_sql::internal::dialect::MYSQL;
+use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 use oncesink_sql::plan::AcceptedValueKind;
-use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::{ColumnType, Table, UniqueIndex};
 use crate::value::WireType;

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
+use oncesink_sql::internal::time_zone::SessionZone;
 use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::charset::{Charset, Collation, CollationEquality};
 

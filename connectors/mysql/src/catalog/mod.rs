@@ -18,11 +18,11 @@ mod triggers;
 pub(crate) mod unique;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::sink::TableBehaviour;
+use oncesink_sql::internal::time_zone::SessionZone;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::replica::TableObject;
-use oncesink_sql::plan::time_zone::SessionZone;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
-use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 

@@ -1,6 +1,6 @@
 //! Finds the triggers that see only new rows. An account without the TRIGGER privilege finds none.
 
-use oncesink_sql::plan::replica::TableObject;
+use oncesink_sql::internal::replica::TableObject;
 use sqlx::Row;
 
 use super::Table;

@@ -1,8 +1,8 @@
 //! Finds the columns that a statement can name for a row that omits them, with the same result as if it did
 //! not name them. Rows with different sets of such columns can share a statement.
 
-use oncesink_sql::definition;
-use oncesink_sql::plan::dialect::MYSQL;
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::dialect::MYSQL;
 
 use super::{ColumnType, Table};
 use crate::quote;

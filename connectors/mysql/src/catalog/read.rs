@@ -350,9 +350,9 @@ async fn refuse_unreplicated(tx: &mut Tx, table: &Table, needs: RequiredOperatio
          multi-primary group. Remove the ON DELETE and ON UPDATE actions, or use single-primary mode"
             .to_owned()
     } else {
-        let column = plan::dry::generated_key(
+        let column = oncesink_sql::internal::offline::generated_key(
             table.columns.iter().map(|column| column.name.as_str()),
-            &plan::dialect::MYSQL,
+            &oncesink_sql::internal::dialect::MYSQL,
         );
         format!(
             "has no primary key, which Group Replication requires. Run: ALTER TABLE {name} ADD COLUMN {column}"

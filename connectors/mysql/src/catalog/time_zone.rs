@@ -3,10 +3,10 @@
 //! Invariant: an instant is sent as a local time only if the server has the same rules for the zone as we do.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::definition;
-use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::plan::replica::TableObject;
-use oncesink_sql::plan::time_zone::{Computation, SessionZone};
+use oncesink_sql::internal::definition;
+use oncesink_sql::internal::dialect::MYSQL;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::time_zone::{Computation, SessionZone};
 use sqlx::{Executor, Row};
 
 use super::omissions::Omissions;

@@ -8,8 +8,8 @@
 use std::collections::HashSet;
 
 use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind};
 use oncesink_sql::plan;
-use oncesink_sql::plan::dialect::{MYSQL, SqlToken, SqlTokenKind};
 use sqlx::Row;
 
 use super::Table;

@@ -78,7 +78,7 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
 }
 
 /// Reads the partition columns from the `PARTITION BY` clause of the table's definition.
-fn partitioning(table: &Table) -> plan::Partitioning {
+fn partitioning(table: &Table) -> oncesink_sql::internal::Partitioning {
     // The clause starts a line after the table options. Line breaks in comments are escaped.
     let starts_clause = |line: &&str| {
         line.trim_start_matches(|c: char| "/*! ".contains(c) || c.is_ascii_digit())
@@ -94,7 +94,7 @@ fn partitioning(table: &Table) -> plan::Partitioning {
     };
     let columns =
         table.columns.iter().map(|column| column.name.clone()).filter(|name| is_used(name)).collect();
-    plan::Partitioning { columns, forbids_unique_index: false }
+    oncesink_sql::internal::Partitioning { columns, forbids_unique_index: false }
 }
 
 pub(super) fn check_accepted(

@@ -3,10 +3,11 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::store::operator_rules::{OffsetsTableProblem, StoreCheckReport, StoreCheckWithCause};
-use oncesink_sql::bookkeeping::{self, needed};
-use oncesink_sql::offsets::{self, OwnTableNames};
-use oncesink_sql::url_parameters::unused_note;
+use oncesink_engine::internal::store::{OffsetsTableProblem, StoreCheckWithCause};
+use oncesink_engine::store::operator_rules::StoreCheckReport;
+use oncesink_sql::internal::bookkeeping::{self, needed};
+use oncesink_sql::internal::offsets::{self, OwnTableNames};
+use oncesink_sql::internal::url_parameters::unused_note;
 use sqlx::{Executor, MySqlConnection};
 
 use super::control_transaction::ControlTransaction;

@@ -4,7 +4,8 @@
 //! key"), so we write our own from the number, table, column and constraint. An unknown message is cut at its
 //! first quote, and is replaced as a whole when the error comes from writing records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
+use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
@@ -63,7 +64,7 @@ pub(crate) fn classify_error(number: u16, state: &str, text: &str) -> Failure {
         None => text.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
     };
     let mut failure = Failure::new(class, format!("{message} (error {number}){}", fix(number)));
-    failure.source = Some(Box::new(oncesink_engine::FailureCause::ErrorNumber(number)));
+    failure.source = Some(Box::new(oncesink_engine::internal::FailureCause::ErrorNumber(number)));
     failure.sql_state = (!state.is_empty()).then(|| state.to_owned());
     failure.session_alive = !ends_the_session(number);
     if class == Class::BadRecord {

@@ -5,7 +5,7 @@
 
 use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
-use oncesink_sql::bookkeeping;
+use oncesink_sql::internal::bookkeeping;
 use sqlx::{MySql, QueryBuilder};
 
 use super::advance::storable;

@@ -9,9 +9,9 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use oncesink_engine::ca_file::{CaFile, ConnectError};
-use oncesink_engine::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::internal::ca_file::{CaFile, ConnectError};
+use oncesink_engine::internal::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{ConnectOptions, MySqlConnection};
 

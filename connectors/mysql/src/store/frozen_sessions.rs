@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Failure, TopicPartition};
-use oncesink_sql::pool::Purpose;
+use oncesink_sql::internal::pool::Purpose;
 use sqlx::Executor;
 use tracing::{debug, warn};
 

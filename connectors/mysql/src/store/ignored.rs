@@ -11,7 +11,8 @@ use std::borrow::Cow;
 use std::error::Error;
 use std::fmt;
 
-use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
+use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::{DatabaseError, ErrorKind};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};

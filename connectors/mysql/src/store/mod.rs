@@ -29,8 +29,7 @@ pub use session::{Session, SessionId};
 mod control_transaction;
 mod outbox;
 pub(crate) mod replication;
-#[doc(hidden)]
-pub use replication::requires_primary_key;
+pub(crate) use replication::requires_primary_key;
 mod row_size;
 
 pub(crate) mod script;
@@ -54,9 +53,7 @@ mod tables;
 
 mod check;
 
-mod storage;
-#[doc(hidden)]
-pub use storage::{TableDurability, storage_of};
+pub(crate) mod storage;
 
 pub(crate) mod classify;
 
@@ -64,30 +61,31 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use oncesink_engine::internal::FailureCause;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{
-    CommitFailure, DeadLetter, Failure, FailureCause, Isolation, SinkSettings, Statements, TopicPartition,
+    CommitFailure, DeadLetter, Failure, Isolation, SinkSettings, Statements, TopicPartition,
 };
-use oncesink_sql::hosts::CurrentPrimary;
-use oncesink_sql::offsets::OwnTableNames;
-use oncesink_sql::plan::time_zone::SessionZone;
-use oncesink_sql::pool::{PoolMember, Purpose};
-use oncesink_sql::{bookkeeping, offsets};
+use oncesink_sql::internal::bookkeeping;
+use oncesink_sql::internal::hosts::CurrentPrimary;
+use oncesink_sql::internal::offsets::{self, OwnTableNames};
+use oncesink_sql::internal::pool::{PoolMember, Purpose};
+use oncesink_sql::internal::time_zone::SessionZone;
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::frozen_sessions::RowLockHolders;
 use self::sharing::MysqlDriver;
 
-// These names were released, and must keep working.
+// Earlier versions documented these paths, so they must keep working.
 #[doc(hidden)]
-pub use self::{ServerInfo as Server, TableDurability as Storage};
-// With a second export, the compiler would use this name in its messages.
+pub use self::storage::storage_of;
+
 #[doc(hidden)]
-pub type Sql = SqlExecutor;
+pub use crate::released::store::*;
 
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {

@@ -4,7 +4,7 @@
 //! truncate it.
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 
 use super::tables::DIALECT;
 

@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
 use oncesink_engine::relay::{Event, EventPage, LedgerEntry};
-use oncesink_sql::offsets::{OwnTableNames, ResultRow};
-use oncesink_sql::outbox::{
+use oncesink_sql::internal::offsets::{OwnTableNames, ResultRow};
+use oncesink_sql::internal::outbox::{
     OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerFilledOutbox,
 };
 use sqlx::mysql::MySqlRow;

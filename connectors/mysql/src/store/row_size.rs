@@ -3,7 +3,7 @@
 //!
 //! Invariant: the size is never overestimated, so that `check` accepts every table that the server accepts.
 
-use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType};
+use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType};
 
 /// The most that MySQL keeps of a value within the row, if the value can be moved to another page.
 const INLINE_MAX: usize = 40;
@@ -71,8 +71,8 @@ impl RowSizeRules {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::plan::dialect::MYSQL;
-    use oncesink_sql::plan::dry;
+    use oncesink_sql::internal::dialect::MYSQL;
+    use oncesink_sql::internal::offline;
 
     use super::*;
 
@@ -92,7 +92,7 @@ mod tests {
             let is_refused = |count: usize| {
                 let columns: Vec<String> = (0..count).map(|nth| format!("c{nth} {of}")).collect();
                 let sql = format!("CREATE TABLE t ({})", columns.join(", "));
-                let table = &dry::tables(&sql, "", &MYSQL).unwrap()[0];
+                let table = &offline::tables(&sql, "", &MYSQL).unwrap()[0];
                 RowSizeRules { is_mariadb, page_size: 16_384 }.excess(table, is_new).is_some()
             };
             assert!(!is_refused(most) && is_refused(most + 1), "{of} {is_mariadb} {is_new}");

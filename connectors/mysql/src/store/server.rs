@@ -3,7 +3,7 @@
 //! Invariant: a server that is older than our SQL requires is rejected.
 
 use oncesink_engine::Failure;
-use oncesink_sql::plan::time_zone::{DatabaseZone, SessionZone};
+use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
 
 /// The facts about a MySQL or MariaDB server that a session read when it connected.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
-use oncesink_engine::store::ServerCapacity;
-use oncesink_sql::pool::{Driver, Lease, Purpose};
+use oncesink_engine::internal::store::ServerCapacity;
+use oncesink_sql::internal::pool::{Driver, Lease, Purpose};
 use sqlx::mysql::MySqlConnectOptions;
 use sqlx::{Connection, Executor, MySqlConnection, Row};
 

@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream, Stream, StreamExt, TryStreamExt};
 use futures_util::{FutureExt, TryFutureExt};
 use oncesink_engine::Failure;
-use oncesink_engine::custom_sink::copy_failure;
+use oncesink_engine::internal::custom_sink::copy_failure;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 

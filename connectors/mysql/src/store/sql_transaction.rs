@@ -4,11 +4,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::FailureCause;
 use oncesink_engine::tables::TableAlteration;
-use oncesink_engine::{Class, Failure, FailureCause};
-use oncesink_sql::offsets::{Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id};
-use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::plan::dry::{self, FEWER_COLUMNS};
+use oncesink_engine::{Class, Failure};
+use oncesink_sql::internal::dialect::MYSQL;
+use oncesink_sql::internal::offline::{self, FEWER_COLUMNS};
+use oncesink_sql::internal::offsets::{
+    Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id,
+};
 use sqlx::{Executor, Row};
 
 use super::classify;
@@ -172,7 +175,7 @@ impl ControlTransaction {
                 Err(error) => return Err(error.into()),
             }
         }
-        let tables = dry::tables(&(sql + &alteration.sql), "", &MYSQL).unwrap_or_default();
+        let tables = offline::tables(&(sql + &alteration.sql), "", &MYSQL).unwrap_or_default();
         let excess = tables.first().and_then(|table| server.excess(table, alteration.creates));
         Ok(excess.map(|(size, limit)| {
             format!("a row could take {size} bytes, and InnoDB needs fewer than {limit}; {FEWER_COLUMNS}")

@@ -1,4 +1,4 @@
-//! The MySQL dialect and transactions for the shared statements in [`oncesink_sql::offsets`].
+//! The MySQL dialect and transactions for the shared statements in [`oncesink_sql::internal::offsets`].
 //!
 //! Text values are written as hexadecimal literals. A list of any length then takes one round trip and no
 //! entry in the prepared statement cache. The values are also compared byte by byte, whatever the
@@ -11,11 +11,13 @@ use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Failure, Statements};
-use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::inbox::InboxSql;
-use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
-use oncesink_sql::plan::time_zone::DatabaseZone;
-use oncesink_sql::pool::Purpose;
+use oncesink_sql::internal::bookkeeping::Migrations;
+use oncesink_sql::internal::offsets::inbox::InboxSql;
+use oncesink_sql::internal::offsets::{
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore,
+};
+use oncesink_sql::internal::pool::Purpose;
+use oncesink_sql::internal::time_zone::DatabaseZone;
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
@@ -44,7 +46,7 @@ pub(super) const DIALECT: Dialect = Dialect {
         // Access to the table, or to its database, is denied.
         [1142, 1044]
             .into_iter()
-            .any(|number| failure.has_cause(oncesink_engine::FailureCause::ErrorNumber(number)))
+            .any(|number| failure.has_cause(oncesink_engine::internal::FailureCause::ErrorNumber(number)))
     },
 };
 

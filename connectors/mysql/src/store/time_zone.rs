@@ -5,7 +5,7 @@
 //! `UTC_TIMESTAMP` or go through [`ServerInfo::in_utc`].
 
 use oncesink_engine::Failure;
-use oncesink_sql::plan::time_zone::{DatabaseZone, SessionZone};
+use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
 use sqlx::{Executor, MySqlConnection};
 
 use super::{ServerInfo, Tx, classify};
@@ -62,7 +62,7 @@ pub(super) async fn require_known(
 }
 
 impl Tx {
-    /// See [`oncesink_sql::offsets::SqlStore::other_time_zone`].
+    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`].
     pub(crate) fn other_time_zone(&self) -> Option<DatabaseZone> {
         self.server().database_zone.clone().filter(|_| self.server().time_zone.is_none())
     }

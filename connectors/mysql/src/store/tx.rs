@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 use uuid::Uuid;

@@ -7,9 +7,9 @@
 
 use std::time::Duration;
 
-use oncesink_engine::config::address;
-use oncesink_sql::plan::time_zone::SessionZone;
-use oncesink_sql::url_parameters::{self, boolean};
+use oncesink_engine::internal::config::address;
+use oncesink_sql::internal::time_zone::SessionZone;
+use oncesink_sql::internal::url_parameters::{self, boolean};
 
 /// The values of `ssl-mode`, from the weakest to the strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 //! server never rounds.
 
 use oncesink_engine::Reason;
-use oncesink_sql::plan::time_zone::SessionZone;
+use oncesink_sql::internal::time_zone::SessionZone;
 pub(super) use oncesink_sql::value::time_text::time_of_day;
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, time_text};
 

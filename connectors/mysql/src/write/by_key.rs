@@ -6,7 +6,7 @@
 //! mapping has SQL expressions. A delete uses `WHERE key IN (...)`. If the server would scan the whole table
 //! for a list of keys, each key gets its own statement.
 
-use oncesink_sql::sink::{Operation, StepRow};
+use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
 use crate::sink::TableChanges;

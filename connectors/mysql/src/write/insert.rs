@@ -6,8 +6,8 @@
 //! REPLACE is not used, because it deletes the existing row. The syntax must work on both MySQL 8 and
 //! MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
+use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
-use oncesink_sql::sink::StepRow;
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
 use crate::catalog::{UniqueIndex, unique};

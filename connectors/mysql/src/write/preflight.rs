@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::{Class, Failure};
+use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Table as _;
-use oncesink_sql::sink::Operation;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row as _};
 

@@ -1,8 +1,9 @@
 //! Checks the replies to a script, and describes the error that has ended it.
 
-use oncesink_engine::{Failure, FailureCause};
+use oncesink_engine::Failure;
+use oncesink_engine::internal::FailureCause;
+use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::{RecordPosition, Table as _};
-use oncesink_sql::sink::{MissingRow, Operation};
 use sqlx::Row;
 
 use super::insert;

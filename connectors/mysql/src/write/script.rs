@@ -8,8 +8,8 @@
 //! `SELECT ... FOR UPDATE`, an UPDATE and an INSERT.
 
 use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_sql::internal::sink::{MissingRow, Operation, StepRow};
 use oncesink_sql::plan::{Mode, Table as _};
-use oncesink_sql::sink::{MissingRow, Operation, StepRow};
 use oncesink_sql::statement::Statement;
 
 use super::preflight::IndexedOperations;

@@ -5,9 +5,9 @@
 
 use std::fmt::{self, Write};
 
-use oncesink_sql::plan::dialect::MYSQL_TEXT_FUNCTIONS;
-use oncesink_sql::plan::text_version;
-use oncesink_sql::sink::StepRow;
+use oncesink_sql::internal::dialect::MYSQL_TEXT_FUNCTIONS;
+use oncesink_sql::internal::sink::StepRow;
+use oncesink_sql::internal::text_version;
 
 use crate::catalog::{ColumnType, Table};
 use crate::sink::TableChanges;

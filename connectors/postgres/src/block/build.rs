@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_sql::sink::{Operation, StepRow};
+use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::values::{NULL, OMITTED, Values};
 use super::{Block, Input, StepStatement};

@@ -15,7 +15,7 @@ mod values;
 
 use std::sync::Arc;
 
-use oncesink_sql::sink::{MissingRow, Operation};
+use oncesink_sql::internal::sink::{MissingRow, Operation};
 
 pub(crate) use build::BlockBuilder;
 pub(crate) use text::without_wrapper;

@@ -1,7 +1,7 @@
 //! Sends a block, and collects the missing rows that it reports.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::sink::MissingRow;
+use oncesink_sql::internal::sink::MissingRow;
 use sqlx::postgres::PgDatabaseError;
 use sqlx::{Executor, Row};
 

@@ -1,6 +1,6 @@
 //! Reads what a table and its partitions can observe of the statements that write it.
 
-use oncesink_sql::plan::dialect::POSTGRES;
+use oncesink_sql::internal::dialect::POSTGRES;
 use sqlx::Row;
 
 use super::Table;

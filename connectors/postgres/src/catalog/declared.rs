@@ -1,7 +1,7 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server.
 
-use oncesink_sql::plan::dialect::POSTGRES;
-use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
+use oncesink_sql::internal::dialect::POSTGRES;
+use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::kind::BUILT_IN;
 use super::{ColumnType, MoneyFormat, NumericBounds, ScalarType, ServerParsedType, Table, TextSyntax};

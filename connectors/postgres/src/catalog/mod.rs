@@ -20,10 +20,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::sink::TableBehaviour;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
-use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
@@ -94,7 +94,7 @@ pub struct Table {
     /// The columns of each unique index that is not partial, deferrable or on an expression.
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
-    pub(crate) partitioning: plan::Partitioning,
+    pub(crate) partitioning: oncesink_sql::internal::Partitioning,
     /// The columns with a nondeterministic collation, under which different strings can be equal.
     pub(crate) nondeterministic: Vec<String>,
     /// The columns of the primary key.

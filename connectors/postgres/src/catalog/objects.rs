@@ -1,6 +1,6 @@
 //! Reads the objects of a table that can make it a wrong copy of its source.
 
-use oncesink_sql::plan::replica::TableObject;
+use oncesink_sql::internal::replica::TableObject;
 
 use super::Table;
 use crate::store::Tx;

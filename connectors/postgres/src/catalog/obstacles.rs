@@ -1,7 +1,7 @@
 //! Finds the policies and the types that our role lacks, and the triggers that see only new rows. The result does
 //! not depend on the mapping, because the mappings of a table share its description.
 
-use oncesink_sql::plan::replica::{SqlCommand, TableObject};
+use oncesink_sql::internal::replica::{SqlCommand, TableObject};
 
 use super::Table;
 use crate::quote;

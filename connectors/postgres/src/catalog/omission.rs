@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use oncesink_sql::plan::dialect::POSTGRES;
+use oncesink_sql::internal::dialect::POSTGRES;
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;

@@ -1,8 +1,8 @@
 //! Reads the SQL that a table evaluates for a row, if other clients evaluate it in another time zone.
 
 use oncesink_engine::SinkError;
-use oncesink_sql::plan::replica::TableObject;
-use oncesink_sql::plan::time_zone::Computation;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::time_zone::Computation;
 
 use super::Table;
 use crate::store::Tx;

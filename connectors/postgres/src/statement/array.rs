@@ -1,6 +1,6 @@
 //! Passes rows to a statement as one binary array for each column.
 
-use oncesink_sql::sink::StepRow;
+use oncesink_sql::internal::sink::StepRow;
 
 use super::{BinaryParameter, BoundStatement, StatementReuse};
 use crate::catalog::Table;

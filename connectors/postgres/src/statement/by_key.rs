@@ -3,8 +3,8 @@
 //! Upserts use ON CONFLICT, which always probes the index. MERGE can choose another plan for a source without
 //! statistics, and is not safe against concurrent inserts.
 
-use oncesink_sql::plan::dialect::POSTGRES_TEXT_FUNCTIONS;
-use oncesink_sql::plan::text_version;
+use oncesink_sql::internal::dialect::POSTGRES_TEXT_FUNCTIONS;
+use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
 use super::{ARRAY_ROWS_MAX, RowSource, WriteStatement, expression, single_row};

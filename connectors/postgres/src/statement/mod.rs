@@ -13,8 +13,8 @@ pub(crate) mod single_row;
 
 pub(crate) use array::{RowSource, append_cell};
 
+use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
-use oncesink_sql::sink::{MissingRow, Operation};
 
 use crate::sink::{Run, Step};
 

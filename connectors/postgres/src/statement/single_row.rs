@@ -3,8 +3,8 @@
 //! Invariant: rows with different columns share a statement only if it has the same effect for each of them
 //! as a statement that names just its own columns.
 
+use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
-use oncesink_sql::sink::Operation;
 
 use super::{by_key, insert};
 use crate::catalog::Table;

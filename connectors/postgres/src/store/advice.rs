@@ -2,7 +2,7 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::entries::TargetCheck;
-use oncesink_sql::url_parameters::unused_note;
+use oncesink_sql::internal::url_parameters::unused_note;
 use sqlx::postgres::PgSslMode;
 
 use super::control_transaction::ControlTransaction;

@@ -1,9 +1,10 @@
 //! The startup checks that oncesink's tables exist, have the right form, are durable and are accessible.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{StoreCheckReport, StoreCheckWithCause};
-use oncesink_sql::bookkeeping::{self, needed};
-use oncesink_sql::offsets::{self, OwnTableNames};
+use oncesink_engine::internal::store::StoreCheckWithCause;
+use oncesink_engine::store::operator_rules::StoreCheckReport;
+use oncesink_sql::internal::bookkeeping::{self, needed};
+use oncesink_sql::internal::offsets::{self, OwnTableNames};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{PgConnection, Row};
 

@@ -6,7 +6,8 @@
 //! constraint. The message of an error with an unknown cause is replaced if the error comes from writing
 //! records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
+use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 

@@ -7,9 +7,9 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::ca_file::ConnectError;
+use oncesink_engine::internal::ca_file::ConnectError;
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::postgres::{PgConnectOptions, PgRow};
 use sqlx::{Connection, Executor, PgConnection, Row};
 

@@ -1,6 +1,6 @@
 //! Explains why a connection could not be opened.
 
-use oncesink_engine::ca_file::ConnectError;
+use oncesink_engine::internal::ca_file::ConnectError;
 use oncesink_engine::{Class, Failure};
 use sqlx::postgres::PgConnectOptions;
 

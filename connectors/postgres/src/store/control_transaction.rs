@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{Executor, PgConnection};
 
 use super::session::{Session, SessionId};

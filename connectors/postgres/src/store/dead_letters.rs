@@ -5,7 +5,7 @@
 
 use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
-use oncesink_sql::bookkeeping;
+use oncesink_sql::internal::bookkeeping;
 
 use super::tx::{RECORD_TIMESTAMP, Tx, blame_connector, storable};
 

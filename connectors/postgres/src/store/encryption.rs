@@ -8,9 +8,9 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use oncesink_engine::ca_file::{CaFile, ConnectError};
-use oncesink_engine::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::internal::ca_file::{CaFile, ConnectError};
+use oncesink_engine::internal::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
 

@@ -9,7 +9,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use oncesink_sql::pool::Purpose;
+use oncesink_sql::internal::pool::Purpose;
 use sqlx::Row;
 use tracing::{debug, warn};
 

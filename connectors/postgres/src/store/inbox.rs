@@ -1,10 +1,10 @@
-//! The Postgres-specific SQL for the inbox table. See [`oncesink_sql::offsets::inbox`].
+//! The Postgres-specific SQL for the inbox table. See [`oncesink_sql::internal::offsets::inbox`].
 
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::OwnTableNames;
-use oncesink_sql::offsets::inbox::{COLUMNS, InboxSql, PRIVILEGES, TABLE};
-use oncesink_sql::offsets::optional_table::OptionalTable;
+use oncesink_sql::internal::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::inbox::{COLUMNS, InboxSql, PRIVILEGES, TABLE};
+use oncesink_sql::internal::offsets::optional_table::OptionalTable;
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;

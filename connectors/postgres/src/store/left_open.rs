@@ -4,7 +4,7 @@
 //! The value of a variable that may hold a secret must never be shown.
 
 use oncesink_engine::config::Environment;
-use oncesink_engine::config::address::UrlParts;
+use oncesink_engine::internal::config::address::UrlParts;
 
 /// Each setting, with the URL parameters that set it and its environment variables in order of precedence.
 const PARTS: [(&str, &[&str], &[&str]); 9] = [

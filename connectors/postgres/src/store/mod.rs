@@ -9,8 +9,6 @@ mod unnamed;
 pub use config::{PostgresConfig, Timeouts};
 
 mod left_open;
-#[doc(hidden)]
-pub use left_open::left_open;
 
 mod names;
 mod operable;
@@ -50,9 +48,7 @@ mod settle;
 
 mod tables;
 
-mod storage;
-#[doc(hidden)]
-pub use storage::{TableDurability, storage_of};
+pub(crate) mod storage;
 
 mod advice;
 mod check;
@@ -67,11 +63,11 @@ use oncesink_engine::store::{
     translate_errors_of,
 };
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition};
-use oncesink_sql::hosts::CurrentPrimary;
-use oncesink_sql::offsets::OwnTableNames;
-use oncesink_sql::plan::time_zone::SessionZone;
-use oncesink_sql::pool::{PoolMember, Purpose};
-use oncesink_sql::{bookkeeping, offsets};
+use oncesink_sql::internal::bookkeeping;
+use oncesink_sql::internal::hosts::CurrentPrimary;
+use oncesink_sql::internal::offsets::{self, OwnTableNames};
+use oncesink_sql::internal::pool::{PoolMember, Purpose};
+use oncesink_sql::internal::time_zone::SessionZone;
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
@@ -80,9 +76,14 @@ use self::session_settings::SessionSettings;
 use self::sharing::PostgresDriver;
 use self::tables::DIALECT;
 
-// This name was released, and must keep working.
+// Earlier versions documented these paths, so they must keep working.
 #[doc(hidden)]
-pub use self::TableDurability as Storage;
+pub use self::left_open::left_open;
+#[doc(hidden)]
+pub use self::storage::storage_of;
+
+#[doc(hidden)]
+pub use crate::released::store::*;
 
 /// Stores the offsets of one consumer group in a Postgres database.
 pub struct Postgres {

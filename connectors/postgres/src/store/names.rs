@@ -69,7 +69,7 @@ pub(super) fn fnv1a(bytes: &[u8]) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::offsets::OwnTableNames;
+    use oncesink_sql::internal::offsets::OwnTableNames;
 
     use super::super::tables::DIALECT;
     use super::*;

@@ -3,15 +3,14 @@
 use async_trait::async_trait;
 use oncesink_engine::config::{Environment, OptionalFeature, SinkSection};
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink_engine::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink_engine::relay::{Backlog, OutboxTableConfig};
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
-use oncesink_sql::offsets;
-use oncesink_sql::outbox::SqlOutbox;
+use oncesink_sql::internal::outbox::SqlOutbox;
+use oncesink_sql::internal::time_zone::SessionZone;
+use oncesink_sql::internal::{offsets, replica};
 use oncesink_sql::plan::capability::{self, Target};
-use oncesink_sql::plan::replica;
-use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::{Postgres, PostgresConfig};
 

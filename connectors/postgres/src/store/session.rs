@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use oncesink_engine::Statements;
-use oncesink_sql::offsets::OwnTableNames;
-use oncesink_sql::pool::Lease;
+use oncesink_sql::internal::offsets::OwnTableNames;
+use oncesink_sql::internal::pool::Lease;
 use sqlx::Connection;
 use uuid::Uuid;
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
-use oncesink_engine::store::ServerCapacity;
-use oncesink_sql::pool::{Driver, Purpose};
+use oncesink_engine::internal::store::ServerCapacity;
+use oncesink_sql::internal::pool::{Driver, Purpose};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{Connection, Executor, PgConnection};
 

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::TableAlteration;
-use oncesink_sql::offsets::{Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id};
+use oncesink_sql::internal::offsets::{
+    Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id,
+};
 use sqlx::Executor;
 
 use super::control_transaction::ControlTransaction;

@@ -1,4 +1,4 @@
-//! The Postgres dialect and transactions for the shared statements in [`oncesink_sql::offsets`].
+//! The Postgres dialect and transactions for the shared statements in [`oncesink_sql::internal::offsets`].
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -7,11 +7,13 @@ use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, Statements};
-use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::inbox::InboxSql;
-use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
-use oncesink_sql::plan::time_zone::DatabaseZone;
-use oncesink_sql::pool::Purpose;
+use oncesink_sql::internal::bookkeeping::Migrations;
+use oncesink_sql::internal::offsets::inbox::InboxSql;
+use oncesink_sql::internal::offsets::{
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore,
+};
+use oncesink_sql::internal::pool::Purpose;
+use oncesink_sql::internal::time_zone::DatabaseZone;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};

@@ -3,7 +3,7 @@
 //! Our own tables have only `timestamptz` columns, so every transaction can use the configured zone.
 
 use oncesink_engine::Failure;
-use oncesink_sql::plan::time_zone::{DatabaseZone, SessionZone};
+use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
 use sqlx::{Executor, PgConnection, Row};
 
 use super::session_settings::literal;
@@ -39,7 +39,7 @@ pub(super) fn setting(
 }
 
 impl Tx {
-    /// See [`oncesink_sql::offsets::SqlStore::other_time_zone`].
+    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`].
     pub(crate) async fn other_time_zone(&mut self) -> Result<Option<DatabaseZone>, sqlx::Error> {
         if !self.session.has_time_zone && self.session.database_zone.is_none() {
             self.session.database_zone = Some(database_zone(self.sql()).await?);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure};
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{Database, Executor, PgConnection, Row, TransactionManager};
 use uuid::Uuid;
 

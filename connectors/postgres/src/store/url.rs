@@ -5,8 +5,9 @@
 use std::str::FromStr;
 
 use oncesink_engine::Failure;
-use oncesink_engine::config::{Secret, address};
-use oncesink_sql::hosts;
+use oncesink_engine::config::Secret;
+use oncesink_engine::internal::config::address;
+use oncesink_sql::internal::hosts;
 use sqlx::ConnectOptions;
 use sqlx::postgres::PgConnectOptions;
 

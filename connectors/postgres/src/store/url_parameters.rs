@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use oncesink_engine::config::address;
-use oncesink_sql::url_parameters::{self, boolean};
+use oncesink_engine::internal::config::address;
+use oncesink_sql::internal::url_parameters::{self, boolean};
 
 /// The parameters that the driver understands.
 const DRIVER: [&str; 11] = [

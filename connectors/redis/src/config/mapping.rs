@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::config::parse_duration;
-use oncesink_engine::path::Path;
-use oncesink_mapping::extract::{Selection, ValueKind};
+use oncesink_engine::internal::config::parse_duration;
+use oncesink_engine::internal::path::Path;
+use oncesink_mapping::internal::extract::{Selection, ValueKind};
 use serde_json::{Map, Value, json};
 
 use super::{Command, DeleteOption, OperationOptions, Template};

@@ -5,7 +5,7 @@ mod template;
 
 use std::collections::BTreeMap;
 
-use oncesink_mapping::extract::Selection;
+use oncesink_mapping::internal::extract::Selection;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
-use oncesink_engine::config::address::UrlParts;
+use oncesink_engine::internal::config::address::UrlParts;
 use percent_encoding::percent_decode_str;
 use url::Url;
 

@@ -20,7 +20,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::config::{OptionalFeature, SinkSection};
-use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, EventIdCapacity, TargetCheck};
+use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
+use oncesink_engine::internal::entries::EventIdCapacity;
 
 use self::address::Address;
 use self::client::Client;

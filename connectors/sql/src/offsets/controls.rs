@@ -4,10 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::store::controls::{DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent};
-use oncesink_engine::store::events::EventKind;
+use oncesink_engine::internal::store::controls::{
+    DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
+};
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove};
-use oncesink_engine::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::{EventQuery, SqlStore, operator, pause, recent_events};

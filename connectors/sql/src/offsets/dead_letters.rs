@@ -4,13 +4,13 @@
 //! change `last_seen` or `attempts`, which record when a sink rejected the record.
 
 use async_trait::async_trait;
+use oncesink_engine::internal::store::events::{Event, EventKind};
+use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::letters::{
     DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
     OffsetHistory, REPLAYED, ReplayOperations,
 };
 use oncesink_engine::position::{Interval, after};
-use oncesink_engine::store::events::{Event, EventKind};
-use oncesink_engine::store::halts::HaltKind;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 

@@ -2,9 +2,9 @@
 //!
 //! Invariant: an event is written in the transaction that it describes, and is never changed.
 
+use oncesink_engine::internal::store::controls::{ALL_PARTITIONS, EventFilter, StoredEvent};
+use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::store::EventRow;
-use oncesink_engine::store::controls::{ALL_PARTITIONS, EventFilter, StoredEvent};
-use oncesink_engine::store::events::{Event, EventKind};
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Failure, TopicPartition};
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
-use oncesink_engine::store::events::{Event, EventKind};
+use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::events::Event;
-use oncesink_engine::store::pauses::PauseScope;
-use oncesink_engine::tables::TargetTable;
+use oncesink_engine::internal::store::events::Event;
+use oncesink_engine::internal::store::pauses::PauseScope;
+use oncesink_engine::internal::tables::TargetTable;
 
 use super::events::write_event;
 use super::statement::verbatim;

@@ -6,17 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::store::events::{EventKind, TableAccess};
+use oncesink_engine::internal::tables::{GroupTargetTable, TableOwners, TargetTable};
 use oncesink_engine::position::Interval;
-use oncesink_engine::store::events::{EventKind, TableAccess};
-use oncesink_engine::tables::{GroupTargetTable, Managed, TableAlteration, TableOwners, Tables, TargetTable};
+use oncesink_engine::tables::{Managed, TableAlteration, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
 use super::{SqlStore, SqlTransaction, table_owners};
-
-// This name was released, and must keep working.
-#[doc(hidden)]
-pub use self::SqlManagedTables as SqlTables;
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
 /// ALTER TABLE.

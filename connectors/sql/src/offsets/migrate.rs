@@ -9,7 +9,8 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use oncesink_engine::store::operator_rules::{OffsetMeaning, OffsetsTableProblem};
+use oncesink_engine::internal::store::OffsetsTableProblem;
+use oncesink_engine::store::operator_rules::OffsetMeaning;
 use oncesink_engine::{Class, Failure};
 
 use super::events::adoption_statement;

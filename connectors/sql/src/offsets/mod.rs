@@ -54,9 +54,5 @@ pub use self::survey::survey;
 pub use self::table_owners::table_id;
 pub use self::topics::{recorded, register};
 
-// This name was released, and must keep working.
-#[doc(hidden)]
-pub use self::SqlDeadLetterStore as SqlLetters;
-
 /// The maximum number of partitions or topics in one statement.
 const CHUNK: usize = 200;

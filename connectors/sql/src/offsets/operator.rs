@@ -10,13 +10,14 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::halts::TOO_MANY_BAD_RECORDS;
+use oncesink_engine::internal::store::{is_other_cluster, skipped_record, waits_at_record};
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
-use oncesink_engine::store::events::EventKind;
-use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
-    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, is_other_cluster, other_log, reset_all,
-    reset_one, resumed, skipped_record, standing, waits_at_record,
+    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, other_log, reset_all, reset_one, resumed,
+    standing,
 };
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;

@@ -6,7 +6,7 @@
 //! MySQL evaluates the assignments of an UPDATE from left to right. They are ordered so that none reads a
 //! column that an earlier one has changed.
 
-use oncesink_engine::store::events::EventKind;
+use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};

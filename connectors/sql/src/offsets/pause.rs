@@ -10,10 +10,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_engine::store::StoredState;
-use oncesink_engine::store::events::EventKind;
+use oncesink_engine::internal::store::StoredState;
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::pauses::{PauseScope, Pauses, stored_reason};
 use oncesink_engine::store::operator_rules::OffsetMove;
-use oncesink_engine::store::pauses::{PauseScope, Pauses, stored_reason};
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
@@ -26,7 +26,7 @@ use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 /// partitions.
 const ATTEMPTS: usize = 5;
 
-/// See [`OperatorControls::pause`](oncesink_engine::store::controls::OperatorControls::pause).
+/// See [`OperatorControls::pause`](oncesink_engine::internal::store::controls::OperatorControls::pause).
 pub(super) async fn pause<S: SqlStore>(
     store: &S,
     scopes: &[PauseScope],
@@ -166,7 +166,7 @@ async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Resul
     Ok(())
 }
 
-/// See [`OperatorControls::end_pauses`](oncesink_engine::store::controls::OperatorControls::end_pauses).
+/// See [`OperatorControls::end_pauses`](oncesink_engine::internal::store::controls::OperatorControls::end_pauses).
 pub(super) async fn end_pauses<S: SqlStore>(
     store: &S,
     scopes: &[PauseScope],

@@ -90,7 +90,9 @@ macro_rules! with_shared_methods {
                     Ok(Self::preflight_with_cause(self).await?.0)
                 }
 
-                async fn preflight_with_cause(&self) -> Result<rules::StoreCheckWithCause, engine::Failure> {
+                async fn preflight_with_cause(
+                    &self,
+                ) -> Result<engine::internal::store::StoreCheckWithCause, engine::Failure> {
                     Self::preflight_with_cause(self).await
                 }
 
@@ -112,7 +114,7 @@ macro_rules! with_shared_methods {
                     Ok(Box::new($crate::offsets::SqlDeadLetterStore(self)))
                 }
 
-                fn controls(&self) -> Option<Box<dyn engine::store::controls::OperatorControls + '_>> {
+                fn controls(&self) -> Option<Box<dyn engine::internal::store::controls::OperatorControls + '_>> {
                     Some(Box::new($crate::offsets::SqlOperatorControls(self)))
                 }
 

@@ -12,7 +12,7 @@ use oncesink_engine::tables::TableAlteration;
 
 use super::inbox::InboxSql;
 use super::{Dialect, OwnTableNames, QueryParameter, ResultRow};
-use crate::plan::time_zone::DatabaseZone;
+use oncesink_mapping::internal::time_zone::DatabaseZone;
 
 /// A store that keeps its offsets in SQL tables.
 #[async_trait]

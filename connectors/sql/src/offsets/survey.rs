@@ -4,9 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW};
-use oncesink_engine::store::controls::EventFilter;
-use oncesink_engine::store::events::{EventKind, EventPurpose};
+use oncesink_engine::internal::observer::{
+    DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW,
+};
+use oncesink_engine::internal::store::controls::EventFilter;
+use oncesink_engine::internal::store::events::{EventKind, EventPurpose};
 use oncesink_engine::{Failure, command_hints};
 
 use super::pause::pauses_by_group;

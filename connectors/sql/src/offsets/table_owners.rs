@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::store::StoredSinkName;
+use oncesink_engine::internal::store::events::{Event, EventKind};
+use oncesink_engine::internal::tables::{GroupTargetTable, TableOwners};
 use oncesink_engine::position::Interval;
-use oncesink_engine::store::StoredSinkName;
-use oncesink_engine::store::events::{Event, EventKind};
-use oncesink_engine::tables::{GroupTargetTable, TableOwners};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event_of_group};

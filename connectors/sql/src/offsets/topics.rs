@@ -7,8 +7,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::position::StartPolicy;
-use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::store::{Starts, TopicIdentity};
 use oncesink_engine::{Failure, TopicPartition};

@@ -12,11 +12,11 @@ mod records;
 mod replaced_logs;
 mod tables;
 
+use oncesink_engine::internal::store::events::Event;
+pub use oncesink_engine::internal::verify::TopicRangeReader;
 use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
-use oncesink_engine::store::events::Event;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
-pub use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, Origin, TopicPartition};
 pub use oncesink_mapping::internal::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 

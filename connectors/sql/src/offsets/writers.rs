@@ -11,10 +11,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::StoredSinkName;
-use oncesink_engine::store::events::{Event, EventKind, TableAccess};
-use oncesink_engine::store::pauses::PauseScope;
-use oncesink_engine::tables::{DEFAULT_HANDLER_TARGET, TableOwners};
+use oncesink_engine::internal::store::StoredSinkName;
+use oncesink_engine::internal::store::events::{Event, EventKind, TableAccess};
+use oncesink_engine::internal::store::pauses::PauseScope;
+use oncesink_engine::internal::tables::{DEFAULT_HANDLER_TARGET, TableOwners};
 
 use super::events::{EventQuery, write_event};
 use super::history::{self, GroupHistory};
@@ -224,8 +224,8 @@ pub(super) async fn declare<S: SqlStore>(
 
 #[cfg(test)]
 mod tests {
+    use oncesink_mapping::internal::dialect::SQLITE;
     use oncesink_mapping::internal::statement_access;
-    use oncesink_mapping::plan::dialect::SQLITE;
 
     use super::*;
 

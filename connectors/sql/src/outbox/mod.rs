@@ -18,10 +18,6 @@ pub use self::tables::{migrate, migration_text};
 pub use self::validation::OutboxTable;
 use crate::offsets::{OwnTableNames, ResultRow, SqlStore};
 
-// This name was released, and must keep working.
-#[doc(hidden)]
-pub use self::SqlOutbox as Published;
-
 /// A column of an outbox table, as read from the catalog.
 #[derive(Clone, Debug)]
 pub struct OutboxColumn {

@@ -5,9 +5,8 @@ use std::collections::HashSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
-use oncesink_engine::relay::{
-    Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig, RelayDeleteCounter,
-};
+use oncesink_engine::internal::relay::RelayDeleteCounter;
+use oncesink_engine::relay::{Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
 

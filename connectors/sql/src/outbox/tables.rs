@@ -72,7 +72,9 @@ impl RelayTableNames {
                     format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))
                 }
                 // MySQL allowed the INSERT, and then rejected it because some columns have no default.
-                _ if failure.has_cause(oncesink_engine::FailureCause::ErrorNumber(1364)) => continue,
+                _ if failure.has_cause(oncesink_engine::internal::FailureCause::ErrorNumber(1364)) => {
+                    continue;
+                }
                 _ => return Err(failure),
             }));
         }

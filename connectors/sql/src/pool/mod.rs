@@ -14,7 +14,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, Once, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use oncesink_engine::store::ConnectionBudget;
+use oncesink_engine::internal::store::ConnectionBudget;
 use oncesink_engine::{Class, Failure};
 use tokio::runtime::{self, Handle};
 use tokio::sync::oneshot;

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use oncesink_engine::store::ConnectionBudget;
+use oncesink_engine::internal::store::ConnectionBudget;
 
 /// The number of short queries that run at once. It limits the connections that idle sinks keep open.
 const QUERIES_MAX: usize = 4;

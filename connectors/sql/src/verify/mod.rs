@@ -47,8 +47,8 @@ pub use self::report::{
 pub use self::run::Verification;
 use crate::Database;
 use crate::offsets::SqlStore;
-use crate::plan::replica::TableObject;
 use crate::plan::{Changes, Column};
+use oncesink_mapping::internal::replica::TableObject;
 
 /// What to verify, and how much to show.
 pub struct VerifyRequest<'r> {

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::inbox::{self, DedupeOptions};
+use oncesink_engine::internal::verify::{RangeChunk, event_ids};
 use oncesink_engine::position::{Interval, after};
 use oncesink_engine::store::Store;
-use oncesink_engine::verify::{RangeChunk, event_ids};
 use oncesink_engine::{BadRecord, Failure, Part, Reason, SliceBuilder, TopicPartition};
 
 use super::VerifiableDatabase;

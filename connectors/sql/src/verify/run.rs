@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::store::{Store, StoredSinkName};
-use oncesink_engine::tables::TableOwners;
-use oncesink_engine::verify::TopicRangeReader;
+use oncesink_engine::internal::store::StoredSinkName;
+use oncesink_engine::internal::tables::TableOwners;
+use oncesink_engine::internal::verify::TopicRangeReader;
+use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Failure, SinkSettings, Topics};
 
 use super::doubts::{Cause, Doubts, list};

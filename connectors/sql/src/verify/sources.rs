@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::config::SinkSection;
-use oncesink_engine::kafka::TopicState;
+use oncesink_engine::internal::kafka::TopicState;
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::is_same_cluster;
+use oncesink_engine::internal::verify::TopicRangeReader;
 use oncesink_engine::position::{Interval, StartPolicy, after};
-use oncesink_engine::store::events::EventKind;
-use oncesink_engine::store::is_same_cluster;
-use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::doubts::{Cause, Doubts};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink_engine::command_hints::command;
-use oncesink_engine::kafka::TopicState;
+use oncesink_engine::internal::kafka::TopicState;
 use oncesink_engine::{Class, Failure, SinkError, TopicPartition, Topics};
 
 use super::doubts::list;

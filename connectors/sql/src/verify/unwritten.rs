@@ -2,8 +2,8 @@
 //!
 //! Invariant: a skipped record that cannot be read counts as a change of any row.
 
+use oncesink_engine::internal::verify::RangeChunk;
 use oncesink_engine::position::Interval;
-use oncesink_engine::verify::RangeChunk;
 use oncesink_engine::{Failure, Part, TopicPartition};
 
 use super::VerifiableDatabase;

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use super::model::decimal;
 use crate::plan::capability::Class;
-use crate::plan::text_version;
+use oncesink_mapping::internal::text_version;
 
 /// The values of a row. `None` is NULL.
 pub(super) type RowValues = Vec<Option<Vec<u8>>>;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::SinkSection;
+use oncesink_engine::internal::tables::TableOwners;
 use oncesink_engine::position::StartPolicy;
-use oncesink_engine::tables::TableOwners;
 
 use super::doubts::{Cause, Causes, Evidence, Scope, list};
 use super::model::TableModel;
@@ -14,7 +14,7 @@ use super::sources::Sources;
 use crate::offsets::writers::Writers;
 use crate::offsets::{Session, SqlStore};
 use crate::plan::Table;
-use crate::plan::replica::TableObject;
+use oncesink_mapping::internal::replica::TableObject;
 
 /// What the internal tables say about other sources of rows.
 pub(super) struct OtherWriters {

@@ -1,7 +1,7 @@
 //! Reads what a table can observe of the statements that write it.
 
-use oncesink_sql::plan::dialect::SQLITE;
-use oncesink_sql::sink::TableBehaviour;
+use oncesink_sql::internal::dialect::SQLITE;
+use oncesink_sql::internal::sink::TableBehaviour;
 
 use super::Table;
 use crate::store::Tx;

@@ -4,7 +4,7 @@
 //! A conflict clause in our own statement would override them, but it would also override those in triggers.
 //! Such tables are therefore rejected.
 
-use oncesink_sql::plan::dialect::SQLITE;
+use oncesink_sql::internal::dialect::SQLITE;
 
 /// Returns `IGNORE`, `REPLACE` or `ROLLBACK` if a table definition resolves conflicts in one of these ways.
 pub(super) fn silent_conflict(definition: &str) -> Option<&'static str> {

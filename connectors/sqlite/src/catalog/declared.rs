@@ -1,8 +1,8 @@
 //! Builds the description of a table from its declaration, without opening a database.
 
+use oncesink_sql::internal::dialect::SQLITE;
+use oncesink_sql::internal::offline::{DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_sql::plan::AcceptedValueKind;
-use oncesink_sql::plan::dialect::SQLITE;
-use oncesink_sql::plan::dry::{DeclaredTable, OfflineConnector, TableFactory};
 
 use super::{ColumnType, Table, UniqueIndex};
 

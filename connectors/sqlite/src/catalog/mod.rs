@@ -12,10 +12,10 @@ mod objects;
 mod read;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::sink::TableBehaviour;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, TypedValue, quote};
-use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 

@@ -4,7 +4,8 @@
 //! A trigger or a function can put anything into a message, so we replace those with our own text.
 
 use libsqlite3_sys as native;
-use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
+use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
@@ -24,7 +25,7 @@ fn classify_error(code: i32, text: &str) -> Failure {
     let mut failure = Failure::new(class, message(code, text));
     failure.sql_state = Some(name(code));
     if code == native::SQLITE_ERROR && text.starts_with("no such table") {
-        failure = failure.with_source(oncesink_engine::FailureCause::MissingTable);
+        failure = failure.with_source(oncesink_engine::internal::FailureCause::MissingTable);
     }
     failure.session_alive = matches!(
         primary(code),

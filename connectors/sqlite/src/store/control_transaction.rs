@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{Database, SqliteConnection, TransactionManager};
 
 use super::session::Session;

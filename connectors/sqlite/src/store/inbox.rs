@@ -1,9 +1,9 @@
-//! The SQLite-specific SQL for the inbox table. See [`oncesink_sql::offsets::inbox`].
+//! The SQLite-specific SQL for the inbox table. See [`oncesink_sql::internal::offsets::inbox`].
 
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::inbox::{COLUMNS, InboxSql, TABLE};
-use oncesink_sql::offsets::optional_table::OptionalTable;
+use oncesink_sql::internal::offsets::inbox::{COLUMNS, InboxSql, TABLE};
+use oncesink_sql::internal::offsets::optional_table::OptionalTable;
 
 use super::Sqlite;
 use super::tables::DIALECT;

@@ -86,7 +86,7 @@ pub(super) fn recorded_error(database: &Path) -> Option<String> {
 
 /// Returns the description of this process for the lock file.
 fn process_description() -> String {
-    let host = oncesink_engine::host_name().unwrap_or_else(|| "unknown".to_owned());
+    let host = oncesink_engine::internal::host_name().unwrap_or_else(|| "unknown".to_owned());
     format!("process {} on {host}", std::process::id())
 }
 

@@ -37,8 +37,6 @@ mod settle;
 mod tables;
 
 mod storage;
-#[doc(hidden)]
-pub use storage::unfit;
 
 mod classify;
 
@@ -53,14 +51,18 @@ use oncesink_engine::store::{
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
-use oncesink_sql::offsets::OwnTableNames;
-use oncesink_sql::{bookkeeping, offsets};
+use oncesink_sql::internal::bookkeeping;
+use oncesink_sql::internal::offsets::{self, OwnTableNames};
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::lock::ProcessLock;
 use self::session::SessionOptions;
 use self::write_queue::WriteQueue;
+
+// Earlier versions documented these paths, so they must keep working.
+#[doc(hidden)]
+pub use self::storage::unfit;
 
 /// An expression for the current time in the form that time columns store: UTC with milliseconds.
 const NOW: &str = "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')";

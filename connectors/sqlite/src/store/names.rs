@@ -4,7 +4,7 @@
 //! cannot hide it.
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 
 use super::tables::DIALECT;
 

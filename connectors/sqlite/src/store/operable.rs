@@ -2,13 +2,12 @@
 
 use async_trait::async_trait;
 use oncesink_engine::config::{OptionalFeature, SinkSection};
-use oncesink_engine::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink_engine::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
-use oncesink_sql::offsets;
+use oncesink_sql::internal::time_zone::SessionZone;
+use oncesink_sql::internal::{offsets, replica};
 use oncesink_sql::plan::capability::{self, Target};
-use oncesink_sql::plan::replica;
-use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::{Sqlite, SqliteConfig};
 

@@ -198,7 +198,7 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
         })
         // On macOS, an ordinary fsync leaves the data in the drive's cache. Other systems ignore this option.
         .pragma("fullfsync", "ON")
-        .collation(crate::statement::VERSION_COLLATION, oncesink_sql::plan::text_version::compare)
+        .collation(crate::statement::VERSION_COLLATION, oncesink_sql::internal::text_version::compare)
         .pragma("trusted_schema", "OFF")
         .pragma("cache_size", CACHE)
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)

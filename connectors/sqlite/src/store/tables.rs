@@ -1,4 +1,4 @@
-//! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::offsets`], and the
+//! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::internal::offsets`], and the
 //! startup checks.
 
 use std::time::Duration;
@@ -6,11 +6,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_engine::store::StoredState;
-use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport, StoreCheckWithCause};
-use oncesink_sql::bookkeeping::{self, Migrations};
-use oncesink_sql::offsets::inbox::InboxSql;
-use oncesink_sql::offsets::{
+use oncesink_engine::internal::store::{StoreCheckWithCause, StoredState};
+use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport};
+use oncesink_sql::internal::bookkeeping::{self, Migrations};
+use oncesink_sql::internal::offsets::inbox::InboxSql;
+use oncesink_sql::internal::offsets::{
     self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, SqlTransaction,
 };
 use sqlx::query::Query;

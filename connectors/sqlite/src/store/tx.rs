@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, DataError, Failure, Reason};
-use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use serde_json::json;
 use sqlx::{Connection, Database, Executor, SqliteConnection, TransactionManager};
 use uuid::Uuid;

@@ -9,8 +9,7 @@
 //!
 //! figment's own extraction is not used, because it stops at the first error.
 
-#[doc(hidden)]
-pub mod address;
+pub(crate) mod address;
 mod alternatives;
 mod choice;
 mod de;
@@ -27,7 +26,7 @@ mod loops;
 mod redact;
 mod registry;
 mod relay;
-mod resolved;
+pub(crate) mod resolved;
 mod rules;
 mod schema_files;
 mod section;
@@ -39,7 +38,7 @@ mod tests;
 mod text;
 mod tree;
 mod validate;
-mod with_topics;
+pub(crate) mod with_topics;
 
 use std::path::Path;
 
@@ -50,39 +49,29 @@ pub use http::HttpSection;
 pub use kafka::{KafkaPropertyValidator, KafkaSection, RefusedProperty};
 pub use librdkafka::LibrdkafkaValidator;
 pub use located::Located;
-#[doc(hidden)]
-pub use relay::RELAY_REFERENCE;
 pub use relay::RelaySection;
-#[doc(hidden)]
-pub use resolved::{ResolvedConfig, ResolvedOption};
 pub(crate) use settings::SinkConfig;
-#[doc(hidden)]
-pub use sink::parse_policy;
 pub use sink::{BatchSection, SinkSection};
 pub use target::{Durability, SinkKind, TargetSection};
-#[doc(hidden)]
-pub use with_topics::ConfigWithTopics;
 
 pub use crate::model::settings::{BadRecordsMax, GroupProtocol, OnBadRecord, OnExpired};
 pub use crate::util::environment::Environment;
 pub use crate::util::secret::Secret;
-#[doc(hidden)]
-pub use crate::util::spelling::nearest;
-#[doc(hidden)]
-pub use crate::util::units::duration as parse_duration;
+pub(crate) use crate::util::spelling::nearest;
 
 use error::{ConfigProblems, Location};
 use layers::ConfigLayers;
 use section::SectionReader;
 use tree::{ConfigNode, ConfigTable, Value};
 
-// These names were released, and must keep working.
+// Earlier versions documented these paths, so they must keep working.
 #[doc(hidden)]
-pub use self::{
-    KafkaPropertyValidator as KafkaProperties, LibrdkafkaValidator as Librdkafka, OptionalFeature as Choice,
-    ResolvedConfig as Resolved, ResolvedOption as ResolvedKey, SinkKind as Kind,
-    SupportedKindsAndProperties as Known,
-};
+pub use self::relay::RELAY_REFERENCE;
+#[doc(hidden)]
+pub use self::sink::parse_policy;
+
+#[doc(hidden)]
+pub use crate::released::config::*;
 
 /// A commented TOML file that lists every option with its default and its meaning.
 pub const REFERENCE: &str = include_str!("reference.toml");

@@ -19,9 +19,8 @@ use crate::model::store::Store;
 use crate::model::store::events::{EventKind, TableAccess};
 use crate::{Class, Failure, command_hints};
 
-// This name was released, and must keep working.
 #[doc(hidden)]
-pub use self::TableAlteration as Alteration;
+pub use crate::released::tables::*;
 
 /// The kind of the event that records which connector a consumer group uses.
 #[doc(hidden)]

@@ -17,7 +17,7 @@ use crate::map::mapping::{Mapping, column_of};
 use crate::map::source::ColumnSource;
 use crate::table::column::{NonFinite, Table};
 use crate::value::{self, ConversionError, Value};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// What a write by key does in addition to setting columns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::Deserialize;
 
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// A field path, which says where a value comes from.
 #[derive(Clone, Debug, PartialEq, Deserialize)]

@@ -19,7 +19,7 @@ mod when;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use oncesink_engine::config::ConfigWithTopics;
+use oncesink_engine::internal::config::ConfigWithTopics;
 use oncesink_engine::{Failure, Topics};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};

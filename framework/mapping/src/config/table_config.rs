@@ -13,7 +13,7 @@ use super::{ColumnOptions, TableMappingSection};
 use crate::dialect::capability::{self, OptionRule};
 use crate::table::mode::Mode;
 use crate::value::ValueInterpretation;
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The table mappings of a sink.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -234,7 +234,7 @@ mod tests {
             assert!(
                 [format!(" {key} = "), format!("# {key}.")]
                     .iter()
-                    .any(|written| crate::REFERENCE.contains(written)),
+                    .any(|written| crate::config::REFERENCE.contains(written)),
                 "{key}"
             );
         }

@@ -13,7 +13,7 @@ use crate::decode::document::{Document, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
 use crate::value::{self, Decimal};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// A record filter: a list of field paths, each with the values that it accepts.
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -16,7 +16,7 @@ use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 use crate::table::column::Table;
 use crate::table::mode::Mode;
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 impl<T: Table> TableFactory<T> {
     /// Compiles a table mapping for an existing table.

@@ -6,7 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::sql::{NewColumn, TableLayout};
 use crate::config::TableMappingSection;
@@ -22,7 +22,7 @@ use crate::map::projection::Projection;
 use crate::table::column::Column;
 use crate::table::mode::Mode;
 use crate::value::{EpochUnit, ValueInterpretation};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The highest column limit of any database. Without a limit, a small schema whose types contain each other
 /// could be flattened into millions of columns.

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::sql::TableLayout;
 use crate::config::template::TableName;

@@ -5,7 +5,8 @@
 
 use std::collections::HashMap;
 
-use oncesink_engine::{Reason, names};
+use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 
 use crate::config::TableMappingSection;
 use crate::decode::document::JsonNode;

@@ -8,7 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_engine::{Reason, names};
+use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::matcher::NameMatcher;

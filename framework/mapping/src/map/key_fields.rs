@@ -3,7 +3,7 @@
 //! Invariant: if the record key identifies the row, none of its fields is dropped unless the configuration
 //! names it. Otherwise, records with different keys would overwrite and delete each other's rows.
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{Projection, UnmappedFields, paths};
@@ -13,7 +13,7 @@ use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::route::step::{RecordResult, RowStep};
 use crate::table::column::{AcceptedValueKind, Table};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The field that Debezium's router adds to the key when it sends several source tables to one topic.
 const SOURCE_TABLE: &str = "__dbz__physicalTableIdentifier";

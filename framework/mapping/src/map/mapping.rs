@@ -6,7 +6,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use oncesink_engine::{BadRecord, Reason, Record, names};
+use oncesink_engine::internal::names;
+use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;

@@ -6,7 +6,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use oncesink_engine::{Reason, names};
+use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 
 use super::mapping::Mapping;
 use super::projection::UnmappedFieldPart;

@@ -2,7 +2,8 @@
 //!
 //! A message names fields, but never quotes a value.
 
-use oncesink_engine::{command_hints, names};
+use oncesink_engine::command_hints;
+use oncesink_engine::internal::names;
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFields, paths};

@@ -2,7 +2,7 @@
 //!
 //! Invariant: none of them prevents a start, because the sink may still be able to write other records.
 
-use oncesink_engine::tables::TableWarning;
+use oncesink_engine::internal::tables::TableWarning;
 
 use super::mapping::Mapping;
 use crate::table::column::Table;

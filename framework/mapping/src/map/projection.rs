@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use crate::decode::error::RecordError;
 use crate::decode::json::{check_unique, fields};

@@ -15,7 +15,7 @@ use crate::dialect::capability::Class;
 use crate::table::column::{AcceptedValueKind, Column, Table};
 use crate::table::mode::Mode;
 use crate::value::{EpochUnit, ValueInterpretation};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// Where in a record the value of a column comes from.
 #[derive(Clone, Debug, PartialEq)]

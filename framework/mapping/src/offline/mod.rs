@@ -10,7 +10,8 @@ mod propose;
 
 use std::sync::Arc;
 
-use oncesink_engine::{Account, Batch, Record, SinkError, names};
+use oncesink_engine::internal::names;
+use oncesink_engine::{Account, Batch, Record, SinkError};
 
 pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;

@@ -6,8 +6,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use oncesink_engine::config::nearest;
-use oncesink_engine::{Account, FieldPathMatch, Reason, Record, names};
+use oncesink_engine::internal::config::nearest;
+use oncesink_engine::internal::names;
+use oncesink_engine::{Account, FieldPathMatch, Reason, Record};
 
 use super::ambiguous::{self, MisreadDetector};
 use crate::batch::encode::TopicMappings;
@@ -23,7 +24,7 @@ use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::RecordRouter;
 use crate::table::column::Table;
 use crate::value;
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The maximum number of rows that are examined in one record.
 const ROWS_MAX: usize = 10;

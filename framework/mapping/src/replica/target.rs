@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::tables::TableWarning;
+use oncesink_engine::internal::tables::TableWarning;
 
 use crate::batch::encode::TopicMappings;
 use crate::map::mapping::Mapping;

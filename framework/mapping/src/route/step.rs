@@ -1,7 +1,8 @@
 //! Splits a value into steps: the rows that each table mapping writes or deletes for it.
 
-use oncesink_engine::path::Path;
-use oncesink_engine::{BadRecord, Reason, Record, names};
+use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::Path;
+use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::topic::TopicRoutes;
 use crate::config::{FieldPath, TruncateAction};

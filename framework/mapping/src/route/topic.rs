@@ -3,8 +3,9 @@
 //! Invariant: a record only has no step if the configuration or its format says that there is nothing to
 //! write. This module never looks into a row.
 
-use oncesink_engine::path::Path;
-use oncesink_engine::{BadRecord, Reason, Record, names};
+use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::Path;
+use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::step::{RecordResult, RoutedValue, RowStep};
 use crate::config::{FieldPath, RecordFilter};

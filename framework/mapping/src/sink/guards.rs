@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::store::StoredSinkName;
+use oncesink_engine::internal::store::StoredSinkName;
 use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};

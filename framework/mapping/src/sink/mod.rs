@@ -17,8 +17,9 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::tables::{TableWarning, TargetTable};
 use oncesink_engine::store::Store;
-use oncesink_engine::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
+use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{
     Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
     Statements, Touches, Written,

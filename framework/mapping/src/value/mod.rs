@@ -38,12 +38,8 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    ColumnReadOptions as Form, ConversionError as Fault, EpochUnit as Unit, ScaledDecimal as Scaled,
-    TextColumnLimits as TextRule, ValueInterpretation as Reading,
-};
+pub use crate::released::value::*;
 
 /// Why a value does not fit; the text completes "field x: ... does not fit column y".
 #[derive(Clone, Debug, PartialEq, Eq)]

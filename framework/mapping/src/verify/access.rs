@@ -1,6 +1,6 @@
 //! Works out what a table mapping can do to the rows that other sinks have written.
 
-use oncesink_engine::store::events::TableAccess;
+use oncesink_engine::internal::store::events::TableAccess;
 
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;

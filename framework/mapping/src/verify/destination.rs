@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use oncesink_engine::tables::TargetTable;
+use oncesink_engine::internal::tables::TargetTable;
 
 use crate::batch::encode::{TopicMappings, append_key};
 use crate::config::template::TableName;

@@ -26,7 +26,7 @@ fn inputs(target: &str) -> Vec<(String, Vec<u8>)> {
 fn encode(section: &TableMappingSection, schemas: &Schemas, records: &[TestRecord], out: &mut String) {
     macro_rules! encode_with {
         ($($connector:ident),*) => {$(
-            if let Ok(sink) = $connector::of_every_type(section.clone(), TOPIC) {
+            if let Ok(sink) = $connector::internal::of_every_type(section.clone(), TOPIC) {
                 replay(TOPIC, schemas, records, |batch| Ok(sink.mappings().encode(batch)), out);
             }
         )*};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
+use oncesink_mapping::internal::offline::{self, DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_mapping::plan::capability::Target;
-use oncesink_mapping::plan::dry::{self, DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_mapping::plan::{
     AcceptedValueKind, Cell, Column, ConfiguredTableMappings, EncodedBatch, SelectedRows, Table,
 };
@@ -14,9 +14,9 @@ use oncesink_mapping::value::{ColumnReadOptions, ConversionError};
 
 /// Each connector with the name of the SQL dialect in which its tables are declared.
 pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
-    ("postgres", oncesink_postgres::DRY),
-    ("mysql", oncesink_mysql::DRY),
-    ("sqlite", oncesink_sqlite::DRY),
+    ("postgres", oncesink_postgres::internal::DRY),
+    ("mysql", oncesink_mysql::internal::DRY),
+    ("sqlite", oncesink_sqlite::internal::DRY),
     (
         "postgres",
         &TableFactory {
@@ -60,7 +60,7 @@ impl<'t> TestSink<'t> {
         schemas: &'t Schemas,
     ) -> Self {
         let keys = serde_json::from_value(options.clone()).ok();
-        let tables = dry::tables(ddl, "ddl", connector.dialect()).unwrap();
+        let tables = offline::tables(ddl, "ddl", connector.dialect()).unwrap();
         Self { connector, keys, tables, topic, schemas }
     }
 

@@ -1,6 +1,6 @@
 //! Scenarios for atomicity: rows and offsets become visible together or not at all.
 
-use oncesink_engine::attempt::TransactionOutcome;
+use oncesink_engine::internal::attempt::TransactionOutcome;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, Sink};
 

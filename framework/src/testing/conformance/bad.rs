@@ -1,7 +1,7 @@
 //! Scenarios for bad records and for the classification of failures.
 
-use oncesink_engine::attempt::{TransactionOutcome, open_on};
 use oncesink_engine::config::OnBadRecord;
+use oncesink_engine::internal::attempt::{TransactionOutcome, open_on};
 use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Sink};
 

@@ -2,7 +2,7 @@
 //! committed.
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::TransactionOutcome;
+use oncesink_engine::internal::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::describe_outcome;

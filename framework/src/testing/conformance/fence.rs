@@ -1,7 +1,7 @@
 //! Scenarios for fencing: only the current owner may advance an offset, and only from its stored value.
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::TransactionOutcome;
+use oncesink_engine::internal::attempt::TransactionOutcome;
 use oncesink_engine::store::{Claim, Settled, Store};
 use uuid::Uuid;
 

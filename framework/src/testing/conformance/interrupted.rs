@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::task::Poll;
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::TransactionOutcome;
+use oncesink_engine::internal::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::describe_outcome;

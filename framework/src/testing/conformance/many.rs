@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::TransactionOutcome;
+use oncesink_engine::internal::attempt::TransactionOutcome;
 
 use super::super::report::ScenarioFailure;
 use super::super::scripted::{BeforeOrAfterCall, ProtocolCall};

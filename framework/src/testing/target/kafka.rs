@@ -1,7 +1,8 @@
 //! The kit's Kafka target. It uses its own topics, and a new consumer group for every fresh target.
 
 use async_trait::async_trait;
-use oncesink_engine::kafka::{ConformanceFixture, Kafka, dead_letter_topic};
+use oncesink_engine::internal::kafka::{ConformanceFixture, dead_letter_topic};
+use oncesink_engine::kafka::Kafka;
 use oncesink_engine::{Failure, Record, TopicPartition};
 
 use super::{Target, unique_name};

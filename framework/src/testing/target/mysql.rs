@@ -83,7 +83,9 @@ impl MysqlTarget {
 /// Returns the URL with its database replaced.
 fn with_database(url: &str, database: &str) -> String {
     let path = format!("/{database}");
-    let Some(mut parts) = crate::config::address::UrlParts::split(url) else { return url.to_owned() };
+    let Some(mut parts) = crate::internal::config::address::UrlParts::split(url) else {
+        return url.to_owned();
+    };
     parts.path = &path;
     parts.join()
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::ErrorCode;
+use oncesink::internal::kafka::ErrorCode;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::unique;
 use rdkafka::consumer::Consumer;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::kafka::TopicState;
+use oncesink::internal::kafka::TopicState;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually, unique};
 

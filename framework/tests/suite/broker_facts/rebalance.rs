@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::ConsumerEvent;
+use oncesink::internal::kafka::ConsumerEvent;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::client::ClientContext;

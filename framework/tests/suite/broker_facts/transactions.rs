@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use oncesink::TopicPartition;
-use oncesink::kafka::{Monitor, PartitionBounds};
+use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::{Servers, eventually_within, unique};
 

@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::{ConsumerCommand, ConsumerEvent, GroupProtocol};
+use oncesink::internal::kafka::{ConsumerCommand, ConsumerEvent};
+use oncesink::kafka::GroupProtocol;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use oncesink::kafka::{ConsumerEvent, FatalErrorKind, GroupProtocol};
+use oncesink::internal::kafka::{ConsumerEvent, FatalErrorKind};
+use oncesink::kafka::GroupProtocol;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::mocking::MockCluster;
@@ -28,7 +29,7 @@ async fn a_lost_assignment_is_gone_at_once_and_a_start_from_before_is_refused() 
     member.assigned(1).await;
 
     let claim = stale.claim;
-    member.handle.send(oncesink::kafka::ConsumerCommand::Assign(vec![stale]));
+    member.handle.send(oncesink::internal::kafka::ConsumerCommand::Assign(vec![stale]));
     match member.next().await {
         ConsumerEvent::Refused { claim: refused, .. } => assert_eq!(refused, claim),
         other => panic!("{other:?}"),

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::QueueItem;
+use oncesink::internal::kafka::QueueItem;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::message::{Header, OwnedHeaders};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::{ConsumerCommand, ConsumerEvent};
+use oncesink::internal::kafka::{ConsumerCommand, ConsumerEvent};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 
@@ -53,9 +53,11 @@ async fn a_writer_that_does_not_leave_costs_the_deadline_and_its_queue_stays_usa
 async fn a_handle_that_is_dropped_stops_its_thread() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("dropped", 1).await;
-    let settings = oncesink::kafka::ConsumerSettings::new(kafka.bootstrap(), &unique("group"), vec![topic]);
+    let settings =
+        oncesink::internal::kafka::ConsumerSettings::new(kafka.bootstrap(), &unique("group"), vec![topic]);
     let (sender, mut events) = tokio::sync::mpsc::unbounded_channel();
-    let (handle, queues) = oncesink::kafka::start(&settings, 2, sender).expect("starting a consumer");
+    let (handle, queues) =
+        oncesink::internal::kafka::start(&settings, 2, sender).expect("starting a consumer");
     drop((handle, queues));
     let ended = async {
         while let Some(event) = events.recv().await {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::TopicPartition;
-use oncesink::kafka::{MockCluster, Monitor, PartitionBounds, TopicState};
+use oncesink::internal::kafka::{Monitor, PartitionBounds, TopicState};
+use oncesink::kafka::MockCluster;
 use oncesink_test_support::{eventually, unique};
 
 use crate::member::{DEADLINE, Member, Seen, offsets};

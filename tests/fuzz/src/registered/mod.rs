@@ -23,12 +23,20 @@ pub(crate) fn run(language: Language, input: &[u8]) {
     let (batch, options) = (batch(&schemas(language, schema), value), json!({"unknown_fields": "ignore"}));
     let outcomes = [
         both(
-            oncesink_postgres::of_every_type(section(&options), TOPIC).unwrap().mappings(),
+            oncesink_postgres::internal::of_every_type(section(&options), TOPIC).unwrap().mappings(),
             &options,
             &batch,
         ),
-        both(oncesink_mysql::of_every_type(section(&options), TOPIC).unwrap().mappings(), &options, &batch),
-        both(oncesink_sqlite::of_every_type(section(&options), TOPIC).unwrap().mappings(), &options, &batch),
+        both(
+            oncesink_mysql::internal::of_every_type(section(&options), TOPIC).unwrap().mappings(),
+            &options,
+            &batch,
+        ),
+        both(
+            oncesink_sqlite::internal::of_every_type(section(&options), TOPIC).unwrap().mappings(),
+            &options,
+            &batch,
+        ),
     ];
     // The keys of a map or an object are names, which are told.
     let is_name =
@@ -204,17 +212,17 @@ mod tests {
         {
             agree(
                 only_times,
-                oncesink_postgres::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                oncesink_postgres::internal::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
                 &keys,
             );
             agree(
                 only_times,
-                oncesink_mysql::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                oncesink_mysql::internal::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
                 &keys,
             );
             agree(
                 only_times,
-                oncesink_sqlite::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                oncesink_sqlite::internal::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
                 &keys,
             );
         }

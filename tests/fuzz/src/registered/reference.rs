@@ -149,7 +149,7 @@ fn document(value: &Avro) -> Value {
 
 #[test]
 fn what_the_reference_writes_is_read_the_same_and_damage_is_refused_or_read_as_it_does() {
-    let sink = oncesink_postgres::of_every_type(section(&json!({})), TOPIC).unwrap();
+    let sink = oncesink_postgres::internal::of_every_type(section(&json!({})), TOPIC).unwrap();
     let json_only = untyped(sink.mappings(), &json!({}));
     for seed in 0..2000 {
         let rng = &mut StdRng::seed_from_u64(seed);

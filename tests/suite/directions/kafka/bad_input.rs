@@ -1,7 +1,7 @@
 //! Each invalid input gets one clear message, and no record is lost or duplicated.
 
+use oncesink::internal::kafka::producer::Producer;
 use oncesink::kafka::OutgoingRecord;
-use oncesink::kafka::producer::Producer;
 use oncesink_test_support::kafka::Record;
 use rdkafka::TopicPartitionList;
 use rdkafka::consumer::{BaseConsumer, Consumer};

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::kafka::{
-    self, ConsumerCommand, ConsumerEvent, ConsumerSettings, GroupProtocol, Kafka, OutgoingRecord, Tx,
-};
+use oncesink::internal::kafka::{self, ConsumerCommand, ConsumerEvent, ConsumerSettings};
+use oncesink::kafka::{GroupProtocol, Kafka, OutgoingRecord, Tx};
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::store::{Claim, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{SinkSettings, SliceEnd, Statements, TopicPartition};

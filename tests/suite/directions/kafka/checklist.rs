@@ -1,7 +1,8 @@
 //! What `check` reports about Kafka transactions.
 
-use oncesink::kafka::producer::{CommitOutcome, Producer};
-use oncesink::kafka::{Monitor, OutgoingRecord};
+use oncesink::internal::kafka::Monitor;
+use oncesink::internal::kafka::producer::{CommitOutcome, Producer};
+use oncesink::kafka::OutgoingRecord;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 

@@ -1,6 +1,6 @@
 //! Processes that are killed or frozen at each request of a transaction, and commits without an answer.
 
-use oncesink::kafka::producer::{CommitOutcome, Producer};
+use oncesink::internal::kafka::producer::{CommitOutcome, Producer};
 use oncesink::kafka::{GroupProtocol, OutgoingRecord};
 use oncesink::store::Store;
 use oncesink_test_support::kafka::ApiKey::{AddPartitionsToTxn, EndTxn, Produce, TxnOffsetCommit};

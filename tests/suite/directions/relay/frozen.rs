@@ -1,6 +1,6 @@
 //! A relay is replaced while it is publishing.
 
-use oncesink::kafka::producer::CommitOutcome;
+use oncesink::internal::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 

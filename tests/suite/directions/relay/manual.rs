@@ -1,8 +1,7 @@
 //! Runs the examples of `docs/guides/outbox.md` unchanged.
 
-use oncesink::config::{
-    Config, Environment, LibrdkafkaValidator, RELAY_REFERENCE, SinkKind, SupportedKindsAndProperties,
-};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
+use oncesink::internal::config::RELAY_REFERENCE;
 use oncesink_test_support::documents::Page;
 
 use super::*;

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use oncesink::kafka::producer::{OutgoingRecord, Producer, Transaction};
+use oncesink::internal::kafka::producer::{OutgoingRecord, Producer, Transaction};
 use oncesink_cli::Exit;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Read};
 use oncesink_test_support::postgres::Schema;

@@ -23,7 +23,7 @@ async fn a_paused_relay_publishes_nothing_until_it_is_resumed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_aborts_the_open_transaction_of_a_relay() {
-    use oncesink::kafka::producer::CommitOutcome;
+    use oncesink::internal::kafka::producer::CommitOutcome;
 
     let shop = <Shop>::new("relay_pause_open").await;
     shop.run_until_end().await;

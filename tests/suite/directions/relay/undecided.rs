@@ -1,6 +1,6 @@
 //! A committed ledger record follows a transaction that is still open.
 
-use oncesink::kafka::producer::CommitOutcome;
+use oncesink::internal::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::Record;
 
 use super::*;

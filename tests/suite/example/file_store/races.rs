@@ -7,9 +7,9 @@ use std::time::Duration;
 use oncesink::config::SinkSection;
 use oncesink::entries::{CommitOutcome, EntryStore, EntryTarget, EntryTx, EntryUpdate};
 use oncesink::inbox::EventIdPathStore;
+use oncesink::internal::store::controls::OperatorControls;
+use oncesink::internal::store::pauses::PauseScope;
 use oncesink::position::{Interval, StartPolicy};
-use oncesink::store::controls::OperatorControls;
-use oncesink::store::pauses::PauseScope;
 use oncesink::store::{Claim, Fence, Identity, Mark, Settled, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{Failure, SliceEnd, Statements, TopicPartition, Uuid, async_trait};
 

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::metrics::{MetricKind, RELAY_METRICS, catalog};
+use oncesink::internal::metrics::catalog;
+use oncesink::metrics::{MetricKind, RELAY_METRICS};
 
 use super::{caught_up, running, scraped};
 use crate::harness::TestPipeline;

@@ -5,7 +5,8 @@
 
 use std::collections::HashMap;
 
-use oncesink_engine::{Class, Failure, FailureCause};
+use oncesink_engine::internal::FailureCause;
+use oncesink_engine::{Class, Failure};
 use sqlx::Executor;
 
 use super::SqlExecutor;

@@ -25,7 +25,8 @@ fn every_type_is_documented_and_every_documented_type_is_there_on_mysql() {
             .filter(|(_, reading)| takes.allows(*reading));
         allowed.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
     };
-    let known: Vec<_> =
-        oncesink_mysql::column_types().map(|(name, takes)| (name.to_owned(), readings(takes))).collect();
+    let known: Vec<_> = oncesink_mysql::internal::column_types()
+        .map(|(name, takes)| (name.to_owned(), readings(takes)))
+        .collect();
     assert_eq!(documented, known);
 }

@@ -227,7 +227,9 @@ async fn plain_characters_differ_by_case_only_wherever_we_say_so_on_mysql() {
         format!("SELECT concat({name}) FROM information_schema.collation_character_set_applicability");
     let known = fixture.rows(&known).await;
     let mut tried = 0;
-    for collation in oncesink_mysql::folded_collations().filter(|name| known.contains(&(*name).to_owned())) {
+    for collation in
+        oncesink_mysql::internal::folded_collations().filter(|name| known.contains(&(*name).to_owned()))
+    {
         let charset = collation.split('_').next().unwrap();
         let pairs = format!(
             "SELECT count(*) FROM (SELECT convert(c USING {charset}) COLLATE {collation} c FROM ({list}) l) a

@@ -18,7 +18,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
         .collect();
     assert_eq!(
         documented,
-        oncesink_postgres::column_types().map(|(name, _)| name.to_owned()).collect::<Vec<_>>()
+        oncesink_postgres::internal::column_types().map(|(name, _)| name.to_owned()).collect::<Vec<_>>()
     );
     let readings: Vec<(String, String)> = rows
         .iter()
@@ -26,7 +26,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
             row[0].split(", ").map(|name| (name.trim_matches('`').to_owned(), row[2].replace('`', "")))
         })
         .collect();
-    for ((name, documented), (_, takes)) in readings.iter().zip(oncesink_postgres::column_types()) {
+    for ((name, documented), (_, takes)) in readings.iter().zip(oncesink_postgres::internal::column_types()) {
         let expected: Vec<_> = oncesink::value::ValueInterpretation::ALL
             .into_iter()
             .filter(|(_, reading)| takes.allows(*reading))

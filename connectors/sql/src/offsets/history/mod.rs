@@ -5,9 +5,9 @@
 
 mod read;
 
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::position::Interval;
-use oncesink_engine::store::events::EventKind;
-use oncesink_engine::store::halts::HaltKind;
 
 pub(crate) use self::read::{GroupHistory, read, read_group};
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::internal::store::events::{Event, EventKind};
+use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::position::Interval;
-use oncesink_engine::store::events::{Event, EventKind};
-use oncesink_engine::store::halts::HaltKind;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::{EVERY_OFFSET, LetterRange, OffsetJump, PartitionHistory, length};

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::internal::tables::TableOwners;
+use oncesink_engine::internal::verify::RangeChunk;
 use oncesink_engine::letters::{DISCARDED, REPLAYED};
 use oncesink_engine::position::Interval;
 use oncesink_engine::store::operator_rules::{CommandError, ResetRequest};
-use oncesink_engine::tables::TableOwners;
-use oncesink_engine::verify::RangeChunk;
 use oncesink_engine::{Failure, Part, Record, TopicPartition};
 
 use super::effects::TableEffects;

@@ -1,9 +1,10 @@
 //! Detects that a partition has other records than those that the sink read, and records this at a reset.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::events::EventKind;
-use oncesink_engine::store::halts::{HaltKind, NeededReset};
-use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest, is_other_cluster};
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::halts::{HaltKind, NeededReset};
+use oncesink_engine::internal::store::is_other_cluster;
+use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest};
 
 use crate::offsets::events::write_moves;
 use crate::offsets::history::{self, PartitionHistory};

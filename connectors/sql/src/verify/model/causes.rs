@@ -1,7 +1,7 @@
 //! Collects the causes that apply to a table, each with its reach and its message.
 
+use oncesink_mapping::internal::dialect::SqlDialect;
 use oncesink_mapping::internal::statement_access;
-use oncesink_mapping::plan::dialect::SqlDialect;
 
 use super::TableModel;
 use crate::plan::Table;

@@ -21,8 +21,8 @@ pub(super) use self::storage::{EntryKind, Storage};
 pub(super) use self::unwritten::UnwrittenKind;
 use super::TableRules;
 use super::doubts::{Causes, Doubts};
-use crate::plan::replica::TableObject;
 use crate::plan::{AcceptedValueKind, Table};
+use oncesink_mapping::internal::replica::TableObject;
 
 /// One table of the sink, with what the records so far have shown about it.
 pub(super) struct TableModel<T> {

@@ -27,7 +27,7 @@ use super::VerifiableDatabase;
 use super::report::SinkReport;
 use super::run::Verification;
 use crate::plan::Table;
-use crate::plan::replica::TableObject;
+use oncesink_mapping::internal::replica::TableObject;
 
 /// The number of corrections in one transaction, during which the sink has to wait. It is lower if each of
 /// them may scan the table.

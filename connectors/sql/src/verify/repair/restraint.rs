@@ -7,11 +7,11 @@ use oncesink_engine::command_hints::command;
 use super::options::RepairOptions;
 use super::plan::CORRECTIONS_MAX;
 use crate::plan::Table;
-use crate::plan::replica::TableObject;
 use crate::verify::doubts::list;
 use crate::verify::model::TableModel;
 use crate::verify::report::VerificationGap;
 use crate::verify::sources::SourcePartition;
+use oncesink_mapping::internal::replica::TableObject;
 
 /// Why a single row is left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

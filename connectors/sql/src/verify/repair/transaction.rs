@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::store::events::{Event, EventKind};
+use oncesink_engine::internal::store::pauses::PauseScope;
 use oncesink_engine::store::Store;
-use oncesink_engine::store::events::{Event, EventKind};
-use oncesink_engine::store::pauses::PauseScope;
 use oncesink_engine::{Class, CommitFailure, Failure, Statements};
 
 use super::RepairProgress;

@@ -32,12 +32,8 @@ pub use crate::model::record::Header;
 use crate::model::record::TopicPartition;
 pub use crate::model::store::membership::GroupMemberIdentity;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    CommitOutcome as Verdict, GroupMemberIdentity as Member, OutgoingRecord as Outgoing,
-    ProducerError as Trouble,
-};
+pub use crate::released::producer::*;
 
 /// After this time the brokers abort a transaction. It is also the timeout of each call.
 #[doc(hidden)]

@@ -17,7 +17,7 @@ mod sink;
 mod stored;
 mod topics;
 #[cfg(feature = "testing")]
-pub(super) mod trial;
+pub(crate) mod trial;
 mod tx;
 
 use std::collections::{BTreeSet, HashMap};

@@ -6,7 +6,7 @@
 
 mod awaited;
 mod client;
-mod comments;
+pub(crate) mod comments;
 mod contexts;
 mod fetch;
 mod files;
@@ -24,8 +24,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 pub(crate) use awaited::AwaitedSchemas;
-#[doc(hidden)]
-pub use comments::without_comments;
+pub(crate) use comments::without_comments;
 pub(crate) use fetch::{FetchProgress, POLL_EVERY};
 pub use settings::RegistrySettings;
 
@@ -37,11 +36,8 @@ pub use crate::model::schemas::{
 };
 use crate::{Class, Failure, Part, Record};
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    FramedPayload as Framed, RegisteredSchema as Registered, SchemaId as Id, SchemaUnavailable as Lack,
-};
+pub use crate::released::schemas::*;
 
 /// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
 /// commit no offsets, and an operator is often waiting for them.

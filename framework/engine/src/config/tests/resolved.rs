@@ -1,6 +1,7 @@
 //! Tests how the effective configuration is printed.
 
 use super::*;
+use crate::config::resolved::ResolvedConfig;
 
 pub(super) fn resolved(text: &str, variables: &[(&str, &str)]) -> ResolvedConfig {
     let known = SupportedKindsAndProperties { kafka: &Properties, kinds: KINDS };

@@ -23,6 +23,9 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
 
+#[doc(hidden)]
+pub use crate::released::inbox::*;
+
 /// An event id, together with the partition and offset of a record that has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -34,14 +37,6 @@ pub struct EventIdEntry {
     /// The record's offset.
     pub offset: i64,
 }
-
-/// The released name of [`EventIdEntry`].
-#[doc(hidden)]
-pub use self::EventIdEntry as Sighting;
-
-// These names were released, and must keep working.
-#[doc(hidden)]
-pub use self::{DedupeOptions as Dedupe, StoredEventIds as Known};
 
 /// The ids that a lookup found to be stored. An id maps to the record that it was stored for, if that record
 /// was part of the lookup. A record at the same offset of a recreated topic is a different record.

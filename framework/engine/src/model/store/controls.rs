@@ -12,10 +12,6 @@ use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 
-// This name was released, and must keep working.
-#[doc(hidden)]
-pub use self::StoredEvent as Event;
-
 /// The kind of the event that `resume --dead-letter` writes. Its old and new offsets are the bounds of the
 /// range.
 pub const DEAD_LETTER_RANGE: &str = EventKind::DeadLetterRange.name();

@@ -21,48 +21,34 @@ use crate::model::sink::{Isolation, Sink, Statements};
 #[cfg(feature = "sqlx")]
 mod driver;
 #[cfg(feature = "sqlx")]
-#[doc(hidden)]
-pub use driver::ErrorClassifier as Translation;
-#[cfg(feature = "sqlx")]
 pub use driver::{ErrorClassifier, translate_errors_of};
 pub(crate) mod budget;
-#[doc(hidden)]
-pub use budget::{ConnectionBudget, ServerCapacity};
+pub(crate) use budget::ServerCapacity;
 mod claim;
 pub use claim::{Claim, Claimed, Fence, Identity, Refusal, TopicIdentity, UNCLAIMED, Wanted};
 mod rows;
 pub use rows::{DeadLetterLimit, EventRow, Row, Settled, Starts, Step};
-mod cluster_id;
-#[doc(hidden)]
-pub use cluster_id::is_same_cluster;
-mod stored_sink_name;
-#[doc(hidden)]
-pub use stored_sink_name::StoredSinkName;
-mod stored_state;
-#[doc(hidden)]
-pub use stored_state::StoredState;
+pub(crate) mod cluster_id;
+pub(crate) use cluster_id::is_same_cluster;
+pub(crate) mod stored_sink_name;
+pub(crate) use stored_sink_name::StoredSinkName;
+pub(crate) mod stored_state;
+pub(crate) use stored_state::StoredState;
 mod mark;
 pub use mark::Mark;
 pub mod claim_rules;
+pub(crate) mod controls;
 #[doc(hidden)]
-pub mod controls;
-#[doc(hidden)]
-pub mod events;
-#[doc(hidden)]
-pub mod halts;
+pub(crate) mod events;
+pub(crate) mod halts;
 pub(crate) mod membership;
 pub mod operator_rules;
 #[doc(hidden)]
-pub mod other_groups;
-#[doc(hidden)]
-pub mod pauses;
-/// These module names were released, and must keep working.
-#[doc(hidden)]
-pub use self::{claim_rules as judge, operator_rules as operate};
+pub(crate) mod other_groups;
+pub(crate) mod pauses;
 
-/// The released name of [`DeadLetterLimit`].
 #[doc(hidden)]
-pub use self::DeadLetterLimit as LetterRoom;
+pub use crate::released::store::*;
 
 /// Keeps the offsets of a consumer group in a database. There is one implementation per database. `Tx` is the
 /// transaction that rows and offsets share, so the author of a sink cannot forget to store the offset.

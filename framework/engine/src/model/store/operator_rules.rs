@@ -13,12 +13,8 @@ use crate::model::store::TopicIdentity;
 use crate::util::command_hints::command;
 use crate::util::plural::counted;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    CommandError as VerbError, LockedRow as Standing, OffsetMeaning as Meaning, OffsetMove as Moved,
-    ResetRequest as Reset, ResetTarget as ResetTo, StoreCheckReport as Preflight,
-};
+pub use crate::released::operator_rules::*;
 
 /// How an operator command changed the stored offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]

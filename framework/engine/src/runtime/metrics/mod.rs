@@ -22,14 +22,10 @@ pub use relays::RELAY_METRICS;
 mod sinks;
 pub use sinks::{SINK_METRICS, SinkMetrics, render_sinks};
 
-// These names were released, and must keep working.
-#[doc(hidden)]
-pub use self::{
-    LiveMetricsSource as Live, MetricKind as Kind, PartitionMetrics as PartitionSeries,
-    SinkMetrics as SinkSeries,
-};
-
 pub(crate) mod emit;
+
+#[doc(hidden)]
+pub use crate::released::metrics::*;
 
 /// Returns the name and the bucket bounds of each histogram. Give them to the exporter before installing it,
 /// because the dashboard needs these buckets.

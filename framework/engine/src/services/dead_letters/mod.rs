@@ -22,14 +22,8 @@ use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::events::EventKind;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    AcceptedRisks as Permissions, DeadLetterContent as Content, DeadLetterFilter as Selection,
-    DeadLetterMetadata as Letter, DeadLetterStore as Letters, DeadLetterTally as Count,
-    NotReplayedReason as Obstacle, OffsetHistory as History, RecordReadSettings as Reading,
-    ReplayOperations as Replayable, ReplayReport as Report,
-};
+pub use crate::released::letters::*;
 
 /// The status of a dead letter that has been neither replayed nor discarded.
 pub const NEW: &str = "new";

@@ -19,7 +19,7 @@ mod other_groups;
 mod partitions;
 mod store;
 mod stored;
-mod survey;
+pub(crate) mod survey;
 mod target;
 mod transaction;
 
@@ -30,14 +30,12 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
 pub use self::store::EntryStore;
-#[doc(hidden)]
-pub use self::survey::EntrySurvey;
+pub(crate) use self::survey::EntrySurvey;
 pub use self::target::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
 pub use self::transaction::EntryTx;
 use self::{change::Change, keys::GroupKeys};
 use crate::model::error::Failure;
-#[doc(hidden)]
-pub use crate::model::store::controls::EventIdCapacity;
+pub(crate) use crate::model::store::controls::EventIdCapacity;
 
 /// The number of entries that one call of [`EntryTarget::scan`] asks for.
 const PAGE: usize = 500;

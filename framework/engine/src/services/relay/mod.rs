@@ -24,7 +24,7 @@ mod backlog_monitor;
 mod deletions;
 mod floor;
 mod ledger;
-mod ledger_topic;
+pub(crate) mod ledger_topic;
 mod ledger_writer;
 mod outbox;
 mod page;
@@ -37,18 +37,12 @@ mod verified;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use self::ledger::LEDGER_SETTINGS;
 pub use self::ledger::{LedgerEntry, LedgerRecord};
-#[doc(hidden)]
-pub use self::ledger_topic::{create_ledger, create_ledger_command};
 pub use self::outbox::{Backlog, Outbox};
 pub use self::page::EventPage;
 use crate::clients::kafka::producer::Producer;
 use crate::clients::kafka::{Monitor, TopicState};
 use crate::config::{KafkaSection, RelaySection, SinkSection};
-#[doc(hidden)]
-pub use crate::model::outbox::RelayDeleteCounter;
 use crate::model::outbox::no_ledger;
 pub use crate::model::outbox::{
     Columns, Event, EventDestination, LEDGER_PREFIX, OUTBOX, OutboxTableConfig, TopicTemplate,
@@ -61,12 +55,12 @@ use crate::runtime::supervisor::{preflight, starts};
 use crate::runtime::writer::open_on;
 use crate::{Class, CommitFailure, Failure, Part, SinkError, SinkSettings, TopicPartition};
 
-// These names were released, and must keep working.
+// Earlier versions documented these paths, so they must keep working.
 #[doc(hidden)]
-pub use self::{
-    EventDestination as Address, EventPage as Page, LedgerEntry as Entry, LedgerRecord as Ledger,
-    OutboxSnapshot as Inspection, OutboxTableConfig as OutboxKeys, TopicTemplate as TopicRule,
-};
+pub use self::ledger::LEDGER_SETTINGS;
+
+#[doc(hidden)]
+pub use crate::released::relay::*;
 
 /// A configured relay. `S` is its database and `K` is the outbox implementation for that database.
 pub struct Relay<S, K> {

@@ -6,7 +6,7 @@ use crate::config::format::ValueFormat;
 use crate::config::table_config::TombstoneAction;
 use crate::config::{TruncateAction, WriteMode};
 use crate::convert::options::EpochUnitOption;
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 impl RawSection {
     /// Returns the error message for the first combination of options that is not allowed.

@@ -20,7 +20,7 @@ use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
 use crate::value::Zone;
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The values of `null_characters`.
 #[derive(Clone, Copy, PartialEq, Deserialize)]

@@ -7,8 +7,9 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::names;
-use oncesink_engine::schemas::{RegisteredSchema, without_comments};
+use oncesink_engine::internal::names;
+use oncesink_engine::internal::schemas::without_comments;
+use oncesink_engine::schemas::RegisteredSchema;
 use serde_json::Value;
 
 use super::wire::AvroScalar;

@@ -3,7 +3,7 @@
 //! Invariant: every value adds to the output, whose size is limited. So the time is limited too, even for
 //! types that take no bytes.
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::wire::{AvroReader, WireError};
 use super::{AvroLayout, AvroType, DEPTH_MAX, RecordField};

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::tree::{RefTargets, SchemaDocument, SchemaTree};
 use crate::decode::schema::{AbsentField, DEPTH_MAX, Encoding, LogicalType, Schema};

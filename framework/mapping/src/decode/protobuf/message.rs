@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 
 use super::known::WellKnownType;
 use super::wire::{DELIMITED, FieldTag, OTHER_TYPE, ProtobufReader, ScalarType, WireError};

@@ -1,6 +1,6 @@
 //! Chooses the message of a schema file by its name, because its records have no message indexes.
 
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 use oncesink_engine::schemas::RegisteredSchema;
 
 use super::source::ProtoSource;

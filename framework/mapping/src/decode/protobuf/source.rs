@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use oncesink_engine::names;
+use oncesink_engine::internal::names;
 use oncesink_engine::schemas::RegisteredSchema;
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost_types::FileDescriptorProto;

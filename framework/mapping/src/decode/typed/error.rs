@@ -5,7 +5,8 @@
 
 use std::fmt::{self, Write};
 
-use oncesink_engine::{Reason, names};
+use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 use serde::de::{self, Expected, Unexpected};
 
 use crate::decode::error::RecordError;

@@ -14,12 +14,8 @@ pub use oncesink_engine::config::{ONE_WRITER, OptionalFeature};
 use super::{Capabilities, SqlDialect};
 use crate::table::mode::Mode;
 
-// These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{
-    CapabilityRow as Row, OptionRule as Goes, OptionalFeature as Choice, Support as Holds,
-    WriteModeRules as Rules,
-};
+pub use crate::released::capability::*;
 
 /// Defines an enum with a constant `ALL` that lists its variants.
 macro_rules! listed {

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use crate::decode::json;
 use crate::dialect::{BUNDLED, SqlDialect};
-use oncesink_engine::path::Path;
+use oncesink_engine::internal::path::Path;
 
 /// The maximum length of a name in Postgres, which has the lowest limit.
 const BYTES_MAX: usize = 63;

@@ -4,9 +4,9 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_mapping::plan::dry::{self, DeclaredTable, TableFactory};
+use oncesink_mapping::internal::offline::{self, DeclaredTable, TableFactory};
+use oncesink_mapping::internal::sink::StoredOffsetRow;
 use oncesink_mapping::plan::{RecordPosition, Table, TableMappingSection, TableName, TopicMappings};
-use oncesink_mapping::sink::StoredOffsetRow;
 use oncesink_mapping::statement::Statement;
 use oncesink_mapping::{Database, TableSink};
 
@@ -82,7 +82,7 @@ impl<S: Speaks> Database for Serverless<S> {
 
 /// Opens a sink on the table that `sql` declares, and returns the statement that it wants to run for a batch.
 pub(super) async fn needed<S: Speaks>(sql: &str, options: &str, batch: &Batch) -> String {
-    let mut table = dry::tables(sql, "", S::FACTORY.dialect).unwrap().pop();
+    let mut table = offline::tables(sql, "", S::FACTORY.dialect).unwrap().pop();
     let sink =
         TableSink::<Serverless<S>, _>::open(&super::mappings(options), &["t".to_owned()], &mut table).await;
     super::message(sink.and_then(|sink| sink.encode(batch)).map(drop))

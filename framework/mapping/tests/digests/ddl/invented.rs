@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use oncesink_mapping::plan::dialect::{ColumnType, SqlDialect};
-use oncesink_mapping::plan::dry::{OfflineConnector, ProposalRequest, TableFactory};
+use oncesink_mapping::internal::dialect::{ColumnType, SqlDialect};
+use oncesink_mapping::internal::offline::{OfflineConnector, ProposalRequest, TableFactory};
 use regex::Regex;
 use serde_json::json;
 
@@ -95,7 +95,7 @@ fn shared_code_does_not_ask_which_database_it_writes_to() {
     }
     for allowed in [
         "mapping/src/dialect/",
-        "plan.rs: pub use ",
+        "internal.rs: pub use ",
         // This is the database that Debezium read, not the one that is written.
         "SourceDatabase::",
         // These two defaults connect the released `Target` with its dialect.

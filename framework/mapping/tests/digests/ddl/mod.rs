@@ -8,9 +8,9 @@ use std::path::Path;
 
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, SinkError};
+use oncesink_mapping::internal::offline::{self, OfflineConnector, ProposalRequest, TableFactory};
 use oncesink_mapping::plan::ConfiguredTableMappings;
 use oncesink_mapping::plan::capability::Target;
-use oncesink_mapping::plan::dry::{self, OfflineConnector, ProposalRequest, TableFactory};
 use serde_json::{Value, json};
 
 use self::database::{Speaks, needed};
@@ -134,7 +134,7 @@ fn widened_columns(connector: &dyn OfflineConnector, out: &mut Vec<String>) {
         ("boolean", "\"perhaps\""),
         ("date", "\"2026-01-02T03:04:05\""),
     ] {
-        let tables = dry::tables(&format!("CREATE TABLE t (c {of})"), "", connector.dialect()).unwrap();
+        let tables = offline::tables(&format!("CREATE TABLE t (c {of})"), "", connector.dialect()).unwrap();
         let result = connector.encode(&mappings(ADD), &tables, "t", &batch(&format!(r#"{{"c":{value}}}"#)));
         out.push(format!("{of}: {}", result.map_or_else(|error| error, |result| message(result.map(drop)))));
     }

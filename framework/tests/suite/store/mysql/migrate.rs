@@ -4,9 +4,10 @@
 use std::time::Duration;
 
 use oncesink::Class;
-use oncesink::mysql::{Mysql, MysqlConfig, TableDurability, storage_of};
+use oncesink::internal::mysql::{TableDurability, storage_of};
+use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;
-use oncesink::store::operate::OffsetMeaning;
+use oncesink::store::operator_rules::OffsetMeaning;
 use oncesink_test_support::eventually_within;
 
 use super::{StoreFixture, starts, wanted};

@@ -3,7 +3,7 @@
 use oncesink::Class;
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::Store;
-use oncesink::store::operate::OffsetMeaning;
+use oncesink::store::operator_rules::OffsetMeaning;
 use sqlx::Executor;
 
 use super::{StoreFixture, starts, wanted};
@@ -177,7 +177,7 @@ async fn each_problem_names_the_object_and_what_helps() {
 
 #[tokio::test]
 async fn targets_that_lose_rows_in_a_crash_are_known() {
-    use oncesink::postgres::{TableDurability, storage_of};
+    use oncesink::internal::postgres::{TableDurability, storage_of};
     let fixture = StoreFixture::new("migrate_storage").await;
     let store = fixture.store();
     fixture

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use oncesink::offsets::{SqlOperatorControls, survey};
-use oncesink::store::controls::OperatorControls;
-use oncesink::store::pauses::PauseScope;
+use oncesink::internal::offsets::{SqlOperatorControls, survey};
+use oncesink::internal::store::controls::OperatorControls;
+use oncesink::internal::store::pauses::PauseScope;
 use oncesink_test_support::eventually_within;
 use sqlx::Executor;
 

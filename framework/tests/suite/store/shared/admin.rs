@@ -2,7 +2,7 @@
 
 use oncesink::TopicPartition;
 use oncesink::position::StartPolicy;
-use oncesink::store::operate::{CommandError, ResetRequest, ResetTarget};
+use oncesink::store::operator_rules::{CommandError, ResetRequest, ResetTarget};
 use oncesink::store::{EventRow, Fence, Row, Store};
 
 use super::{StoreFixture, claimed, names, step, topic, wanted};

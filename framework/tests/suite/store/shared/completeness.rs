@@ -2,7 +2,7 @@
 //! by a reset, and needs version 2 of the internal tables.
 
 use oncesink::TopicPartition;
-use oncesink::store::operate::{ResetRequest, ResetTarget};
+use oncesink::store::operator_rules::{ResetRequest, ResetTarget};
 use oncesink::store::{Mark, Store};
 
 use super::{StoreFixture, starts, topic};

@@ -1,6 +1,6 @@
 //! Dropped internal tables are detected at startup and can be recreated. No partition silently starts over.
 
-use oncesink::store::operate::{ResetRequest, ResetTarget};
+use oncesink::store::operator_rules::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Store};
 
 use super::{StoreFixture, claimed, names, starts, topic, wanted};

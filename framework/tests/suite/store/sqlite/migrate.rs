@@ -1,9 +1,10 @@
 //! Concurrent migrations create the file and the internal tables once, and never overwrite other tables.
 
 use oncesink::Class;
-use oncesink::sqlite::{Sqlite, SqliteConfig, unfit};
+use oncesink::internal::sqlite::unfit;
+use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::Store;
-use oncesink::store::operate::OffsetMeaning;
+use oncesink::store::operator_rules::OffsetMeaning;
 use sqlx::Executor;
 
 use super::{StoreFixture, starts, wanted};

@@ -1,0 +1,10 @@
+//! Items that only oncesink's own crates need. They may change in any version.
+
+pub use crate::catalog::declared::DRY;
+pub use crate::catalog::{column_types, folded_collations};
+pub use crate::sink::Mysql;
+pub use crate::store::replication::requires_primary_key;
+pub use crate::store::storage::TableDurability;
+pub use crate::store::{register_error_classifier, storage_of};
+#[cfg(feature = "testing")]
+pub use crate::test_table::of_every_type;

@@ -1,0 +1,13 @@
+//! Names that earlier versions exported, which must keep working. Our own code does not use them.
+//!
+//! Each module here is re-exported by the public module of the same name, and `root` by the crate.
+
+pub(crate) mod root {
+    #[doc(hidden)]
+    pub use crate::sink::Postgres;
+}
+
+pub(crate) mod store {
+    #[doc(hidden)]
+    pub use crate::store::storage::TableDurability as Storage;
+}

@@ -1,0 +1,7 @@
+//! Items that only oncesink's own crates need. They may change in any version.
+
+pub use crate::catalog::declared::DRY;
+pub use crate::sink::Sqlite;
+pub use crate::store::{register_error_classifier, unfit};
+#[cfg(feature = "testing")]
+pub use crate::test_table::of_every_type;

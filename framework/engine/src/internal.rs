@@ -1,0 +1,125 @@
+//! Items that only oncesink's own crates need. They may change in any version.
+
+#[cfg(feature = "sqlx")]
+pub use crate::clients::ca_file;
+pub use crate::clients::diagnose;
+pub use crate::model::custom_sink;
+pub use crate::model::error::FailureCause;
+pub use crate::model::suspicion::SuspectedCause;
+pub use crate::runtime::supervisor::{DeliveryGuarantee, TopicIdSupport, refuse_swapped, rehearse};
+pub use crate::services::operable::observer;
+pub use crate::services::{id_paths, verify};
+pub use crate::util::host::host_name;
+pub use crate::util::{names, path};
+
+/// The parts of a writer that the conformance kit runs.
+pub mod attempt {
+    pub use crate::runtime::writer::{
+        CommitGate, DedupeState, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome,
+        WriteAttempt, open_on,
+    };
+}
+
+pub mod command_hints {
+    pub use crate::util::command_hints::{
+        DEFAULT_CONFIG, name_config, name_implied_sinks, name_program, program,
+    };
+}
+
+pub mod config {
+    pub use crate::config::resolved::{ResolvedConfig, ResolvedOption};
+    pub use crate::config::with_topics::ConfigWithTopics;
+    pub use crate::config::{RELAY_REFERENCE, parse_policy};
+    pub use crate::util::spelling::nearest;
+    pub use crate::util::units::duration as parse_duration;
+
+    pub mod address {
+        pub use crate::config::address::*;
+    }
+}
+
+pub mod entries {
+    pub use crate::model::store::controls::EventIdCapacity;
+    pub use crate::services::entries::GroupEntries;
+    pub use crate::services::entries::survey::EntrySurvey;
+}
+
+pub mod kafka {
+    pub use crate::clients::kafka::events::{
+        AssignmentEpoch, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart,
+    };
+    pub use crate::clients::kafka::ffi::{QueueItem, WriterQueueReader, WriterWaker};
+    pub use crate::clients::kafka::monitor::{
+        GroupMember, GroupMembers, MemberAssignment, NextRecord, OversizedResponse, PartitionBounds,
+        RecordTimeReader, TopicWritability, TransactionContents, TransactionalIdResponse,
+    };
+    pub use crate::clients::kafka::refusal::ProducerPermission;
+    #[cfg(feature = "testing")]
+    pub use crate::clients::kafka::store::trial::ConformanceFixture;
+    pub use crate::clients::kafka::{
+        ClaimNumber, ConsumerHandle, ConsumerSettings, ErrorCode, FORCED_PROPERTIES, Monitor, MonitorError,
+        TopicFacts, TopicState, check_property, dead_letter_topic, producer, start, start_seated,
+        target_topics, transactional_prefix,
+    };
+
+    #[cfg(feature = "testing")]
+    pub mod offline {
+        pub use crate::clients::kafka::offline::*;
+    }
+}
+
+pub mod letters {
+    pub use crate::services::dead_letters::DEAD_LETTERS_DELETED;
+}
+
+pub mod metrics {
+    pub use crate::runtime::metrics::catalog;
+}
+
+pub mod relay {
+    pub use crate::model::outbox::RelayDeleteCounter;
+    pub use crate::services::relay::ledger_topic::{create_ledger, create_ledger_command};
+    pub use crate::services::relay::{promise, transactional_id};
+}
+
+pub mod schemas {
+    pub use crate::clients::schemas::comments::without_comments;
+}
+
+pub mod store {
+    pub use crate::model::store::begin_for;
+    pub use crate::model::store::budget::{ConnectionBudget, ServerCapacity};
+    pub use crate::model::store::cluster_id::is_same_cluster;
+    pub use crate::model::store::operator_rules::{
+        OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,
+    };
+    pub use crate::model::store::stored_sink_name::StoredSinkName;
+    pub use crate::model::store::stored_state::StoredState;
+
+    pub mod controls {
+        pub use crate::model::store::controls::*;
+    }
+
+    pub mod events {
+        pub use crate::model::store::events::*;
+    }
+
+    pub mod halts {
+        pub use crate::model::store::halts::*;
+    }
+
+    pub mod other_groups {
+        pub use crate::model::store::other_groups::*;
+    }
+
+    pub mod pauses {
+        pub use crate::model::store::pauses::*;
+    }
+}
+
+pub mod tables {
+    pub use crate::model::tables::{
+        CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, TableOwners, TableWarning, TargetTable,
+        target_tables,
+    };
+}

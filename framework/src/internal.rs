@@ -1,0 +1,17 @@
+//! Items that only oncesink's own crates need. They may change in any version.
+
+pub use oncesink_engine::internal::{
+    DeliveryGuarantee, FailureCause, TopicIdSupport, command_hints, config, entries, host_name, id_paths,
+    kafka, letters, metrics, observer, refuse_swapped, rehearse, relay, schemas, store, tables,
+};
+#[cfg(feature = "mysql")]
+pub use oncesink_mysql::internal as mysql;
+#[cfg(feature = "postgres")]
+pub use oncesink_postgres::internal as postgres;
+pub use oncesink_sql::TableSink;
+pub use oncesink_sql::internal::*;
+#[cfg(feature = "sqlite")]
+pub use oncesink_sqlite::internal as sqlite;
+
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub use crate::handler::sink::HandlerSink;
