@@ -2,11 +2,11 @@
 //!
 //! An input is a file as people write it; behind a line `---` stand variables, one a line. The variable `SECRET` holds a secret.
 
+use oncesink::OperableStore;
 use oncesink::Sink;
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 use oncesink::internal::config::ResolvedConfig;
 use oncesink::plan;
-use oncesink_cli::OperableStore;
 
 use crate::SECRET;
 
