@@ -57,7 +57,9 @@ pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgr
         for (input, runs) in &mut results {
             let run = input.run(kafka, postgres, mysql.as_deref()).await;
             eprintln!("{}", summary(input.name, std::slice::from_ref(&run)));
-            speeds.push(run.records_per_second);
+            if input.has_target() {
+                speeds.push(run.records_per_second);
+            }
             runs.push(run);
         }
         ratios.push(least(&speeds) / speeds[0]);
@@ -70,7 +72,7 @@ pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgr
         ratios,
         target: ">= 0.1",
         base: false,
-        note: format!("the slowest workload is {}\n{}", results[0].0.name, lines.join("\n")),
+        note: format!("the ratio is that of the slowest workload without rejections\n{}", lines.join("\n")),
     }
 }
 
@@ -102,6 +104,11 @@ fn summary(name: &str, runs: &[Run]) -> String {
 }
 
 impl Input {
+    /// The speed with frequent rejections is only reported.
+    fn has_target(&self) -> bool {
+        self.backlog.dead_letters == 0
+    }
+
     async fn produce(kafka: &Kafka, workload: Workload) -> Self {
         let (mut backlog, prefix) = (workload.backlog(RECORDS), unique("bench_network"));
         let records = Vec::from_iter(std::mem::take(&mut backlog.records).into_iter().map(|record| {

@@ -13,11 +13,11 @@ use crate::cost;
 use crate::data::{self, EVENTS, FLAT, Orders};
 use crate::insert::{Insert, Side};
 use crate::process::{self, PATIENCE};
-use crate::report::{Figure, NO_TARGET, median, span};
+use crate::report::{Figure, median, span};
 
 /// The name of each comparison, with its records and its target.
 pub(crate) const ALL: [(&str, Orders, &str); 2] =
-    [("peers", FLAT, ">= 9"), ("peers_debezium", EVENTS, NO_TARGET)];
+    [("peers", FLAT, ">= 9"), ("peers_debezium", EVENTS, ">= 5")];
 const ROUNDS: usize = 3;
 /// Tasks there, writers here.
 const WRITERS: usize = 2;

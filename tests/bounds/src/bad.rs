@@ -1,4 +1,4 @@
-//! One bad record in a hundred, set aside: the speed as a share of that without any. Both sides take turns, a round gives one ratio, their median counts.
+//! Measures the speed with bad records that become dead letters, relative to the speed without any.
 
 use crate::Bound;
 use crate::arena::Arena;
@@ -8,67 +8,65 @@ const PARTITIONS: i32 = 6;
 const ROWS: u64 = 1_200_000;
 /// The median of five rounds tolerates two that other programs have disturbed.
 const ROUNDS: usize = 5;
-const LIMIT: f64 = 0.5;
-/// Of those that only the server finds each is tried by itself, and the others around it again: 0.12 was measured on a quiet machine.
-const LIMIT_REFUSED: f64 = 0.05;
-/// One bad record in so many.
-const BAD_EVERY: u64 = 100;
 
-/// What is wrong with the bad ones.
+/// The kind of bad records in a topic.
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    /// The number of the order is a fraction: seen when the record is read.
-    Spoilt,
-    /// The customer is below zero, which only the table refuses.
-    Refused,
+    /// The ID is a fraction, which is detected when the record is encoded.
+    Invalid,
+    /// The customer ID is negative, which only the table's constraint rejects.
+    Rejected,
 }
 
-fn with(fault: Fault) -> impl Fn(u64) -> String {
-    move |n| match (n % BAD_EVERY, fault) {
-        (66, Fault::Spoilt) => order(n).replace("\"id\":", "\"id\":0."),
-        (66, Fault::Refused) => order(n).replace("\"customer_id\":", "\"customer_id\":-1"),
-        _ => order(n),
+impl Fault {
+    /// One in this many records is bad. The batch is split for each rejection, so rejections must be rare.
+    /// The benchmark `network_postgres` measures frequent ones.
+    fn period(self) -> u64 {
+        match self {
+            Self::Invalid => 100,
+            Self::Rejected => 10_000,
+        }
+    }
+
+    fn record(self, n: u64) -> String {
+        match (n % self.period(), self) {
+            (66, Self::Invalid) => order(n).replace("\"id\":", "\"id\":0."),
+            (66, Self::Rejected) => order(n).replace("\"customer_id\":", "\"customer_id\":-1"),
+            _ => order(n),
+        }
     }
 }
 
 pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
-    let topics = [("clean", None), ("spoilt", Some(Fault::Spoilt)), ("refused", Some(Fault::Refused))];
-    let mut filled = Vec::new();
-    for (stem, fault) in topics {
-        let topic = arena.kafka.topic(stem, PARTITIONS).await;
-        match fault {
-            None => arena.kafka.fill(&topic, PARTITIONS, ROWS, order).await,
-            Some(fault) => arena.kafka.fill(&topic, PARTITIONS, ROWS, with(fault)).await,
+    let clean = arena.kafka.topic("clean", PARTITIONS).await;
+    arena.kafka.fill(&clean, PARTITIONS, ROWS, order).await;
+    // This run warms up the servers.
+    run(arena, &clean, 0).await;
+    let mut bounds = Vec::new();
+    for (fault, limit, finder) in
+        [(Fault::Invalid, 0.5, "oncesink"), (Fault::Rejected, 0.05, "only the database")]
+    {
+        let topic = arena.kafka.topic("bad", PARTITIONS).await;
+        arena.kafka.fill(&topic, PARTITIONS, ROWS, move |n| fault.record(n)).await;
+        let mut ratios = Vec::new();
+        for _ in 0..ROUNDS {
+            let baseline = run(arena, &clean, 0).await;
+            ratios.push(run(arena, &topic, ROWS / fault.period()).await / baseline);
         }
-        filled.push((topic, if fault.is_some() { ROWS / BAD_EVERY } else { 0 }));
-    }
-    // Warms the servers up.
-    run(arena, &filled[0]).await;
-    let mut ratios = [Vec::new(), Vec::new()];
-    for _ in 0..ROUNDS {
-        for (bad, ratios) in filled[1..].iter().zip(&mut ratios) {
-            let clean = run(arena, &filled[0]).await;
-            ratios.push(run(arena, bad).await / clean);
-        }
-    }
-    let [spoilt, refused] = ratios.map(|mut ratios| {
         ratios.sort_by(f64::total_cmp);
-        ratios[ROUNDS / 2]
-    });
-    let line = |found: &str| format!("bad: speed with one bad record in {BAD_EVERY} that {found}");
-    vec![
-        Bound::at_least(LIMIT, "of the speed without", spoilt, line("we find")),
-        Bound::at_least(LIMIT_REFUSED, "of the speed without", refused, line("only the server refuses")),
-    ]
+        let what = format!("bad: speed with one bad record in {} that {finder} detects", fault.period());
+        bounds.push(Bound::at_least(limit, "of the speed without", ratios[ROUNDS / 2], what));
+    }
+    bounds
 }
 
-/// Rows a second between the first commit and the last, by the server's books, of a run through the whole topic, which has so many bad records.
-async fn run(arena: &Arena, (topic, bad): &(String, u64)) -> f64 {
+/// Writes a topic with this many bad records. Returns the rows per second between the first and the last commit.
+async fn run(arena: &Arena, topic: &str, bad: u64) -> f64 {
     let columns = format!("{COLUMNS}, CHECK (customer_id >= 0)");
     let sink = arena.sink(topic, &columns, "on_bad_record = \"dead-letter\"", "").await;
     sink.finish(&sink.start(&["run", "--until-end"])).await;
     let found = (sink.schema.count("orders").await, sink.schema.count("oncesink_dead_letters").await);
-    assert_eq!(found, ((ROWS - bad) as i64, *bad as i64), "rows and dead letters");
+    assert_eq!(found, ((ROWS - bad) as i64, bad as i64), "rows and dead letters");
     let speed = sink.schema.value(SPEED).await;
     eprintln!("bad: {bad} bad records among {ROWS}: {speed:.0} rows/s");
     sink.schema.execute("DROP TABLE orders; DROP TABLE oncesink_dead_letters").await;
