@@ -124,9 +124,11 @@ impl<'b> Document<'b> {
     /// Returns the top-level fields. Fails if the document is not a valid object.
     #[inline]
     pub(crate) fn object(&self) -> Result<&Object<'b>, RecordError> {
-        if let Some(object) = self.object.get() {
-            return Ok(object);
-        }
+        self.object.get().map_or_else(|| self.read_object(), Ok)
+    }
+
+    #[inline(never)]
+    fn read_object(&self) -> Result<&Object<'b>, RecordError> {
         let object = self.context.objects.borrow_mut().read(self.node())?;
         Ok(self.object.get_or_init(|| object))
     }

@@ -104,7 +104,7 @@ pub(crate) fn string(text: &str) -> String {
 
 #[inline]
 pub(crate) fn utf8(bytes: &[u8]) -> Result<&str, RecordError> {
-    str::from_utf8(bytes).map_err(|error| {
+    simdutf8::compat::from_utf8(bytes).map_err(|error| {
         RecordError::new(Reason::InvalidUtf8, format!("not UTF-8 at byte {}", error.valid_up_to()))
     })
 }

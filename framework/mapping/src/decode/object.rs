@@ -108,7 +108,7 @@ struct ObjectShape<'b> {
 
 impl<'b> ObjectShape<'b> {
     /// Reads the values of an object. Returns `None` if it has another shape, or if the scanner gives up.
-    #[inline]
+    #[inline(never)]
     fn read(&self, node: JsonNode<'b>, values: &mut Vec<Value<'b>>) -> Option<()> {
         if node.schema.map(std::ptr::from_ref) != self.schema.map(std::ptr::from_ref) {
             return None;
@@ -118,11 +118,27 @@ impl<'b> ObjectShape<'b> {
         }
         let (bytes, mut at) = (node.raw.as_bytes(), 0);
         for (label, value) in self.labels.iter().zip(values) {
-            let start = bytes.get(at..)?.starts_with(label).then_some(at + label.len())?;
+            let start = starts_with(bytes.get(at..)?, label).then_some(at + label.len())?;
             at = scan::value(node.raw, start, value)?;
         }
         (bytes.get(at..)? == self.end).then_some(())
     }
+}
+
+/// Returns whether `bytes` begins with `label`. Two words cover most labels, which saves a call of `memcmp`.
+#[inline(always)]
+fn starts_with(bytes: &[u8], label: &[u8]) -> bool {
+    let Some(start) = bytes.get(..label.len()) else { return false };
+    match label.len() {
+        4..8 => have_same_ends::<4>(start, label),
+        8..=16 => have_same_ends::<8>(start, label),
+        _ => start == label,
+    }
+}
+
+#[inline(always)]
+fn have_same_ends<const N: usize>(one: &[u8], other: &[u8]) -> bool {
+    one.first_chunk::<N>() == other.first_chunk() && one.last_chunk::<N>() == other.last_chunk()
 }
 
 /// Reads JSON objects, and remembers their shapes. It does not allocate for an object of a known shape.
@@ -140,7 +156,7 @@ impl<'b> ObjectReader<'b> {
     }
 
     /// Reads an object, and checks the syntax of all of it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn read(&mut self, node: JsonNode<'b>) -> Result<Object<'b>, RecordError> {
         let spare = &mut self.spare;
         let Some(nth) = self.shapes.iter().position(|shape| shape.read(node, spare).is_some()) else {
@@ -231,6 +247,20 @@ mod tests {
                 let fields = |object: Object<'_>| format!("{:?} {:?}", object.names(), object.values);
                 let node = JsonNode { raw, schema: None };
                 prop_assert_eq!(reader.read(node).map(fields), ObjectReader::new().read(node).map(fields));
+            }
+        }
+    }
+
+    #[test]
+    fn every_byte_of_a_label_is_compared() {
+        let text = Vec::from_iter(0..40);
+        for length in 1..=text.len() {
+            assert!(starts_with(&text, &text[..length]));
+            assert!(!starts_with(&text[..length - 1], &text[..length]));
+            for changed in 0..length {
+                let mut label = text[..length].to_vec();
+                label[changed] = u8::MAX;
+                assert!(!starts_with(&text, &label), "byte {changed} of {length}");
             }
         }
     }

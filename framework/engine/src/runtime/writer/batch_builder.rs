@@ -25,7 +25,6 @@ pub(crate) struct BatchBuilder {
     /// The index of each partition's builder in `builders`.
     slots: HashMap<TopicPartition, usize>,
     topics: HashSet<Arc<str>>,
-    last: Option<TopicPartition>,
     /// The index used for the previous record. Consecutive records usually belong to the same partition.
     last_slot: usize,
     /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
@@ -46,7 +45,6 @@ impl BatchBuilder {
             builders: Vec::new(),
             slots: HashMap::new(),
             topics: HashSet::new(),
-            last: None,
             last_slot: 0,
             room: (0, 0),
             rows: 0,
@@ -63,12 +61,6 @@ impl BatchBuilder {
 
     /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
     pub(crate) fn place(&mut self, topic: &str, partition: i32) -> TopicPartition {
-        if let Some(last) = &self.last
-            && last.partition == partition
-            && &*last.topic == topic
-        {
-            return last.clone();
-        }
         let name = match self.topics.get(topic) {
             Some(name) => Arc::clone(name),
             None => {
@@ -77,9 +69,7 @@ impl BatchBuilder {
                 name
             }
         };
-        let place = TopicPartition { topic: name, partition };
-        self.last = Some(place.clone());
-        place
+        TopicPartition { topic: name, partition }
     }
 
     /// Returns the builder of a partition. A new builder starts at offset `from`.

@@ -13,6 +13,7 @@ use rdkafka::bindings as native;
 use rdkafka::types::RDKafkaRespErr;
 
 use crate::clients::kafka::ErrorCode;
+use crate::model::record::TopicPartition;
 
 /// One item from a writer's queue.
 #[doc(hidden)]
@@ -176,11 +177,19 @@ impl<'q> RawRecord<'q> {
 
     /// Returns the topic name.
     pub fn topic(&self) -> &'q str {
+        // Kafka allows nothing but ASCII in a name.
+        self.topic_name().to_str().unwrap_or_default()
+    }
+
+    /// Returns whether the record belongs to this partition.
+    pub(crate) fn is_from(&self, place: &TopicPartition) -> bool {
+        self.partition() == place.partition && self.topic_name().to_bytes() == place.topic.as_bytes()
+    }
+
+    fn topic_name(&self) -> &'q CStr {
         // SAFETY: a delivered message has a topic, which lives as long as the message; its name is a C
         // string.
-        let name = unsafe { CStr::from_ptr(native::rd_kafka_topic_name(self.message.rkt)) };
-        // Kafka allows nothing but ASCII in a name.
-        name.to_str().unwrap_or_default()
+        unsafe { CStr::from_ptr(native::rd_kafka_topic_name(self.message.rkt)) }
     }
 
     /// Returns the partition number.

@@ -6,6 +6,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
     pub(super) fn drain(&mut self, queue: &mut WriterQueueReader) -> bool {
         let now = Instant::now();
+        // Consecutive records usually belong to the same partition.
+        let mut last_place = None;
         for _ in 0..DRAIN_MAX {
             if self.batch_builder.is_full() {
                 return true;
@@ -18,7 +20,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     }
                     return false;
                 }
-                Some(QueueItem::Record(record)) => self.record(&record, now),
+                Some(QueueItem::Record(record)) => {
+                    let place = match &last_place {
+                        Some(place) if record.is_from(place) => place,
+                        _ => {
+                            &*last_place.insert(self.batch_builder.place(record.topic(), record.partition()))
+                        }
+                    };
+                    self.record(place, &record, now);
+                }
                 Some(QueueItem::End { topic, partition, offset }) => self.end(&topic, partition, offset),
                 Some(QueueItem::Broken {
                     topic, partition, out_of_range, truncated, intact, reason, ..
@@ -38,13 +48,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         true
     }
 
-    pub(super) fn record(&mut self, record: &RawRecord<'_>, now: Instant) {
-        let place = self.batch_builder.place(record.topic(), record.partition());
-        match self.state.take(&place, record.offset()) {
+    fn record(&mut self, place: &TopicPartition, record: &RawRecord<'_>, now: Instant) {
+        match self.state.take(place, record.offset()) {
             RecordAcceptance::From(from) => {
-                let builder = match self.batch_builder.follow(&place, from) {
+                let builder = match self.batch_builder.follow(place, from) {
                     Ok(builder) => builder,
-                    Err(at) => return self.missing(place, at, from),
+                    Err(at) => return self.missing(place.clone(), at, from),
                 };
                 let before = builder.bytes();
                 builder.push(
