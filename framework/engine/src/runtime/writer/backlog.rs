@@ -1,23 +1,26 @@
 //! The closed batches that wait to be written, and the decision whether to read more from the Kafka queue.
 //!
-//! Invariant: the writer drains the queue completely, or until the backlog is full, or not at all. librdkafka
-//! fetches for a partition only while the shared queue is below its limit, and it checks the partitions in a
-//! fixed order. A writer that took a few records whenever it had room would make room only for the first
-//! partition. The others would starve for as long as that one has records, which can be hours if the database
-//! is slow.
+//! Invariant: the writer reads until the backlog is full, and then not at all until it is empty. Partitions
+//! take turns in librdkafka's fetches, but the turns start again with the first partition whenever their shared
+//! queue has been full. A writer that took a few records whenever it had room would therefore feed only the
+//! first partitions. The others would starve for as long as those have records, which can be hours if the
+//! database is slow.
 
 use std::collections::VecDeque;
 
 use crate::model::batch::{Batch, Part};
 use crate::model::record::TopicPartition;
 
+/// The memory that a record takes in a batch besides its payload, including spare capacity.
+const RECORD_OVERHEAD: usize = 128;
+
 /// The closed batches that wait to be written, in order.
 pub(crate) struct BatchBacklog {
     waiting: VecDeque<Batch>,
     bytes: usize,
-    /// Draining stops when the waiting batches hold this many payload bytes.
+    /// Draining stops when the waiting batches take this many bytes.
     limit: usize,
-    /// Whether draining has begun and the queue has not been found empty since.
+    /// Whether the backlog has stayed below its limit since it was last empty.
     draining: bool,
 }
 
@@ -28,17 +31,12 @@ impl BatchBacklog {
 
     /// Whether records may be taken from the queue.
     pub(crate) fn may_drain(&self) -> bool {
-        self.waiting.is_empty() || self.draining
-    }
-
-    /// Records that the queue was found empty. The waiting batches are written before it is read again.
-    pub(crate) fn drained(&mut self) {
-        self.draining = self.waiting.is_empty();
+        self.draining
     }
 
     /// Appends a batch.
     pub(crate) fn push(&mut self, batch: Batch) {
-        self.bytes += batch.bytes();
+        self.bytes += memory(&batch);
         self.waiting.push_back(batch);
         if self.bytes >= self.limit {
             self.draining = false;
@@ -48,7 +46,7 @@ impl BatchBacklog {
     /// Removes and returns the next batch to write.
     pub(crate) fn pop(&mut self) -> Option<Batch> {
         let batch = self.waiting.pop_front()?;
-        self.bytes = self.bytes.saturating_sub(batch.bytes());
+        self.bytes = self.bytes.saturating_sub(memory(&batch));
         self.draining |= self.waiting.is_empty();
         Some(batch)
     }
@@ -72,9 +70,13 @@ impl BatchBacklog {
             *batch = Batch::new(parts.cloned().collect());
         }
         self.waiting.retain(|batch| !batch.parts().is_empty());
-        self.bytes = self.waiting.iter().map(|batch| batch.bytes()).sum();
+        self.bytes = self.waiting.iter().map(memory).sum();
         self.draining |= self.waiting.is_empty();
     }
+}
+
+fn memory(batch: &Batch) -> usize {
+    batch.bytes() + batch.len() * RECORD_OVERHEAD
 }
 
 #[cfg(test)]
@@ -99,24 +101,8 @@ mod tests {
     }
 
     #[test]
-    fn the_queue_is_drained_to_its_end_and_then_left_until_nothing_waits() {
-        let mut backlog = BatchBacklog::new(1_000_000);
-        backlog.push(batch(&[0]));
-        backlog.push(batch(&[0]));
-        assert!(backlog.may_drain(), "the queue has not been found empty");
-        backlog.drained();
-        assert!(!backlog.may_drain());
-        assert!(backlog.pop().is_some());
-        assert!(!backlog.may_drain(), "one batch still waits");
-        assert!(backlog.pop().is_some());
-        assert!(backlog.may_drain());
-        backlog.drained();
-        assert!(backlog.may_drain(), "nothing waits, so that a record is taken when it comes");
-    }
-
-    #[test]
     fn a_full_backlog_is_run_down_before_more_is_taken() {
-        let mut backlog = BatchBacklog::new(15);
+        let mut backlog = BatchBacklog::new(2 * RECORD_OVERHEAD);
         backlog.push(batch(&[0]));
         assert!(backlog.may_drain());
         backlog.push(batch(&[1]));
@@ -129,10 +115,9 @@ mod tests {
 
     #[test]
     fn a_partition_that_leaves_takes_its_records_out_of_every_batch() {
-        let mut backlog = BatchBacklog::new(1_000_000);
+        let mut backlog = BatchBacklog::new(3 * RECORD_OVERHEAD);
         backlog.push(batch(&[0, 1]));
         backlog.push(batch(&[1]));
-        backlog.drained();
         backlog.discard(&place(1));
         assert_eq!(backlog.parts().map(|part| part.topic_partition().partition).collect::<Vec<_>>(), [0]);
         assert!(!backlog.may_drain());

@@ -111,7 +111,7 @@ pub(crate) enum WriterMessage {
 pub(crate) struct WriterSettings {
     pub(crate) batch: BatchLimits,
     pub(crate) batch_interval: Duration,
-    /// The writer stops draining its queue when its closed batches hold this many payload bytes.
+    /// The writer stops draining its queue when its closed batches take this many bytes.
     pub(crate) ahead: usize,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,

@@ -14,7 +14,6 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             match queue.poll() {
                 None => {
-                    self.backlog.drained();
                     if !queue.was_full(now) {
                         self.last_empty.tick();
                     }
