@@ -1,15 +1,18 @@
 //! Opens sinks on a test database, and writes batches that are built from literals.
 
-use std::sync::Arc;
+#[path = "../../../sql/tests/shared/fixture.rs"]
+mod shared;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
 use oncesink::plan::{Config, ConfiguredTableMappings};
 use oncesink::sqlx::Row;
 use oncesink::store::Store;
-use oncesink::{BadRecord, Batch, Class, Failure, Part, SinkError, SliceBuilder, TopicPartition, Written};
+use oncesink::{BadRecord, Batch, SinkError, Written};
 use oncesink_mysql::{TableSink, Tables};
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database;
+
+pub(crate) use self::shared::{batch, batch_of, failure, keyed};
 
 /// The database and the store of one test.
 pub(crate) struct Fixture {
@@ -72,17 +75,6 @@ impl Fixture {
         opened
     }
 
-    /// Expects opening the sink to fail with a fatal error, and returns the message.
-    pub(crate) async fn refusal(&self, config: &str, topic: &str) -> String {
-        match self.open(config, &[topic]).await {
-            Err(SinkError::Failed(failure)) => {
-                assert_eq!(failure.class, Class::Fatal, "{failure}");
-                failure.message
-            }
-            other => panic!("not refused: {other:?}"),
-        }
-    }
-
     /// Encodes and writes a batch, checks that the transaction is intact, and commits.
     pub(crate) async fn write(&self, sink: &Tables, batch: &mut Batch) -> Result<Written, SinkError> {
         batch.set_encoded(sink.encode(batch)?);
@@ -107,12 +99,6 @@ impl Fixture {
             self.store.rollback(tx).await;
         }
         written
-    }
-
-    /// Opens a sink with `config`, and writes the values as partition 0 of topic `t`.
-    pub(crate) async fn put<V: AsRef<[u8]>>(&self, config: &str, values: &[V]) -> Result<Written, SinkError> {
-        let sink = self.open(config, &["t"]).await?;
-        self.write(&sink, &mut batch(values)).await
     }
 
     /// Writes a batch of topic `t` in an XA transaction. `table` can have all options of a configuration file.
@@ -141,47 +127,8 @@ impl Fixture {
     pub(crate) async fn apply(&self, table: &str, batch: Batch) {
         self.put_with(table, batch).await.expect(table);
     }
-
-    /// Expects the values to be rejected, and returns the bad records.
-    pub(crate) async fn bad<V: AsRef<[u8]>>(&self, config: &str, values: &[V]) -> Vec<BadRecord> {
-        match self.put(config, values).await {
-            Err(SinkError::Bad(bad)) => bad,
-            other => panic!("not bad: {other:?}"),
-        }
-    }
 }
 
 async fn begin(store: &Mysql) -> Tx {
     store.begin(store.connect().await.unwrap(), oncesink::Statements::Known).await.unwrap()
-}
-
-/// Returns the failure in an error. Panics if the error reports bad records.
-pub(crate) fn failure(error: SinkError) -> Failure {
-    match error {
-        SinkError::Failed(failure) => failure,
-        bad => panic!("bad records, not a failure: {bad}"),
-    }
-}
-
-/// Builds a batch of values for partition 0 of topic `t`, starting at offset 0.
-pub(crate) fn batch<V: AsRef<[u8]>>(values: &[V]) -> Batch {
-    batch_of("t", values)
-}
-
-/// Builds a batch of values for partition 0 of a topic, starting at offset 0.
-pub(crate) fn batch_of<V: AsRef<[u8]>>(topic: &str, values: &[V]) -> Batch {
-    records(topic, values.iter().map(|value| (None, Some(value.as_ref()))))
-}
-
-/// Builds a batch of keys and values for partition 0 of topic `t`, starting at offset 0.
-pub(crate) fn keyed(pairs: &[(&str, Option<&str>)]) -> Batch {
-    records("t", pairs.iter().map(|(key, value)| (Some(key.as_bytes()), value.map(str::as_bytes))))
-}
-
-fn records<'r>(topic: &str, records: impl Iterator<Item = (Option<&'r [u8]>, Option<&'r [u8]>)>) -> Batch {
-    let mut slice = SliceBuilder::new(TopicPartition::new(topic, 0), 0);
-    for (offset, (key, value)) in records.enumerate() {
-        slice.push(offset as i64, Some(0), None, key, value, []);
-    }
-    Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }

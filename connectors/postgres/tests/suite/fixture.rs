@@ -1,14 +1,19 @@
 //! Opens sinks on a test database, and writes batches that are built from literals.
 
+#[path = "../../../sql/tests/shared/fixture.rs"]
+mod shared;
+
 use std::sync::Arc;
 
 use oncesink::plan::{Config, ConfiguredTableMappings};
 use oncesink::postgres::{Postgres, PostgresConfig, Session, Tx};
 use oncesink::store::Store;
-use oncesink::{BadRecord, Batch, Failure, Part, SinkError, SliceBuilder, TopicPartition, Written};
+use oncesink::{BadRecord, Batch, Part, SinkError, SliceBuilder, TopicPartition, Written};
 use oncesink_postgres::{TableSink, Tables};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
+
+pub(crate) use self::shared::{batch, failure, keyed};
 
 /// The database and the store of one test.
 pub(crate) struct Fixture {
@@ -55,17 +60,6 @@ impl Fixture {
         let opened = Tables::open(&config, &topics, &mut tx).await;
         self.store.rollback(tx).await;
         opened
-    }
-
-    /// Expects opening the sink to fail with a fatal error, and returns the message.
-    pub(crate) async fn refusal(&self, config: &str, topic: &str) -> String {
-        match self.open(config, &[topic]).await {
-            Err(SinkError::Failed(failure)) => {
-                assert_eq!(failure.class, oncesink::Class::Fatal, "{failure}");
-                failure.message
-            }
-            other => panic!("not refused: {other:?}"),
-        }
     }
 
     /// Encodes and writes a batch, checks that the transaction is intact, and commits.
@@ -119,12 +113,6 @@ impl Fixture {
         self.store.connect().await.unwrap()
     }
 
-    /// Opens a sink with `config`, and writes the values as partition 0 of topic `t`.
-    pub(crate) async fn put(&self, config: &str, values: &[&str]) -> Result<Written, SinkError> {
-        let sink = self.open(config, &["t"]).await?;
-        self.write(&sink, &mut batch(values)).await
-    }
-
     /// Writes a batch of topic `t` with a table mapping in JSON, which may use every option.
     pub(crate) async fn put_with(&self, table: &str, mut batch: Batch) -> Result<Written, SinkError> {
         let keys: ConfiguredTableMappings = serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();
@@ -139,14 +127,6 @@ impl Fixture {
         crate::search::split_until_written(batch, async |batch| self.put_with(table, batch).await).await
     }
 
-    /// Expects the values to be rejected, and returns the bad records.
-    pub(crate) async fn bad(&self, config: &str, values: &[&str]) -> Vec<BadRecord> {
-        match self.put(config, values).await {
-            Err(SinkError::Bad(bad)) => bad,
-            other => panic!("not bad: {other:?}"),
-        }
-    }
-
     /// Returns the rows of a query as JSON text, sorted.
     pub(crate) async fn rows(&self, sql: &str) -> Vec<String> {
         self.schema.column(&format!("SELECT row_to_json(r)::text FROM ({sql}) AS r ORDER BY 1")).await
@@ -155,28 +135,6 @@ impl Fixture {
 
 fn store(url: &str) -> Postgres {
     Postgres::new(PostgresConfig::new(url), "sink-tests").unwrap()
-}
-
-/// Returns the failure in an error. Panics if the error reports bad records.
-pub(crate) fn failure(error: SinkError) -> Failure {
-    match error {
-        SinkError::Failed(failure) => failure,
-        bad => panic!("bad records, not a failure: {bad}"),
-    }
-}
-
-/// Builds a batch of values for partition 0 of topic `t`, starting at offset 0.
-pub(crate) fn batch<V: AsRef<[u8]>>(values: &[V]) -> Batch {
-    Batch::new(vec![part("t", 0, values.iter().map(|value| Some(value.as_ref())))])
-}
-
-/// Builds a batch of keys and values for partition 0 of topic `t`, starting at offset 0.
-pub(crate) fn keyed(records: &[(&str, Option<&str>)]) -> Batch {
-    let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
-    for (offset, (key, value)) in records.iter().enumerate() {
-        slice.push(offset as i64, Some(0), None, Some(key.as_bytes()), value.map(str::as_bytes), []);
-    }
-    Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }
 
 /// Builds one partition's part of a batch, starting at offset 0. `None` is a tombstone.

@@ -11,6 +11,8 @@ mod dead_letters;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/fixture.rs"]
+mod fixture;
 mod frozen;
 mod guard;
 mod held;
@@ -26,7 +28,7 @@ mod sessions;
 mod settle;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
-use oncesink::store::{Claimed, Identity, Store};
+use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database;
 
@@ -56,13 +58,6 @@ impl StoreFixture {
         fixture
     }
 
-    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
-    async fn registered(stem: &str, count: i32) -> Self {
-        let fixture = Self::new(stem).await;
-        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        fixture
-    }
-
     /// Like [`Self::registered`], and creates the table `items (n bigint)`. MySQL reserves the name `rows`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
@@ -88,21 +83,6 @@ impl StoreFixture {
         Mysql::new(MysqlConfig::new(url), &self.group).unwrap()
     }
 
-    fn identity(&self, owner: &str) -> Identity {
-        Identity {
-            group: self.group.as_str().into(),
-            sink: "s".into(),
-            cluster_id: "cluster-1".into(),
-            owner: owner.into(),
-        }
-    }
-
-    /// Claims one partition of topic `t`.
-    async fn claim(&self, store: &Mysql, partition: i32) -> Claimed {
-        let claims = store.claim(&self.identity("claimer"), &[wanted("t", partition)]).await.unwrap();
-        claimed(&claims[0])
-    }
-
     /// Begins a transaction and advances partition 0 from offset 10 to 12.
     async fn begun(&self, store: &Mysql, statements: oncesink::Statements) -> Tx {
         let fence = self.claim(store, 0).await.fence;
@@ -111,27 +91,8 @@ impl StoreFixture {
         tx
     }
 
-    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
-    async fn stands(&self, partition: i32) -> (i64, i64) {
-        let sql =
-            format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        let epoch = self.schema.value(&sql).await;
-        (epoch, self.offset(partition).await)
-    }
-
-    async fn offset(&self, partition: i32) -> i64 {
-        let sql =
-            format!("SELECT last_offset FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        self.schema.value(&sql).await
-    }
-
     /// Returns the stored offset of partition 0 and the number of rows in `items`.
     async fn target(&self) -> (i64, i64) {
         (self.offset(0).await, self.schema.count("items").await)
-    }
-
-    /// Returns the kinds of all events except `started`, in order.
-    async fn events(&self) -> Vec<String> {
-        self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }
 }

@@ -12,6 +12,8 @@ mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/fixture.rs"]
+mod fixture;
 mod frozen;
 mod guard;
 mod held;
@@ -28,7 +30,7 @@ mod survey;
 mod timestamps;
 
 use oncesink::postgres::{Postgres, PostgresConfig};
-use oncesink::store::{Claimed, Identity, Store};
+use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
@@ -68,13 +70,6 @@ impl StoreFixture {
         fixture
     }
 
-    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
-    async fn registered(stem: &str, count: i32) -> Self {
-        let fixture = Self::new(stem).await;
-        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        fixture
-    }
-
     /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
@@ -93,39 +88,5 @@ impl StoreFixture {
 
     fn store_at(&self, url: &str) -> Postgres {
         Postgres::new(PostgresConfig::new(url), &self.group).unwrap()
-    }
-
-    fn identity(&self, owner: &str) -> Identity {
-        Identity {
-            group: self.group.as_str().into(),
-            sink: "s".into(),
-            cluster_id: "cluster-1".into(),
-            owner: owner.into(),
-        }
-    }
-
-    /// Claims one partition of topic `t`.
-    async fn claim(&self, store: &Postgres, partition: i32) -> Claimed {
-        let claims = store.claim(&self.identity("claimer"), &[wanted("t", partition)]).await.unwrap();
-        claimed(&claims[0])
-    }
-
-    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
-    async fn stands(&self, partition: i32) -> (i64, i64) {
-        let sql =
-            format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        let epoch = self.schema.value(&sql).await;
-        (epoch, self.offset(partition).await)
-    }
-
-    async fn offset(&self, partition: i32) -> i64 {
-        let sql =
-            format!("SELECT last_offset FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        self.schema.value(&sql).await
-    }
-
-    /// Returns the kinds of all events except `started`, in order.
-    async fn events(&self) -> Vec<String> {
-        self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }
 }

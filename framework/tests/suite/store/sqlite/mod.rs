@@ -14,6 +14,8 @@ mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/fixture.rs"]
+mod fixture;
 mod guard;
 #[path = "../shared/lost.rs"]
 mod lost;
@@ -27,7 +29,6 @@ mod settle;
 use std::time::Duration;
 
 use oncesink::sqlite::{Sqlite, SqliteConfig};
-use oncesink::store::{Claimed, Identity, Store};
 use oncesink_test_support::sqlite::File;
 
 use super::{claimed, names, starts, step, topic, wanted};
@@ -55,13 +56,6 @@ impl StoreFixture {
         fixture
     }
 
-    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
-    async fn registered(stem: &str, count: i32) -> Self {
-        let fixture = Self::new(stem).await;
-        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        fixture
-    }
-
     /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
@@ -78,39 +72,5 @@ impl StoreFixture {
         let mut config = SqliteConfig::new(self.schema.url());
         config.lock = Duration::from_secs(20);
         Sqlite::new(config, &self.group).unwrap()
-    }
-
-    fn identity(&self, owner: &str) -> Identity {
-        Identity {
-            group: self.group.as_str().into(),
-            sink: "s".into(),
-            cluster_id: "cluster-1".into(),
-            owner: owner.into(),
-        }
-    }
-
-    /// Claims one partition of topic `t`.
-    async fn claim(&self, store: &Sqlite, partition: i32) -> Claimed {
-        let claims = store.claim(&self.identity("claimer"), &[wanted("t", partition)]).await.unwrap();
-        claimed(&claims[0])
-    }
-
-    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
-    async fn stands(&self, partition: i32) -> (i64, i64) {
-        let sql =
-            format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        let epoch = self.schema.value(&sql).await;
-        (epoch, self.offset(partition).await)
-    }
-
-    async fn offset(&self, partition: i32) -> i64 {
-        let sql =
-            format!("SELECT last_offset FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
-        self.schema.value(&sql).await
-    }
-
-    /// Returns the kinds of all events except `started`, in order.
-    async fn events(&self) -> Vec<String> {
-        self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }
 }
