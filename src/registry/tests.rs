@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::postgres::Postgres;
@@ -12,9 +13,12 @@ use crate::Command;
 
 /// Returns the identifiers and strings that select a database. Comments and sentences may mention one.
 fn database_names(source: &str) -> Vec<&str> {
-    let token = Regex::new(r#"//.*|'\\?.'|"(?s:[^"\\]|\\.)*"|\w+"#).unwrap();
-    let name = Regex::new(r#"(?i)^"?\w*(postgres|mysql|mariadb|sqlite|redis|valkey)\w*[:/]*"?$"#).unwrap();
-    token.find_iter(source).map(|token| token.as_str()).filter(|token| name.is_match(token)).collect()
+    static TOKEN: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#"//.*|'\\?.'|"(?s:[^"\\]|\\.)*"|\w+"#).unwrap());
+    static NAME: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"(?i)^"?\w*(postgres|mysql|mariadb|sqlite|redis|valkey)\w*[:/]*"?$"#).unwrap()
+    });
+    TOKEN.find_iter(source).map(|token| token.as_str()).filter(|token| NAME.is_match(token)).collect()
 }
 
 fn rust_files(path: &Path) -> Vec<PathBuf> {

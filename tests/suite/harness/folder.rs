@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use oncesink_test_support::process::EMPTY_CA_BUNDLE;
+
 use crate::harness::PATIENCE;
 
 /// A working folder for several commands, and the password that they get as `DATABASE_PASSWORD`.
@@ -41,6 +43,7 @@ impl Folder {
             .args(["-c", line])
             .current_dir(&self.0)
             .env("PATH", path)
+            .envs([EMPTY_CA_BUNDLE])
             .env("DATABASE_PASSWORD", &self.1)
             .kill_on_drop(true);
         let ended = tokio::time::timeout(PATIENCE, shell.output()).await.expect(line).expect("a shell");

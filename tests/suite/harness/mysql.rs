@@ -3,7 +3,7 @@
 use oncesink::sqlx::mysql::{MySqlPoolOptions, MySqlRow};
 use oncesink::sqlx::{self, Executor, MySqlConnection, MySqlPool, Row};
 use oncesink_test_support::Servers;
-use oncesink_test_support::mysql::{Database, Mysql as Server, Transaction};
+use oncesink_test_support::mysql::{Database, Mysql as Server, Transaction, fetch_rows};
 use oncesink_test_support::proxy::{Action, Point};
 
 use super::TestPipeline;
@@ -30,13 +30,11 @@ impl TestDatabase for Mysql {
     }
 
     async fn execute(&self, sql: &str) {
-        self.pool.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        fetch_rows(&self.pool, sql).await;
     }
 
     async fn texts(&self, sql: &str) -> Vec<String> {
-        let rows = self.pool.fetch_all(sqlx::raw_sql(sql)).await;
-        let rows = rows.unwrap_or_else(|error| panic!("{sql}: {error}"));
-        rows.iter().map(text).collect()
+        fetch_rows(&self.pool, sql).await.iter().map(text).collect()
     }
 
     async fn number(&self, sql: &str) -> i64 {

@@ -6,7 +6,7 @@
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, ExitCode};
 
-use oncesink_test_support::kafka::{self, KafkaCluster, KafkaOptions};
+use oncesink_test_support::kafka::{self, KafkaCluster};
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE};
@@ -23,10 +23,12 @@ async fn main() -> ExitCode {
 
     oncesink_test_support::raise_open_file_limit();
     let (kafka, postgres, mysql) = tokio::join!(
-        KafkaCluster::start(KafkaOptions::shared()),
+        tokio::task::spawn_blocking(KafkaCluster::start_shared),
         PostgresServer::start(),
-        MysqlServer::start()
+        tokio::task::spawn_blocking(MysqlServer::start_shared)
     );
+    let kafka = kafka.expect("starting Kafka");
+    let mysql = mysql.expect("starting MySQL");
     println!(
         "versions: kafka {}, postgres {}, {}",
         kafka::installed_version(),

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 /// Returns the pause before the next poll. It grows with the time waited, which adds little delay and spares
 /// the servers: a dozen tests that each count rows fifty times a second occupy a whole core.
-fn pause(waited: Duration) -> Duration {
-    (waited / 20).clamp(Duration::from_millis(20), Duration::from_millis(150))
+/// An expensive poll, such as one that runs a command, is followed by a longer pause from the start.
+fn pause(waited: Duration, last_poll: Duration) -> Duration {
+    (waited / 20).max(last_poll).clamp(Duration::from_millis(20), Duration::from_millis(150))
 }
 
 /// Calls `look` at least once, and until it returns `Some`.
@@ -24,11 +25,12 @@ where
     async move {
         let begin = Instant::now();
         loop {
+            let poll_start = Instant::now();
             if let Some(found) = look().await {
                 return found;
             }
             assert!(begin.elapsed() < deadline, "not seen within {deadline:?}, waited for at {caller}");
-            tokio::time::sleep(pause(begin.elapsed())).await;
+            tokio::time::sleep(pause(begin.elapsed(), poll_start.elapsed())).await;
         }
     }
 }
@@ -52,6 +54,7 @@ where
     async move {
         let begin = Instant::now();
         loop {
+            let poll_start = Instant::now();
             let seen = look().await;
             if wanted(&seen) {
                 return seen;
@@ -60,7 +63,7 @@ where
                 begin.elapsed() < deadline,
                 "not seen within {deadline:?}, waited for at {caller}; last seen: {seen:?}"
             );
-            tokio::time::sleep(pause(begin.elapsed())).await;
+            tokio::time::sleep(pause(begin.elapsed(), poll_start.elapsed())).await;
         }
     }
 }

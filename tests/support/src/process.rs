@@ -15,6 +15,10 @@ use nix::sys::signal::Signal;
 use crate::child::Guarded;
 use crate::workdir::Workdir;
 
+/// An environment variable for debug builds of the command. At every start, the command compares the system's
+/// CA bundle with the certificate directory, which takes 20 ms without optimization.
+pub const EMPTY_CA_BUNDLE: (&str, &str) = ("SSL_CERT_FILE", "/dev/null");
+
 /// Where a line came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
@@ -66,6 +70,9 @@ impl Launch {
         let folder = Workdir::new("process");
         let mut command = Command::new(binary.as_ref());
         command.current_dir(folder.path()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        if binary.as_ref().ends_with("debug/oncesink") {
+            command.envs([EMPTY_CA_BUNDLE]);
+        }
         Self { command, folder }
     }
 

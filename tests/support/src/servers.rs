@@ -7,7 +7,7 @@ use std::env;
 use std::sync::{Mutex, Once, OnceLock, PoisonError};
 use std::thread;
 
-use crate::kafka::{Kafka, KafkaCluster, KafkaOptions};
+use crate::kafka::{Kafka, KafkaCluster};
 use crate::mysql::{Mysql, MysqlServer};
 use crate::postgres::{Postgres, PostgresServer};
 
@@ -90,7 +90,7 @@ fn named(variable: &str) -> Option<String> {
 
 fn own_kafka() -> String {
     end_at_exit();
-    let cluster = KafkaCluster::start_blocking(&KafkaOptions::shared());
+    let cluster = KafkaCluster::start_shared();
     let bootstrap = cluster.bootstrap().to_owned();
     *OWN_KAFKA.lock().expect("the lock of our Kafka") = Some(cluster);
     bootstrap
@@ -106,7 +106,7 @@ fn own_postgres() -> String {
 
 fn own_mysql() -> String {
     end_at_exit();
-    let server = MysqlServer::start_blocking();
+    let server = MysqlServer::start_shared();
     let url = server.url().to_owned();
     *OWN_MYSQL.lock().expect("the lock of our MySQL") = Some(server);
     url

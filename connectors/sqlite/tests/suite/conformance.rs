@@ -10,6 +10,8 @@ async fn the_kit_passes_inserts_on_sqlite() {
         .config("[table]\ntable = \"orders\"\ncolumns.place = \"offset\"\n")
         .records(|n| format!(r#"{{"id":{n},"amount":{n}.25,"name":"order {n}"}}"#))
         .rows("SELECT id, amount, name FROM orders")
+        // With four columns, this exceeds the 32,766 parameters that SQLite allows in a statement.
+        .large(10_000)
         .extremes([
             (r#"{"id":9223372036854775807,"name":""}"#, Some("9223372036854775807, NULL, \"\"")),
             (r#"{"id":-9223372036854775808}"#, Some("-9223372036854775808, NULL, NULL")),

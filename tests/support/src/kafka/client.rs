@@ -171,9 +171,8 @@ impl Kafka {
     /// Waits until the metadata show this many partitions, each with a leader.
     pub async fn wait_for_partitions(&self, name: &str, partitions: i32) {
         let wanted = usize::try_from(partitions).expect("a count of partitions");
-        let owned = name.to_owned();
+        let name = name.to_owned();
         self.blocking(move |kafka| {
-            let name = owned;
             let consumer = plain_consumer(&kafka.bootstrap, &[]);
             poll_until(&format!("{wanted} partitions of {name}"), || {
                 let metadata = consumer.fetch_metadata(Some(&name), CALL).ok()?;
@@ -181,10 +180,10 @@ impl Kafka {
                 let led = found.iter().filter(|p| p.leader() > 0 && p.error().is_none()).count();
                 (found.len() == wanted && led == wanted).then_some(())
             });
+            // DescribeTopics may trail the metadata by some milliseconds.
+            poll_until(&format!("the id of {name}"), || topic_id::describe(&consumer, &name));
         })
         .await;
-        // DescribeTopics may trail the metadata by some milliseconds.
-        self.topic_id(name).await;
     }
 
     /// Deletes a topic and waits until the metadata no longer show it.

@@ -140,6 +140,13 @@ impl KafkaCluster {
         Self::start_with(options, installed(), &options.java_options)
     }
 
+    /// Starts the broker that all tests share, and blocks until it serves consumer groups.
+    pub fn start_shared() -> Self {
+        let cluster = Self::start_blocking(&KafkaOptions::shared());
+        cluster.wait_for_coordinator();
+        cluster
+    }
+
     pub(super) fn start_with(options: &KafkaOptions, installed: &Installed, java_options: &[String]) -> Self {
         let folder = Workdir::new("kafka");
         let cluster_id = random_kafka_id();

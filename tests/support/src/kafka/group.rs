@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::client::{CALL, Kafka, Quiet, plain_consumer};
+use super::client::{CALL, Kafka, Quiet, plain_consumer, poll_until};
 
 /// A long-lived client for polling a group's offsets.
 #[derive(Clone)]
@@ -17,6 +17,15 @@ impl Kafka {
         // With `read_committed`, the client would wait for offsets that an open transaction holds.
         let settings = [("group.id", group), ("isolation.level", "read_uncommitted")];
         GroupOffsets(Arc::new(plain_consumer(self.bootstrap(), &settings)))
+    }
+
+    /// Waits until the group coordinator answers. The first request makes a new cluster create the topic
+    /// `__consumer_offsets`, which can take longer than a command waits.
+    pub(super) fn wait_for_coordinator(&self) {
+        let GroupOffsets(consumer) = self.group_offsets("startup");
+        let mut list = TopicPartitionList::new();
+        list.add_partition("startup", 0);
+        poll_until("a group coordinator", || consumer.committed_offsets(list.clone(), CALL).ok());
     }
 }
 

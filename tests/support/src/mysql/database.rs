@@ -28,12 +28,13 @@ impl Database {
         let name = crate::unique(stem);
         // Account names have a lower length limit than database names.
         let account = format!("t{}", &Uuid::new_v4().simple().to_string()[..24]);
+        let mut connection = server.connection().await;
+        let plugin = cheapest_authentication(&mut connection).await;
         let sql = format!(
             "CREATE DATABASE {name} CHARACTER SET utf8mb4;
-             CREATE USER '{account}'@'%' IDENTIFIED BY '{PASSWORD}';
+             CREATE USER '{account}'@'%' IDENTIFIED {plugin} BY '{PASSWORD}';
              GRANT ALL PRIVILEGES ON {name}.* TO '{account}'@'%'"
         );
-        let mut connection = server.connection().await;
         connection.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         let url = url::with_account(&server.within(&name), &account, PASSWORD);
         let pool = MySqlPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
@@ -85,7 +86,7 @@ impl Database {
 
     /// Runs statements, several if separated by semicolons.
     pub async fn execute(&self, sql: &str) {
-        self.pool.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        self.rows(sql).await;
     }
 
     /// Runs statements as the administrator.
@@ -95,7 +96,7 @@ impl Database {
 
     /// Installs a trigger that rejects any rewind of a stored offset that no event records.
     pub async fn guard_offsets(&self) {
-        self.pool.execute(sqlx::raw_sql(super::guard::TRIGGER)).await.expect("the trigger");
+        self.execute(super::guard::TRIGGER).await;
     }
 
     /// Returns how many rewinds the trigger has rejected.
@@ -109,7 +110,7 @@ impl Database {
     where
         T: for<'r> sqlx::Decode<'r, MySql> + Type<MySql> + Send + Unpin,
     {
-        let row = self.pool.fetch_one(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        let row = self.rows(sql).await.into_iter().next().unwrap_or_else(|| panic!("{sql}: no row"));
         row.try_get_unchecked(0).unwrap_or_else(|e| panic!("{sql}: {e}"))
     }
 
@@ -124,11 +125,31 @@ impl Database {
 
     /// All rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<MySqlRow> {
-        self.pool.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"))
+        fetch_rows(&self.pool, sql).await
     }
 
     /// `count(*)` of a table.
     pub async fn count(&self, table: &str) -> i64 {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }
+}
+
+/// Runs statements on a connection of the pool, and returns their rows.
+pub async fn fetch_rows(pool: &MySqlPool, sql: &str) -> Vec<MySqlRow> {
+    let mut connection = pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+    let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+    // A dropped connection returns to the pool too late for the next query, which would open another one.
+    connection.return_to_pool().await;
+    rows
+}
+
+/// Returns the clause that selects `mysql_native_password` if MySQL has that plugin. It is the default of
+/// MariaDB. With MySQL's default, the driver encrypts the password with RSA, which is slow in a debug build.
+/// All other accounts of the tests keep the default.
+async fn cheapest_authentication(connection: &mut MySqlConnection) -> &'static str {
+    let sql = "SELECT 1 FROM information_schema.PLUGINS
+               WHERE PLUGIN_NAME = 'mysql_native_password' AND PLUGIN_STATUS = 'ACTIVE'
+                 AND VERSION() NOT LIKE '%MariaDB%'";
+    let found = connection.fetch_all(sql).await.expect("listing the plugins");
+    if found.is_empty() { "" } else { "WITH mysql_native_password" }
 }

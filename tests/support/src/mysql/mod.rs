@@ -8,7 +8,7 @@ mod secured;
 mod server;
 mod transactions;
 
-pub use database::Database;
+pub use database::{Database, fetch_rows};
 pub use installed::MYSQL_SERVER_VARIABLE;
 pub use secured::SecuredMysql;
 pub use server::MysqlServer;

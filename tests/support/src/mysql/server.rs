@@ -65,9 +65,10 @@ impl MysqlServer {
             .expect("starting MySQL")
     }
 
-    /// Like `start`, for callers outside an async runtime.
-    pub fn start_blocking() -> Self {
-        Self::launch(Vec::new())
+    /// Starts the server that all tests share, and blocks until it answers. It has the authentication plugin
+    /// that [`super::Database`] prefers.
+    pub fn start_shared() -> Self {
+        Self::launch(vec![("loose-mysql-native-password".into(), "ON".into())])
     }
 
     pub(super) fn launch(settings: Vec<(String, String)>) -> Self {
