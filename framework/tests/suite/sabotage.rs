@@ -395,6 +395,14 @@ async fn a_connector_that_panics_has_failed_and_the_next_scenario_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_scenario_with_two_owners_finds_a_missing_epoch_check() {
+    let report = kit(Broken::NoEpochCheck).only(&[Scenario::TwoOwners]).run::<_, Numbers<RIGHT>>().await;
+    let Some(ScenarioResult::Failed(finding)) = report.of(Scenario::TwoOwners) else { panic!("{report}") };
+    assert!(finding.to_string().contains("writes after the second owner's claim"), "{finding}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_no_epoch_check() {
     let says = "when the first owner writes after the second owner's claim";
     sabotaged::<RIGHT>(Broken::NoEpochCheck, Scenario::TwoOwners, says).await;

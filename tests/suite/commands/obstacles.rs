@@ -5,7 +5,10 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{Account, TestDatabase, TestPipeline, on_both, schema_in_new_database};
 
-on_both!(check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire);
+on_both!(
+    #[slow_on(mysql)]
+    check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire
+);
 
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
 

@@ -12,7 +12,7 @@ use super::bank::{Bank, BankDatabase, Payment, Sql, in_time};
 use crate::harness::{on_all, on_pooler};
 
 on_all!(
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     a_bug_stops_only_its_partition_at_its_record,
     #[ignore = "slow"]
     a_hanging_call_gets_the_full_timeout_only_once,

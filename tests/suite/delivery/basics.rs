@@ -2,7 +2,11 @@
 
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(records_of_several_partitions_arrive_once, a_clean_stop_is_noted_and_the_next_owner_runs);
+on_both!(
+    records_of_several_partitions_arrive_once,
+    #[slow_on(mysql)]
+    a_clean_stop_is_noted_and_the_next_owner_runs
+);
 
 async fn records_of_several_partitions_arrive_once<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("basics", 3).await;

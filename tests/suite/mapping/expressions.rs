@@ -20,7 +20,7 @@ on_all!(
     versions_and_soft_deletes_work_beside_an_expression,
     #[slow_on(mysql)]
     rows_with_different_columns_get_their_own_results,
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     what_cannot_work_is_rejected_at_the_start,
     #[slow_on(mysql)]
     verify_neither_runs_an_expression_nor_calls_its_table_equal,

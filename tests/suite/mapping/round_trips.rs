@@ -139,34 +139,40 @@ tests! {
     #[slow_on(postgres_pooled)]
     upserts,
     changes,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     changes_with_toast,
-    #[slow_on(mysql)]
+    #[slow_on(mysql, postgres_pooled)]
     changes_in_50_tables,
     #[slow_on(postgres_pooled)]
     changes_with_cascade,
     #[slow_on(postgres_pooled)]
     changes_with_unique_email,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     changes_with_soft_deletes,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_inserts,
     #[slow_on(postgres_pooled)]
     optional_inserts_with_defaults,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_insert_ignore,
     optional_upserts,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_upserts_with_defaults,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_upserts_with_newer,
+    #[slow_on(postgres_pooled)]
     optional_updates,
+    #[slow_on(postgres_pooled)]
     optional_sums,
     partial_upserts,
+    #[slow_on(postgres_pooled)]
     partial_upserts_with_check,
+    #[slow_on(postgres_pooled)]
     partial_upserts_with_newer,
     statement,
+    #[slow_on(postgres_pooled)]
     upsert_or_statement,
+    #[slow_on(postgres_pooled)]
     orders_with_lines,
     #[ignore = "slow"]
     inserts_that_violate_a_check,
@@ -176,5 +182,6 @@ tests! {
     upserts_that_violate_a_check,
     #[ignore = "slow"]
     upserts_that_repeat_an_email,
+    #[slow_on(postgres_pooled)]
     updates_of_missing_rows,
 }

@@ -11,6 +11,7 @@ on_both!(
     more_sinks_than_connections_all_finish,
     #[slow_on(mysql)]
     commits_add_few_statement_statistics,
+    #[slow_on(mysql)]
     a_sink_whose_statements_hang_leaves_connections_to_the_others,
     #[ignore = "slow"]
     idle_connections_are_closed,

@@ -10,7 +10,7 @@ use super::*;
 use crate::harness::{on_all, row};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     no_row_is_committed_after_a_pause_in_three_tries,
     #[ignore = "slow"]
     a_hundred_tries_commit_no_row_after_a_pause

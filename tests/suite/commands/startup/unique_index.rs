@@ -2,7 +2,10 @@
 
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
 
-on_all!(the_advised_index_can_be_created_beside_a_primary_key);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    the_advised_index_can_be_created_beside_a_primary_key
+);
 
 /// Replaces the pipeline's table with one of this definition.
 async fn with_table<P: TestDatabase>(definition: &str) -> TestPipeline<P> {

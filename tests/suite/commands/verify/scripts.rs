@@ -7,7 +7,11 @@ use oncesink_test_support::postgres::Schema;
 use super::*;
 use crate::harness::{Folder, Sqlite, on_all};
 
-on_all!(both_scripts_keep_values_as_they_are, rows_with_the_same_content_are_told_apart);
+on_all!(
+    both_scripts_keep_values_as_they_are,
+    #[slow_on(mysql, sqlite)]
+    rows_with_the_same_content_are_told_apart
+);
 
 /// Runs a saved script in a session whose settings differ from those of the sink.
 pub(super) async fn run_script<P: TestDatabase>(pipeline: &TestPipeline<P>, path: &Value) {

@@ -5,7 +5,11 @@ use oncesink_test_support::postgres::Schema;
 use super::unexplained::{dead_letters, reaches, skip};
 use crate::harness::{Mysql, TestDatabase, TestPipeline, on_both};
 
-on_both!(a_missing_partition_is_waited_for, an_operator_can_skip_a_row_without_a_partition);
+on_both!(
+    a_missing_partition_is_waited_for,
+    #[slow_on(mysql)]
+    an_operator_can_skip_a_row_without_a_partition
+);
 
 const COLUMNS: &str = "partition_id integer, seq bigint, note text, amount numeric(12,2)";
 

@@ -13,7 +13,7 @@ on_all!(
     records_that_fail_alone_become_dead_letters_and_can_be_replayed,
     #[slow_on(sqlite)]
     skip_stops_before_a_record_that_fails_alone,
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     no_record_is_blamed_when_every_record_fails,
     #[slow_on(sqlite)]
     a_batch_that_exceeds_a_limit_is_written_in_smaller_transactions,

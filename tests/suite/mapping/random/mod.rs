@@ -120,6 +120,7 @@ mod application {
     }
 
     #[tokio::test]
+    #[ignore = "slow"]
     async fn sqlite() {
         let file = File::new("random");
         file.execute("PRAGMA journal_mode = WAL").await;

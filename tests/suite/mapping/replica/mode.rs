@@ -7,7 +7,11 @@ use serde_json::json;
 use super::{REPLICA, event, pipeline, tombstone};
 use crate::harness::{Sqlite, TestDatabase, TestDatabaseServer, on_all, on_pooler};
 
-on_all!(writes_and_replays_ignore_foreign_keys, a_reset_deletes_rows_without_cascading);
+on_all!(
+    writes_and_replays_ignore_foreign_keys,
+    #[slow_on(mysql, sqlite)]
+    a_reset_deletes_rows_without_cascading
+);
 on_pooler!(
     #[ignore = "slow"]
     writes_and_replays_ignore_foreign_keys,

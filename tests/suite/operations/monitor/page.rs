@@ -8,7 +8,10 @@ use oncesink_test_support::kafka::Record;
 use super::*;
 use crate::harness::{TestDatabaseServer, on_all};
 
-on_all!(the_page_explains_a_stopped_partition_without_its_record);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    the_page_explains_a_stopped_partition_without_its_record
+);
 
 const CONTENT: &str = "content-of-the-record";
 

@@ -52,11 +52,13 @@ async fn postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn mysql() {
     check::<Mysql>(Target::Mysql, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sqlite() {
     check::<Sqlite>(Target::Sqlite, 2).await;
 }

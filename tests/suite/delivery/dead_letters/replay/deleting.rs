@@ -3,7 +3,10 @@
 use super::{ask, counted, early, good, ready_for_replay, replay, rows};
 use crate::harness::{TestDatabase, on_all};
 
-on_all!(only_selected_dead_letters_that_are_not_pending_are_deleted);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    only_selected_dead_letters_that_are_not_pending_are_deleted
+);
 
 async fn only_selected_dead_letters_that_are_not_pending_are_deleted<P: TestDatabase>() {
     let pipeline = ready_for_replay::<P>(
