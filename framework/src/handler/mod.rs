@@ -67,4 +67,3 @@ pub use health::Health;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub use outbox::{OutboxConnection, emit};
 pub use rejections::Rejections;
-pub(crate) use sink::HandlerSink;

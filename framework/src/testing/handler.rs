@@ -13,7 +13,8 @@ use oncesink_sql::internal::offsets::{SqlStore, SqlTransaction};
 
 use super::message::TestRecord;
 use crate::decode::Decode;
-use crate::handler::{Consumer, ConsumerError, HandlerDatabase, HandlerSink};
+use crate::handler::{Consumer, ConsumerError, HandlerDatabase};
+use crate::internal::HandlerSink;
 
 /// Sends records directly to the handlers of a [`Consumer`]. Create it with [`Consumer::test`].
 ///

@@ -188,7 +188,7 @@ impl<T: Target> Kit<T> {
         }
         self.inputs.large = self.inputs.large.min(batch_rows.unwrap_or(usize::MAX));
         self.inputs.checks_tables = false;
-        self.run_with::<crate::handler::HandlerSink<T::Store>>(consumer.handlers()).await
+        self.run_with::<crate::internal::HandlerSink<T::Store>>(consumer.handlers()).await
     }
 
     async fn run_with<K: Sink<T::Store>>(self, config: ConfigSource<K::Config>) -> Report {
