@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
+use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Network};
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{
@@ -98,6 +98,29 @@ async fn created_again_on_another_broker_it_is_fetched_from_there() {
     rows_reach(&pipeline, &pipeline.topic, 120).await;
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..20).chain(1000..1100).collect::<Vec<i64>>());
     end(process).await;
+}
+
+/// A real cluster leaves librdkafka with an outdated leader only now and then, so a proxy stalls the fetch.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_client_that_stalls_on_a_recreated_topic_is_replaced_before_its_timeout() {
+    let mut pipeline = TestPipeline::new("recreated_stall", 1).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
+    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", 2 * PATIENCE.as_millis());
+    pipeline.produce(10).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+    pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
+    says(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1005)).await;
+    let _held = network.hold("oncesink", ApiKey::Fetch);
+    verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was recreated"]).await;
+    says(&process, &["has fetched nothing from it", "creating a new client"]).await;
+    rows_reach(&pipeline, &pipeline.topic, 15).await;
+    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..10).chain(1000..1005).collect::<Vec<i64>>());
 }
 
 #[tokio::test(flavor = "multi_thread")]
