@@ -78,7 +78,7 @@ impl fmt::Display for PauseScope {
 }
 
 /// Returns the `state_reason` of a partition that an operator paused. The operator's text does not come
-/// first, so it cannot be mistaken for one of the prefixes in [`halts`](super::halts).
+/// first, so it cannot be mistaken for one of the prefixes in the module `halts`.
 pub fn stored_reason(who: &str, reason: &str) -> String {
     format!("requested by {who}: {reason}")
 }

@@ -4,7 +4,7 @@
 //! take turns in librdkafka's fetches, but the turns start again with the first partition whenever their shared
 //! queue has been full. A writer that took a few records whenever it had room would therefore feed only the
 //! first partitions. The others would starve for as long as those have records, which can be hours if the
-//! database is slow.
+//! database is slow. This still happens if a few responses fill the queue faster than the writer drains it.
 
 use std::collections::VecDeque;
 
