@@ -60,7 +60,8 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
     bounds
 }
 
-/// Writes a topic with this many bad records. Returns the rows per second between the first and the last commit.
+/// Writes a topic with this many bad records. Returns the rows per second between the first and the last
+/// commit.
 async fn run(arena: &Arena, topic: &str, bad: u64) -> f64 {
     let columns = format!("{COLUMNS}, CHECK (customer_id >= 0)");
     let sink = arena.sink(topic, &columns, "on_bad_record = \"dead-letter\"", "").await;

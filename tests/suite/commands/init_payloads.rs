@@ -60,7 +60,8 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     let [(proposed, previewed), (nested, flattened)] = &differing[..] else {
         panic!("init and preview --ddl differ in {differing:?}")
     };
-    // One case without a schema has both `guest.name` and `guest_name`, so `init` keeps `guest` in one column.
+    // One case without a schema has both `guest.name` and `guest_name`, so `init` keeps `guest` in one
+    // column.
     assert!(nested.contains("flatten_visits") && !nested.contains("guest_home_town"), "{nested}");
     assert!(flattened.contains("guest_home_town"), "{flattened}");
     // One case has a field that its schema does not declare, and only `init` proposes a column for that.

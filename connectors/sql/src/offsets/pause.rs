@@ -166,7 +166,7 @@ async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Resul
     Ok(())
 }
 
-/// See [`OperatorControls::end_pauses`](oncesink_engine::internal::store::controls::OperatorControls::end_pauses).
+/// See [`oncesink_engine::internal::store::controls::OperatorControls::end_pauses`].
 pub(super) async fn end_pauses<S: SqlStore>(
     store: &S,
     scopes: &[PauseScope],

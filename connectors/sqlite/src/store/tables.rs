@@ -1,5 +1,5 @@
-//! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::internal::offsets`], and the
-//! startup checks.
+//! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::internal::offsets`], and
+//! the startup checks.
 
 use std::time::Duration;
 

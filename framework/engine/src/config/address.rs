@@ -33,8 +33,8 @@ impl<'u> UrlParts<'u> {
         Self::split_like(url, url)
     }
 
-    /// Splits a URL whose `${env:...}` and `${file:...}` references are not resolved yet. A character inside a
-    /// reference is not a delimiter.
+    /// Splits a URL whose `${env:...}` and `${file:...}` references are not resolved yet. A character inside
+    /// a reference is not a delimiter.
     pub fn split_template(url: &'u str) -> Option<Self> {
         let mut masked = url.to_owned();
         for (start, _) in url.match_indices("${env:").chain(url.match_indices("${file:")) {

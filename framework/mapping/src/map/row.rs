@@ -362,7 +362,8 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Appends the current row to the group of the rows that have the same columns.
-    // Inside its large caller, the compiler takes the encoders for cold code and does not inline their appends.
+    // Inside its large caller, the compiler takes the encoders for cold code and does not inline their
+    // appends.
     #[inline(never)]
     pub(crate) fn encode<T: Table>(
         &self,

@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use super::{column, end, events, metric, rows_reach, says, seqs, stands_at, stops, verb};
+use super::{column, end, events, metric, rows_reach, run_command, says, seqs, stands_at, stops};
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
@@ -78,8 +78,11 @@ async fn c137_a_partition_that_expires_while_the_sink_runs_stops_alone() {
     assert_eq!(metric(&process, &["oncesink_rebalances_total"]).await, rebalances);
 
     // The person who is told the command runs it.
-    verb(&pipeline, &["reset", &format!("{}/0", pipeline.topic), "--to", "earliest", "--reason", "lost"])
-        .await;
+    run_command(
+        &pipeline,
+        &["reset", &format!("{}/0", pipeline.topic), "--to", "earliest", "--reason", "lost"],
+    )
+    .await;
     stands_at(&pipeline, &pipeline.topic, 0, 901).await;
     // Offset 500 is record 499: one offset was the bad record's.
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).chain(499..900).collect::<Vec<i64>>());

@@ -61,8 +61,8 @@ async fn ledger<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &str) {
         .await;
 }
 
-/// Runs a verb and expects success.
-async fn verb<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, args: &[&str]) -> String {
+/// Runs a subcommand and expects success.
+async fn run_command<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, args: &[&str]) -> String {
     let (code, lines) = pipeline.command(args).run(PATIENCE).await;
     assert_eq!(code, 0, "{args:?}: {lines:#?}");
     lines.into_iter().map(|line| line.text + "\n").collect()

@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;
 
-use super::{QUICK_METADATA, end, says, stands_at, verb};
+use super::{QUICK_METADATA, end, run_command, says, stands_at};
 use crate::harness::{PATIENCE, TestPipeline, row};
 
 const PROTOCOLS: [&str; 2] = ["classic", "consumer"];
@@ -228,7 +228,7 @@ async fn check_looks_at_what_matches_now() {
         assert!(text.contains(part), "{part}: {text}");
     }
     assert!(topics_recorded(&pipeline).await.is_empty(), "check writes nothing");
-    verb(&pipeline, &["status"]).await;
+    run_command(&pipeline, &["status"]).await;
 }
 
 /// Two instances, a stream of records through topics that match from the start, and topics that come

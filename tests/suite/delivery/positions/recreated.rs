@@ -6,7 +6,7 @@ use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Ne
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{
-    column, command_with, end, ledger, numbered, rows_reach, says, seqs, stands_at, verb, with_topic,
+    column, command_with, end, ledger, numbered, rows_reach, run_command, says, seqs, stands_at, with_topic,
 };
 use crate::harness::{PATIENCE, TestPipeline};
 
@@ -57,7 +57,7 @@ async fn created_again_while_running_it_stops_and_a_reset_takes_over() {
     let written: Vec<i64> = (0..100).chain(1100..1000 + standing).collect();
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, written);
 
-    verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
+    run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE seq >= 1000", pipeline.topic);
     eventually_within(PATIENCE, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
     stands_at(&pipeline, &pipeline.topic, 0, 300).await;
@@ -93,7 +93,7 @@ async fn created_again_on_another_broker_it_is_fetched_from_there() {
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic_on(&pipeline.topic, &[former.id()]).await;
     says(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
-    verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
+    run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await;
     rows_reach(&pipeline, &pipeline.topic, 120).await;
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..20).chain(1000..1100).collect::<Vec<i64>>());
@@ -117,7 +117,7 @@ async fn a_client_that_stalls_on_a_recreated_topic_is_replaced_before_its_timeou
     says(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
     pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1005)).await;
     let _held = network.hold("oncesink", ApiKey::Fetch);
-    verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was recreated"]).await;
+    run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was recreated"]).await;
     says(&process, &["has fetched nothing from it", "creating a new client"]).await;
     rows_reach(&pipeline, &pipeline.topic, 15).await;
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..10).chain(1000..1005).collect::<Vec<i64>>());
@@ -138,7 +138,7 @@ async fn created_again_while_stopped_it_is_refused_and_nothing_is_touched_until_
     assert_eq!(column(&pipeline, &pipeline.topic, 0, "last_offset").await.as_deref(), Some("100"));
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 100);
 
-    verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
+    run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     rows_reach(&pipeline, &pipeline.topic, 300).await;
     stands_at(&pipeline, &pipeline.topic, 0, 200).await;
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).chain(1000..1200).collect::<Vec<i64>>());
@@ -164,7 +164,7 @@ async fn created_again_it_is_not_at_its_end_for_a_run_until_the_end() {
             );
         }
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, 100);
-        verb(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
+        run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
         pipeline.run_until_end().await;
         assert_eq!(
             seqs(&pipeline, &pipeline.topic, 0).await,

@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use oncesink_test_support::kafka::Record;
 
 use super::{
-    QUICK_METADATA, column, command_with, end, ledger, numbered, rows_reach, says, seqs, stands_at, verb,
-    with_topic,
+    QUICK_METADATA, column, command_with, end, ledger, numbered, rows_reach, run_command, says, seqs,
+    stands_at, with_topic,
 };
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both, row};
 
@@ -186,7 +186,7 @@ async fn a_missing_row_below_the_recorded_count_stops_its_partition_until_a_rese
     assert_eq!(seqs(&pipeline, &pipeline.topic, 1).await.len(), 10);
 
     let place = format!("{}/1", pipeline.topic);
-    verb(&pipeline, &["reset", &place, "--to", "10", "--reason", "the row was deleted"]).await;
+    run_command(&pipeline, &["reset", &place, "--to", "10", "--reason", "the row was deleted"]).await;
     pipeline.all_once().await;
     end(process).await;
 }

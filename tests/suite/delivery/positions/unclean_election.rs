@@ -6,7 +6,7 @@
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::{column, end, numbered, rows_reach, says, seqs, stands_at, stops, verb};
+use super::{column, end, numbered, rows_reach, run_command, says, seqs, stands_at, stops};
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 /// Three brokers, of which two have each partition; one of them is enough to write, and to lead.
@@ -87,7 +87,7 @@ async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes
     let place = format!("{}/0", pipeline.topic);
     let command = format!("reset ledger {place} --to 60 --expect 100 --write-again");
     says(&process, &[&format!("{place}@100 stopped"), "to list their rows: SELECT", &command]).await;
-    let status = verb(&pipeline, &["status"]).await;
+    let status = run_command(&pipeline, &["status"]).await;
     let (_, listed) = status.split_once("to list their rows: ").expect("a query");
     let (listed, _) = listed.split_once(" < 100").expect("its end");
     let listed = format!("{listed} < 100");
@@ -97,7 +97,7 @@ async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes
 
     pipeline.schema.execute(&listed.replace("SELECT *", "DELETE")).await;
     let order = ["--to", "60", "--expect", "100", "--write-again", "--reason", "the tail was lost"];
-    verb(&pipeline, &[&["reset", "ledger", &place], &order[..]].concat()).await;
+    run_command(&pipeline, &[&["reset", "ledger", &place], &order[..]].concat()).await;
     stands_at(&pipeline, &pipeline.topic, 0, 160).await;
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..60).chain(1000..1100).collect::<Vec<i64>>());
     end(process).await;
@@ -168,7 +168,7 @@ async fn skipping_a_record_raises_no_alarm_about_a_new_leader_and_hides_no_lost_
     let bad = || vec![Record::to(0).value("no JSON")];
     let skip = async |pipeline: &TestPipeline, offset: &str| {
         let place = format!("{}/0", pipeline.topic);
-        verb(pipeline, &["skip", "ledger", &place, "--expect", offset, "--reason", "no JSON"]).await;
+        run_command(pipeline, &["skip", "ledger", &place, "--expect", offset, "--reason", "no JSON"]).await;
     };
 
     let mut pipeline = ledger(&cluster).await;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 
-use super::{column, end, events, numbered, rows_reach, says, seqs, stands_at, stops, verb};
+use super::{column, end, events, numbered, rows_reach, run_command, says, seqs, stands_at, stops};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
@@ -25,8 +25,11 @@ async fn an_idle_owner_notices_a_reset() {
     let process = pipeline.run();
     pipeline.all_once().await;
     let place = format!("{}/1", pipeline.topic);
-    verb(&pipeline, &["reset", &place, "--to", "4", "--expect", "10", "--write-again", "--reason", "again"])
-        .await;
+    run_command(
+        &pipeline,
+        &["reset", &place, "--to", "4", "--expect", "10", "--write-again", "--reason", "again"],
+    )
+    .await;
     let began = Instant::now();
     rows_reach(&pipeline, &pipeline.topic, 26).await;
     assert!(began.elapsed() < NOTICED, "{:?}", began.elapsed());
@@ -55,7 +58,7 @@ async fn a_stopped_partition_notices_a_skip<P: TestDatabaseServer>() {
     stands_at(&pipeline, &pipeline.topic, 1, 13).await;
     assert_eq!(pipeline.stored(0).await, 10);
 
-    verb(&pipeline, &["skip", &place, "--expect", "10", "--reason", "not an object"]).await;
+    run_command(&pipeline, &["skip", &place, "--expect", "10", "--reason", "not an object"]).await;
     let began = Instant::now();
     pipeline.all_once().await;
     assert!(began.elapsed() < NOTICED, "{:?}", began.elapsed());
@@ -77,7 +80,7 @@ async fn a_stopped_partition_notices_a_resume_after_the_table_was_mended() {
     assert_eq!(pipeline.stored(0).await, 5);
     assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, [0, 1, 2, 3, 4]);
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" DROP CONSTRAINT low", pipeline.topic)).await;
-    verb(&pipeline, &["resume", &format!("{}/0", pipeline.topic)]).await;
+    run_command(&pipeline, &["resume", &format!("{}/0", pipeline.topic)]).await;
     let began = Instant::now();
     pipeline.all_once().await;
     assert!(began.elapsed() < NOTICED, "{:?}", began.elapsed());
@@ -99,7 +102,7 @@ async fn a_busy_owner_notices_a_reset() {
         }
     });
     rows_reach(&pipeline, &pipeline.topic, 1_000).await;
-    verb(
+    run_command(
         &pipeline,
         &["reset", &format!("{}/0", pipeline.topic), "--to", "500", "--write-again", "--reason", "again"],
     )
@@ -130,7 +133,8 @@ async fn a_refused_partition_notices_a_reset_that_comes_at_once() {
     let process = pipeline.run();
     says(&process, &["refused", "sink differs"]).await;
     // Before any look at the rows: only what the claim saw under the lock can be compared with.
-    verb(&pipeline, &["reset", &format!("{}/0", pipeline.topic), "--to", "10", "--reason", "ours"]).await;
+    run_command(&pipeline, &["reset", &format!("{}/0", pipeline.topic), "--to", "10", "--reason", "ours"])
+        .await;
     eventually_within(PATIENCE, || pipeline.schema.count(&pipeline.topic), |count| *count == 15).await;
     end(process).await;
 }
@@ -150,7 +154,7 @@ async fn a_pause_in_the_row_is_obeyed_until_a_resume<P: TestDatabaseServer>() {
     stands_at(&pipeline, &pipeline.topic, 1, 15).await;
     assert_eq!(pipeline.stored(0).await, 10);
     assert_eq!(column(&pipeline, &pipeline.topic, 0, "state_reason").await.as_deref(), Some("repairs"));
-    verb(&pipeline, &["resume", &place]).await;
+    run_command(&pipeline, &["resume", &place]).await;
     pipeline.all_once().await;
     end(process).await;
 }

@@ -32,8 +32,9 @@ pub(super) const READING: [(&str, &str); 9] = [
     ("fetch.queue.backoff.ms", "5"),
 ];
 
-/// The properties of a consumer that needs only a few records. A response is decompressed as a whole, so it is
-/// kept small. librdkafka requires `message.max.bytes` to follow, which does not limit the size of a record.
+/// The properties of a consumer that needs only a few records. A response is decompressed as a whole, so it
+/// is kept small. librdkafka requires `message.max.bytes` to follow, which does not limit the size of a
+/// record.
 pub(super) const SMALL_RESPONSES: [(&str, &str); 2] =
     [("fetch.max.bytes", "65536"), ("message.max.bytes", "65536")];
 
