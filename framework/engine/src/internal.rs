@@ -44,6 +44,10 @@ pub mod entries {
     pub use crate::services::entries::survey::EntrySurvey;
 }
 
+pub mod http {
+    pub use crate::clients::http::client_config;
+}
+
 pub mod kafka {
     pub use crate::clients::kafka::events::{
         AssignmentEpoch, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart,

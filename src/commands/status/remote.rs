@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
+use oncesink::internal::http::client_config;
 use ureq::http::Uri;
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
-use ureq::{Agent, Proxy};
 
 use super::report::{SinkProblem, StatusReport};
 use crate::commands::relay::OutboxBacklog;
@@ -62,10 +62,8 @@ impl StatusEndpoint {
 fn fetch(uri: Uri) -> Result<StatusSnapshot, String> {
     const HINT: &str = "Give the address on which `run` or `monitor` listens";
     let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(RootCerts::PlatformVerifier);
-    // As for our other HTTP requests, only HTTPS goes through the proxy of the environment.
-    let proxy = Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https"));
-    let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy).max_redirects(0);
-    let agent = config.timeout_global(Some(TIMEOUT)).http_status_as_error(false).build().new_agent();
+    let agent =
+        client_config(&uri.to_string(), tls.build()).timeout_global(Some(TIMEOUT)).build().new_agent();
     let unanswered = |error: ureq::Error| format!("no answer ({error}). {HINT}");
     let mut response = agent.get(uri).call().map_err(unanswered)?;
     match response.status().as_u16() {

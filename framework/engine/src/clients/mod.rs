@@ -5,5 +5,6 @@
 pub mod ca_file;
 #[doc(hidden)]
 pub mod diagnose;
+pub(crate) mod http;
 pub mod kafka;
 pub mod schemas;

@@ -47,7 +47,6 @@ pub use mock::MockCluster;
 pub(crate) mod monitor;
 #[cfg(feature = "testing")]
 pub(crate) mod offline;
-pub(crate) use login::http::proxy_for;
 pub(crate) use monitor::{GroupClient, LogReader};
 pub(crate) use monitor::{GroupMember, NextRecord, TransactionContents};
 pub(crate) use monitor::{MemberAssignment, OversizedResponse, PartitionBounds, TopicWritability};

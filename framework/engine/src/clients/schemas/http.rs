@@ -17,7 +17,7 @@ use ureq::http::{HeaderMap, HeaderName, HeaderValue};
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, TlsProvider, parse_pem};
 
 use super::RegistrySettings;
-use crate::clients::kafka::proxy_for;
+use crate::clients::http::client_config;
 use crate::util::secret::Secret;
 
 /// The timeout of a request, after which the next URL is tried.
@@ -54,9 +54,7 @@ impl HttpClient {
     pub(super) fn new(settings: &RegistrySettings, timeout: Duration) -> Result<Self, String> {
         let tls = tls(settings)?;
         let agent = |url: &String| {
-            let config =
-                Agent::config_builder().tls_config(tls.clone()).max_redirects(0).http_status_as_error(false);
-            let config = config.proxy(url.parse().ok().and_then(|uri| proxy_for(&uri)));
+            let config = client_config(url, tls.clone());
             let config = config.timeout_connect(Some(TIMEOUT)).timeout_global(Some(timeout));
             (url.clone(), config.build().new_agent())
         };

@@ -1,17 +1,17 @@
 //! Sends one HTTP request to a service that issues tokens or credentials.
 //!
-//! It must not follow a redirect, which would send a secret elsewhere, or quote a query string in a message.
+//! It must not quote a query string in a message.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use ureq::Agent;
 use ureq::http::{Method, Request, Uri};
 use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
-use ureq::{Agent, Proxy};
 
 use super::method::CA;
 use super::token::{self, TokenError};
+use crate::clients::http::client_config;
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_MAX: u64 = 1 << 20;
@@ -34,9 +34,10 @@ impl HttpRequest<'_> {
     /// selects the part of the body that may be shown.
     pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, TokenError> {
         let place = place(self.url);
-        let uri = parse(self.url)
-            .ok_or_else(|| TokenError::refused("the address is not a valid HTTP URL".to_owned()))?;
-        let (status, body) = self.exchange(&self.agent(&uri)?).map_err(|error| match error.to_string() {
+        if parse(self.url).is_none() {
+            return Err(TokenError::refused("the address is not a valid HTTP URL".to_owned()));
+        }
+        let (status, body) = self.exchange(&self.agent()?).map_err(|error| match error.to_string() {
             words if words.contains("certificate verify failed") => TokenError::refused(format!(
                 "the certificate of {place} is not trusted; set {CA} to a file with its CA certificate \
                  ({words})"
@@ -51,10 +52,9 @@ impl HttpRequest<'_> {
         Err(TokenError { why: format!("{place} answers with HTTP {status}{quoted}"), is_refusal })
     }
 
-    fn agent(&self, uri: &Uri) -> Result<Agent, TokenError> {
+    fn agent(&self) -> Result<Agent, TokenError> {
         let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(authorities(self.ca)?);
-        let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy_for(uri)).max_redirects(0);
-        Ok(config.timeout_global(Some(TIMEOUT)).http_status_as_error(false).build().new_agent())
+        Ok(client_config(self.url, tls.build()).timeout_global(Some(TIMEOUT)).build().new_agent())
     }
 
     fn exchange(&self, agent: &Agent) -> Result<(u16, String), ureq::Error> {
@@ -88,17 +88,6 @@ pub(super) fn place(url: &str) -> &str {
 pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
     let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
     Vec::from_iter(pairs).join("&")
-}
-
-/// Returns the proxy from the environment, but only for HTTPS to a remote host. A proxy could read plain
-/// HTTP, and would query the metadata service of its own machine.
-pub(crate) fn proxy_for(uri: &Uri) -> Option<Proxy> {
-    Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https") && !is_local(uri))
-}
-
-fn is_local(uri: &Uri) -> bool {
-    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 fn authorities(file: Option<&str>) -> Result<RootCerts, TokenError> {

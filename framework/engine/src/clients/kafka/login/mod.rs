@@ -5,7 +5,7 @@
 //! secret.
 
 mod aws;
-pub(super) mod http;
+mod http;
 mod method;
 mod oidc;
 mod refresher;
