@@ -4,3 +4,4 @@ mod group;
 mod lost;
 mod records;
 mod stop;
+mod turns;

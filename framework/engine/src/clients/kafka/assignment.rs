@@ -17,7 +17,8 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::context::{CallbackContext, places};
 use super::events::{ConsumerEvent, FetchStart};
-use super::ffi::{SharedClient, SharedQueue, set_leader_epoch, wake_leaders};
+use super::ffi::{SharedClient, set_leader_epoch, wake_leaders};
+use super::writer_queue::WriterQueue;
 use crate::model::record::TopicPartition;
 
 /// The timeout of a seek. A seek only involves librdkafka's own thread, and takes about a millisecond.
@@ -41,6 +42,11 @@ fn intersection(client: &SharedClient, wanted: &[TopicPartition]) -> Vec<TopicPa
     assigned(client).into_iter().filter(|place| wanted.contains(place)).collect()
 }
 
+fn remove_from_queues(queues: &[Arc<WriterQueue>], places: &[TopicPartition]) {
+    let places: BTreeSet<&TopicPartition> = places.iter().collect();
+    queues.iter().for_each(|queue| queue.retain(|place| !places.contains(place)));
+}
+
 /// Answers an assignment with an empty list. The partitions are assigned later, once they are claimed.
 pub(super) fn answer_assign(client: &SharedClient) {
     answer_assign_with_nothing(client);
@@ -48,7 +54,8 @@ pub(super) fn answer_assign(client: &SharedClient) {
 }
 
 /// Answers a revocation by unassigning those of its partitions that are assigned, even if that is none.
-pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
+pub(super) fn answer_revoke(client: &SharedClient, queues: &[Arc<WriterQueue>], revoked: &[TopicPartition]) {
+    remove_from_queues(queues, revoked);
     let ours = intersection(client, revoked);
     if let Err(error) = client.incremental_unassign(&list_of(&ours)) {
         tracing::warn!(%error, "a partition revocation failed; retrying with an empty partition list");
@@ -74,7 +81,8 @@ pub(super) fn answer_assign_with_nothing(client: &BaseConsumer<CallbackContext>)
 }
 
 /// Unassigns those of the partitions that are assigned, outside a rebalance.
-pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
+pub(super) fn unassign(client: &SharedClient, queues: &[Arc<WriterQueue>], wanted: &[TopicPartition]) {
+    remove_from_queues(queues, wanted);
     let ours = intersection(client, wanted);
     if ours.is_empty() {
         return;
@@ -87,10 +95,12 @@ pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
 /// Assigns partitions at their start offsets, and returns one event per start, in order.
 pub(super) fn assign(
     client: &SharedClient,
-    queues: &[Arc<SharedQueue>],
+    queues: &[Arc<WriterQueue>],
     starts: Vec<FetchStart>,
 ) -> Vec<ConsumerEvent> {
     let assigned: BTreeSet<TopicPartition> = assigned(client).into_iter().collect();
+    // If librdkafka has dropped a partition by itself, the previous writer must not forward it any more.
+    queues.iter().for_each(|queue| queue.retain(|place| assigned.contains(place)));
     let mut outcomes: Vec<Result<(), String>> =
         starts.iter().map(|start| prepare(queues, &assigned, start)).collect();
 
@@ -115,7 +125,7 @@ pub(super) fn assign(
 
 /// Rejects a start that librdkafka would misinterpret, and forwards the partition to its writer's queue.
 fn prepare(
-    queues: &[Arc<SharedQueue>],
+    queues: &[Arc<WriterQueue>],
     assigned: &BTreeSet<TopicPartition>,
     start: &FetchStart,
 ) -> Result<(), String> {
@@ -128,9 +138,9 @@ fn prepare(
     forward(queues, start)
 }
 
-fn forward(queues: &[Arc<SharedQueue>], start: &FetchStart) -> Result<(), String> {
+fn forward(queues: &[Arc<WriterQueue>], start: &FetchStart) -> Result<(), String> {
     let queue = queues.get(start.writer).ok_or_else(|| format!("there is no writer {}", start.writer))?;
-    queue.forward(&start.place).then_some(()).ok_or_else(|| "librdkafka has no queue for it".into())
+    queue.main.receive(&start.place).then_some(()).ok_or_else(|| "librdkafka has no queue for it".into())
 }
 
 fn incremental_assign<'a>(
@@ -150,13 +160,14 @@ fn incremental_assign<'a>(
 
 /// Forwards the partition again and starts the check of its leader epoch. An earlier unassign that has only
 /// just completed may have removed the first forward.
-fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &FetchStart) -> Result<(), String> {
+fn follow_up(client: &SharedClient, queues: &[Arc<WriterQueue>], start: &FetchStart) -> Result<(), String> {
     let done = forward(queues, start).and_then(|()| match start.leader_epoch {
         Some(epoch) => seek(client, start, epoch),
         None => Ok(()),
     });
-    if done.is_err() {
-        unassign(client, std::slice::from_ref(&start.place));
+    match done {
+        Ok(()) => queues[start.writer].add(&start.place, start.offset),
+        Err(_) => unassign(client, queues, std::slice::from_ref(&start.place)),
     }
     done
 }

@@ -24,7 +24,8 @@ impl ConsumerThread {
     /// Closes the client, or leaks it if the deadline passes. [`ConsumerEvent::Stopped`] reports which
     /// happened.
     pub(super) fn close(mut self, mut deadline: Instant) {
-        assignment::answer_revoke(&self.client, &assignment::assigned(&self.client));
+        self.queues.iter().for_each(|queue| queue.retain(|_| false));
+        assignment::answer_revoke(&self.client, &self.queues, &assignment::assigned(&self.client));
         let events = self.events.clone();
         let clean = self.wait_for_writers(&mut deadline) && self.leave_in_time(deadline);
         if !clean {

@@ -23,11 +23,12 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::context::{CallbackContext, CallbackEvent};
 use super::events::{ConsumerCommand, ConsumerEvent, FatalErrorKind};
 use super::fetch_size::{FetchSize, QueueMeter};
-use super::ffi::{self, ConsumerQueue, SharedClient, SharedQueue, WakePipe, WriterQueueReader};
+use super::ffi::{self, ConsumerQueue, SharedClient, WakePipe, WriterQueueReader};
 use super::login::{self, TokenStatus};
 use super::membership::{MembershipAction, MembershipInput, RebalanceState};
 use super::mirror::{self, MirrorCommitter, MirroredOffsets};
 use super::settings::ConsumerSettings;
+use super::writer_queue::WriterQueue;
 use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
 use crate::model::store::membership::{GroupMembership, SharedGroupMembership};
@@ -160,7 +161,8 @@ pub(crate) fn start_mirrored(
     let wake = Arc::new(WakePipe::new().map_err(|error| ClientError::new(&error))?);
     let queue = ConsumerQueue::of(&client, Arc::clone(&wake))
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
-    let queues: Result<Vec<_>, _> = (0..writers).map(|_| SharedQueue::new(&client).map(Arc::new)).collect();
+    let queues: Result<Vec<_>, _> =
+        (0..writers).map(|_| WriterQueue::new(&client, Arc::clone(&wake)).map(Arc::new)).collect();
     let queues = queues.map_err(|error| ClientError::new(&error))?;
     let fetch_size = fetch_size(settings, &client);
     let drains = queues
@@ -228,7 +230,7 @@ pub(super) enum LoopExit {
 pub(super) struct ConsumerThread {
     pub(super) client: SharedClient,
     pub(super) queue: ConsumerQueue,
-    pub(super) queues: Vec<Arc<SharedQueue>>,
+    pub(super) queues: Vec<Arc<WriterQueue>>,
     pub(super) wake: Arc<WakePipe>,
     clock: Arc<LoopHeartbeat>,
     membership: RebalanceState,
@@ -262,6 +264,7 @@ impl ConsumerThread {
 
     fn turn(&mut self) -> Result<(), LoopExit> {
         self.clock.tick();
+        self.queues.iter().for_each(|queue| queue.end_finished_turn(Instant::now()));
         self.serve()?;
         while let Some(command) = self.next_command()? {
             let input = MembershipInput::from_command(command).map_err(LoopExit::Stop)?;
@@ -414,8 +417,10 @@ impl ConsumerThread {
     fn act(&self, action: MembershipAction) {
         match action {
             MembershipAction::AnswerAssign => assignment::answer_assign(&self.client),
-            MembershipAction::AnswerRevoke(places) => assignment::answer_revoke(&self.client, &places),
-            MembershipAction::Unassign(places) => assignment::unassign(&self.client, &places),
+            MembershipAction::AnswerRevoke(places) => {
+                assignment::answer_revoke(&self.client, &self.queues, &places)
+            }
+            MembershipAction::Unassign(places) => assignment::unassign(&self.client, &self.queues, &places),
             MembershipAction::Assign(list) => {
                 for answer in assignment::assign(&self.client, &self.queues, list) {
                     self.send(answer);

@@ -183,8 +183,8 @@ impl QueueMeter {
         self.recent.total_fill >= 1.0
     }
 
-    /// Doubles the fetch size if there is a backlog and the queue has room. `unfetched` is a lower bound for
-    /// the records that are still at the broker.
+    /// Doubles the fetch size if there is a backlog and the queue has room. `unfetched` is the number of
+    /// offsets that are still at the brokers, in all partitions of the writer.
     pub(super) fn decide_growth(&mut self, unfetched: usize, now: Instant) {
         let recent = std::mem::take(&mut self.recent);
         let mut size = locked(&self.size);

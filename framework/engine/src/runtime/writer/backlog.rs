@@ -1,11 +1,8 @@
 //! The closed batches that wait to be written, and the decision whether to read more from the Kafka queue.
 //!
-//! Invariant: the writer reads until the backlog is full, and then not at all until it is empty. Partitions
-//! take turns in librdkafka's fetches, but the turns start again with the first partition whenever their
-//! shared queue has been full. A writer that took a few records whenever it had room would therefore feed
-//! only the first partitions. The others would starve for as long as those have records, which can be hours
-//! if the database is slow. This still happens if a few responses fill the queue faster than the writer
-//! drains it.
+//! Invariant: the writer reads until the backlog is full, and then not at all until it is empty. librdkafka
+//! starts again with the first partition whenever the queue has been full, so a long read reaches more
+//! partitions than many short ones. `clients/kafka/turns.rs` serves those that it does not reach.
 
 use std::collections::VecDeque;
 

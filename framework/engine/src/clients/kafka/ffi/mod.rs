@@ -14,7 +14,7 @@
 mod wake_pipe;
 pub(super) use wake_pipe::WakePipe;
 mod queue;
-pub(super) use queue::{ConsumerQueue, SharedClient, SharedQueue};
+pub(super) use queue::{ConsumerQueue, NativeQueue, SharedClient};
 pub use queue::{WriterQueueReader, WriterWaker};
 mod record;
 #[cfg(feature = "testing")]

@@ -1,4 +1,4 @@
-//! Wrappers for librdkafka's queues: one for each writer, and the consumer's own.
+//! Wrappers for librdkafka's queues: those of the writers, and the consumer's own.
 //!
 //! Invariants: a writer's queue is destroyed before the client is dropped, or the client is leaked, because a
 //! surviving queue makes the drop hang. A queue is destroyed only when no assigned partition is forwarded to
@@ -19,11 +19,13 @@ use rdkafka::error::{IsError, KafkaError, KafkaResult};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::record::{NativeEvent, QueueItem, RawRecord};
+use super::record::{NativeEvent, QueueItem};
 use super::wake_pipe::{WAKE_UP, WakePipe};
 use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::fetch_size::QueueMeter;
 use crate::clients::kafka::login::AuthenticatedClient;
+use crate::clients::kafka::turns::ReadProgress;
+use crate::clients::kafka::writer_queue::WriterQueue;
 use crate::model::record::TopicPartition;
 
 /// The consumer client, shared with its queues. It cannot be dropped by accident: either the consumer thread
@@ -78,48 +80,62 @@ impl fmt::Debug for QueueHandle {
     }
 }
 
-/// A writer's queue, held by the consumer thread for forwarding and by the writer for draining.
+/// A queue for the records of several partitions.
 #[derive(Debug)]
-pub(in crate::clients::kafka) struct SharedQueue(QueueHandle);
+pub(in crate::clients::kafka) struct NativeQueue(QueueHandle);
 
-impl SharedQueue {
-    /// Creates a queue for this client.
-    pub(in crate::clients::kafka) fn new(client: &SharedClient) -> std::io::Result<Self> {
-        let wake = Arc::new(WakePipe::new()?);
+impl NativeQueue {
+    /// Creates a queue that writes to `wake` when it becomes non-empty.
+    pub(in crate::clients::kafka) fn new(
+        client: &SharedClient,
+        wake: Arc<WakePipe>,
+    ) -> std::io::Result<Self> {
         // SAFETY: the client is valid, and we own the returned queue.
         let queue = unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) };
         let handle = QueueHandle::adopt(queue, wake, client);
         handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka returned no queue"))
     }
 
-    fn len(&self) -> usize {
+    pub(in crate::clients::kafka) fn len(&self) -> usize {
         // SAFETY: the queue is valid.
         unsafe { native::rd_kafka_queue_length(self.0.queue.as_ptr()) }
     }
 
-    /// Returns a lower bound for the offsets after this record that have not been fetched. It uses the high
-    /// watermark of the last response, and sends no request.
-    fn unfetched_after(&self, record: &RawRecord<'_>) -> usize {
-        let Ok(topic) = CString::new(record.topic()) else { return 0 };
+    /// Returns how far a partition has been polled. It uses the high watermark of the last response, and sends
+    /// no request. The result may guide fetching, but never an offset that is stored.
+    pub(in crate::clients::kafka) fn progress(&self, place: &TopicPartition) -> ReadProgress {
         let client = self.0.client.client().native_ptr();
-        let (mut low, mut high) = (0, 0);
-        // SAFETY: the client, the name and the outputs are valid. After an error, the outputs are unchanged.
+        let mut list = TopicPartitionList::with_capacity(1);
+        list.add_partition(&place.topic, place.partition);
+        let (mut low, mut high_watermark) = (-1, -1);
+        // SAFETY: the client and the outputs are valid, and the list has one element, which owns its name.
+        // After an error, the offsets are negative.
         unsafe {
+            native::rd_kafka_position(client, list.ptr());
+            let element = &*(*list.ptr()).elems;
             native::rd_kafka_get_watermark_offsets(
                 client,
-                topic.as_ptr(),
-                record.partition(),
+                element.topic,
+                element.partition,
                 &raw mut low,
-                &raw mut high,
-            )
-        };
-        usize::try_from(high - record.offset()).unwrap_or(0).saturating_sub(self.len())
+                &raw mut high_watermark,
+            );
+            ReadProgress { position: element.offset, high_watermark }
+        }
+    }
+
+    /// Appends the present and future items of this queue to `target`, in one step. With `None`, this queue
+    /// keeps its future items.
+    pub(in crate::clients::kafka) fn forward_to(&self, target: Option<&Self>) {
+        let target = target.map_or(ptr::null_mut(), |target| target.0.queue.as_ptr());
+        // SAFETY: the queues are valid, and librdkafka keeps its own reference to the target.
+        unsafe { native::rd_kafka_queue_forward(self.0.queue.as_ptr(), target) };
     }
 
     /// Forwards a partition's records to this queue. Each unassign removes the forward, but only some time
     /// after the call has returned. So call this before an assign, or the first records reach the consumer's
     /// queue, and call it again afterwards.
-    pub(in crate::clients::kafka) fn forward(&self, place: &TopicPartition) -> bool {
+    pub(in crate::clients::kafka) fn receive(&self, place: &TopicPartition) -> bool {
         let Ok(topic) = CString::new(&*place.topic) else { return false };
         let client = self.0.client.client().native_ptr();
         // SAFETY: the client and name are valid during the call. The returned handle may be destroyed
@@ -173,7 +189,7 @@ impl ConsumerQueue {
 pub struct WriterQueueReader {
     // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
     current: Option<NativeEvent>,
-    queue: Arc<SharedQueue>,
+    queue: Arc<WriterQueue>,
     meter: QueueMeter,
     _gone: NotifyOnDrop,
 }
@@ -190,7 +206,7 @@ impl Drop for NotifyOnDrop {
 impl WriterQueueReader {
     /// Creates the reading end of a queue. It writes to `gone` when it is dropped.
     pub(in crate::clients::kafka) fn new(
-        queue: Arc<SharedQueue>,
+        queue: Arc<WriterQueue>,
         meter: QueueMeter,
         gone: Arc<WakePipe>,
     ) -> Self {
@@ -202,7 +218,7 @@ impl WriterQueueReader {
     /// [`poll`](Self::poll) until it returns `None`. If you stop earlier, poll again without waiting for a
     /// wake-up.
     pub fn wake_fd(&self) -> BorrowedFd<'_> {
-        self.queue.0.wake.as_fd()
+        self.queue.main.0.wake.as_fd()
     }
 
     /// Registers a duplicate of [`wake_fd`](Self::wake_fd) with the current tokio runtime.
@@ -219,23 +235,23 @@ impl WriterQueueReader {
 
     /// Resets the wake-up descriptor. Call this before polling.
     pub fn clear_wake(&self) {
-        self.queue.0.wake.clear();
+        self.queue.main.0.wake.clear();
     }
 
     /// Blocks until the wake-up descriptor is readable or the timeout expires. This is for writers without an
     /// async runtime.
     pub fn wait(&self, timeout: std::time::Duration) {
-        self.queue.0.wake.wait(timeout);
+        self.queue.main.0.wake.wait(timeout);
     }
 
     /// Returns a handle with which other threads can wake this writer.
     pub fn waker(&self) -> WriterWaker {
-        WriterWaker(Arc::clone(&self.queue.0.wake))
+        WriterWaker(Arc::clone(&self.queue.main.0.wake))
     }
 
     /// Returns the number of queued items, including stale ones from earlier assignments.
     pub fn waiting(&self) -> usize {
-        self.queue.len()
+        self.queue.main.len()
     }
 
     /// Returns whether the queue has recently reached its limit. A partition can then go without records
@@ -248,19 +264,17 @@ impl WriterQueueReader {
     pub fn poll(&mut self) -> Option<QueueItem<'_>> {
         self.current = None;
         // SAFETY: the queue is valid, and we own the returned event.
-        let event = unsafe { native::rd_kafka_queue_poll(self.queue.0.queue.as_ptr(), 0) };
+        let event = unsafe { native::rd_kafka_queue_poll(self.queue.main.0.queue.as_ptr(), 0) };
         let Some(event) = NativeEvent::adopt(event) else {
             self.meter.end_round(Instant::now());
             return None;
         };
         let item = self.current.insert(event).item();
-        if let QueueItem::Record(record) = &item {
-            self.meter.polled(record.value().map_or(0, <[u8]>::len), || self.queue.len());
-            if self.meter.is_decision_due() {
-                self.meter.decide_growth(self.queue.unfetched_after(record), Instant::now());
-            }
-        } else {
-            self.meter.polled(0, || self.queue.len());
+        let value = if let QueueItem::Record(record) = &item { record.value() } else { None };
+        self.meter.polled(value.map_or(0, <[u8]>::len), || self.queue.main.len());
+        if self.meter.is_decision_due() {
+            let now = Instant::now();
+            self.meter.decide_growth(self.queue.review_backlog(now), now);
         }
         Some(item)
     }
