@@ -70,6 +70,8 @@ async fn the_service_reports_its_lag_and_has_the_operator_commands() {
         eventually_within(PATIENCE, gauge, |found| *found == Some(value)).await;
     };
     gauge_reaches("oncesink_stored_offset", 2.0).await;
+    // The lag is sampled once a second, so it can still count these two payments after their commit.
+    gauge_reaches("oncesink_lag_records", 0.0).await;
     eventually_within(PATIENCE, || http.get("/readyz"), |(status, _)| *status == 200).await;
     let (_, scrape) = http.get("/metrics").await;
     assert!(
@@ -81,6 +83,7 @@ async fn the_service_reports_its_lag_and_has_the_operator_commands() {
     pay([1, 2]).await;
     gauge_reaches("oncesink_lag_records", 2.0).await;
     command("resume payments payments").await;
+    gauge_reaches("oncesink_stored_offset", 4.0).await;
     gauge_reaches("oncesink_lag_records", 0.0).await;
     // The series of the earlier states are 0.
     assert_eq!(http.scrape().await.sum("oncesink_partition_state", &[("topic", "payments")]), 1.0);
