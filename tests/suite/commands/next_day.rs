@@ -259,6 +259,24 @@ async fn one_cause_in_many_partitions_is_shown_once_with_one_command() {
 }
 
 #[tokio::test]
+async fn check_explains_a_statement_that_it_cannot_propose() {
+    let pipeline = GeneratedPipeline::<Schema>::created(1, &[r#"{"id":1}"#]).await;
+    pipeline.edit("flatten =", "columns.voucher = \"value.coupon\"\nflatten =");
+    let reason = "no sampled record gives the type of column \"voucher\"";
+    let without_column = pipeline.apply_printed_ddl(3).await;
+    assert!(without_column.contains(reason) && !without_column.contains("ALTER"), "{without_column}");
+
+    pipeline.database.execute(&format!("DROP TABLE {}", pipeline.topic)).await;
+    let without_table = pipeline.apply_printed_ddl(3).await;
+    assert!(without_table.contains(reason) && !without_table.contains("CREATE"), "{without_table}");
+
+    pipeline.produce(&[r#"{"id":2,"coupon":"X"}"#]).await;
+    pipeline.apply_printed_ddl(3).await;
+    pipeline.folder.says(RUN, 0, "").await;
+    assert_eq!(pipeline.rows_where("voucher = 'X'").await, 1);
+}
+
+#[tokio::test]
 async fn check_accepts_a_mapped_field_that_only_the_waiting_records_lack() {
     let pipeline = GeneratedPipeline::<Schema>::created(1, &[r#"{"id":1,"customer":{"id":7}}"#]).await;
     pipeline.edit("flatten = \"_\"", "columns.customer_id = \"value.customer.id\"");

@@ -91,8 +91,9 @@ impl<'s> ColumnTypeEvidence<'s> {
                 None => field,
             };
             let (of, is_array) = typed.ok_or_else(|| {
+                let source = if self.by_value.is_some() { "sampled record" } else { "schema" };
                 format!(
-                    "no schema gives the type of column {}; map it to a field in the schema, set \
+                    "no {source} gives the type of column {}; map it to a field that the records have, set \
                      columns.<column> = \"key\" for a plain text key, or create the table yourself",
                     names::field(name)
                 )

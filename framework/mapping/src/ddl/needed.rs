@@ -115,8 +115,8 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             widenings: self.widenings.clone(),
             ..*self
         };
-        plan.add_configured(topic, records)?;
-        if are_waiting {
+        let has_all_configured = plan.add_configured(topic, records)?;
+        if has_all_configured && are_waiting {
             // Each mapping is compiled anew, because it must see the columns that the previous one has added.
             for index in 0..self.config.sections(topic).len() {
                 plan.make_room(topic, index, records)?;
@@ -143,7 +143,9 @@ fn comment(sentence: &str) -> String {
 
 impl<T: Table> PlannedTables<T> {
     /// Adds the tables and columns that the configuration names, and without which the sink cannot start.
-    fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<(), String> {
+    /// Returns `false` if a comment has to explain why one of them has no statement.
+    fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<bool, String> {
+        let mut has_all = true;
         let mappings = self.factory.without_tables(&self.config, topic)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
         for mapping in routes.mappings() {
@@ -152,8 +154,17 @@ impl<T: Table> PlannedTables<T> {
             if missing.as_ref().map_or(mapping.section.creates, Vec::is_empty) {
                 continue;
             }
-            let Some(sampled) = self.factory.sampled_layout(routes, mapping, records)? else { continue };
-            let mut layout = sampled.layout;
+            let mut layout = match self.factory.sampled_layout(routes, mapping, records) {
+                Ok(Some(sampled)) => sampled.layout,
+                Ok(None) => continue,
+                Err(why) => {
+                    let table = name.display();
+                    let sentence = format!("Topic {topic} gives no statement for table {table}: {why}");
+                    self.additions.push(comment(&sentence));
+                    has_all = false;
+                    continue;
+                }
+            };
             match missing {
                 Some(missing) => {
                     layout.columns.retain(|column| missing.contains(&column.name));
@@ -162,7 +173,7 @@ impl<T: Table> PlannedTables<T> {
                 None => self.create_table(name, &layout),
             }
         }
-        Ok(())
+        Ok(has_all)
     }
 
     fn create_table(&mut self, name: TableName, layout: &TableLayout) {
