@@ -115,8 +115,8 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             widenings: self.widenings.clone(),
             ..*self
         };
-        let has_all_configured = plan.add_configured(topic, records)?;
-        if has_all_configured && are_waiting {
+        let can_continue = plan.add_configured(topic, records)?;
+        if can_continue && are_waiting {
             // Each mapping is compiled anew, because it must see the columns that the previous one has added.
             for index in 0..self.config.sections(topic).len() {
                 plan.make_room(topic, index, records)?;
@@ -143,9 +143,11 @@ fn comment(sentence: &str) -> String {
 
 impl<T: Table> PlannedTables<T> {
     /// Adds the tables and columns that the configuration names, and without which the sink cannot start.
-    /// Returns `false` if a comment has to explain why one of them has no statement.
+    ///
+    /// If their types cannot be inferred, adds a comment with the reason and returns `false`. The caller must
+    /// then stop, because a mapping does not compile without its columns.
     fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<bool, String> {
-        let mut has_all = true;
+        let mut can_continue = true;
         let mappings = self.factory.without_tables(&self.config, topic)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
         for mapping in routes.mappings() {
@@ -159,9 +161,9 @@ impl<T: Table> PlannedTables<T> {
                 Ok(None) => continue,
                 Err(why) => {
                     let table = name.display();
-                    let sentence = format!("Topic {topic} gives no statement for table {table}: {why}");
+                    let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}");
                     self.additions.push(comment(&sentence));
-                    has_all = false;
+                    can_continue = false;
                     continue;
                 }
             };
@@ -173,7 +175,7 @@ impl<T: Table> PlannedTables<T> {
                 None => self.create_table(name, &layout),
             }
         }
-        Ok(has_all)
+        Ok(can_continue)
     }
 
     fn create_table(&mut self, name: TableName, layout: &TableLayout) {
