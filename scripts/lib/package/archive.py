@@ -9,6 +9,8 @@ from program import DATE
 
 # Under their paths in the tree, so that the links between them hold.
 MANUAL = ["*.md", "connectors/*/README.md", "deploy/**/*", "docs/**/*", "examples/**/*"]
+# scripts/manual builds this.
+SITE = Path("target/manual/html")
 
 
 def write(folder, program, papers):
@@ -16,6 +18,8 @@ def write(folder, program, papers):
     # Not through the links in migrations/, which a checkout on Windows does not have.
     for path in Path().glob("connectors/*/migrations/*"):
         manual[f"migrations/{path.parts[1]}/{path.name}"] = path.read_bytes()
+    for path in filter(Path.is_file, SITE.rglob("*")):
+        manual[f"html/{path.relative_to(SITE)}"] = path.read_bytes()
     files = program.files()
     files["lib/systemd/system/oncesink.service"] = Path("deploy/systemd/oncesink.service").read_bytes()
     files.update({f"share/doc/oncesink/{name}": content for name, content in {**manual, **papers}.items()})
