@@ -6,8 +6,8 @@ mod configurations;
 mod form;
 mod metrics;
 mod pipeline;
+mod quickstart;
 mod reference;
-mod session;
 mod troubleshooting;
 
 use oncesink_test_support::documents::Page;
