@@ -1,8 +1,8 @@
 //! Replays many records without a server, and compares the outcome with the digests in `recorded/`.
 //!
 //! The outcome of a case is a transcript of everything that a connector receives: the encoded rows and
-//! deletes, the counts, and the code, column and message of each bad record. A refactoring of the record path
-//! must not change any digest.
+//! deletes, the counts, and the code and column of each bad record. It has no messages, so that a rewording
+//! cannot hide a changed row. A refactoring of the record path must not change any digest.
 //!
 //! Every run writes its transcripts to `target/tmp/digests/`. To inspect a mismatch, copy that directory, run
 //! the test on the last good commit, and compare the two directories with `diff -r`. If the change is

@@ -81,10 +81,24 @@ impl<'t> TestSink<'t> {
                 writeln!(out, "{} {} {:?} {:?}", effect.verb, effect.table, effect.cells, effect.adds)
                     .unwrap();
             }
-            writeln!(out, "{:?} {:?}", trial.account.fields, trial.account.misread).unwrap();
+
+            let misread = Vec::from_iter(trial.account.misread.iter().map(|(column, _warning)| column));
+            writeln!(out, "{:?} {misread:?}", trial.account.fields).unwrap();
         }
-        writeln!(out, "{:?}", self.connector.ddl(keys, self.topic, &records)).unwrap();
+
+        let Ok(tables) = self.connector.ddl(keys, self.topic, &records) else {
+            return out.push_str("no table can be derived\n");
+        };
+        for (table, ddl) in tables {
+            writeln!(out, "table {table}: {:?}", without_comments(&ddl)).unwrap();
+        }
     }
+}
+
+/// Returns the lines of generated SQL without their comments, which are messages to the user.
+fn without_comments(sql: &str) -> Vec<&str> {
+    let lines = sql.lines().map(|line| line.split_once("-- ").map_or(line, |(code, _)| code).trim());
+    lines.filter(|line| !line.is_empty()).collect()
 }
 
 pub(crate) fn batch<'r>(
@@ -122,7 +136,7 @@ pub(crate) fn replay(
             Ok(Err(SinkError::Bad(bad))) => {
                 for bad in &bad {
                     let place = (&bad.table, &bad.column, &bad.sql_state);
-                    writeln!(out, "bad {}: {} {place:?} {}", bad.offset, bad.code(), bad.message).unwrap();
+                    writeln!(out, "bad {}: {} {place:?}", bad.offset, bad.code()).unwrap();
                 }
                 remaining.retain(|(offset, _)| bad.iter().all(|bad| bad.offset != *offset));
             }
