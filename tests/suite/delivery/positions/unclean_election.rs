@@ -72,7 +72,6 @@ async fn is_stopped(pipeline: &mut TestPipeline) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
 async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes_on() {
     let cluster = cluster().await;
     let mut pipeline = ledger(&cluster).await;

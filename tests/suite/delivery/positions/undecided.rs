@@ -18,7 +18,6 @@ use crate::harness::{PATIENCE, TestPipeline};
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
 async fn records_whose_marker_the_brokers_forgot_wait_for_the_next_one_and_share_its_fate() {
     let options =
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");

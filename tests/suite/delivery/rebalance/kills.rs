@@ -63,7 +63,6 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
 
 /// What the exit code is then is no matter; that nothing is lost or written twice is.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
 async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let broker = cluster.broker(1);

@@ -10,7 +10,6 @@ use oncesink_test_support::{Servers, eventually_within};
 use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
 async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));

@@ -26,7 +26,6 @@ async fn what_a_predecessor_commits_at_the_last_moment_is_not_published_again() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
 async fn one_that_wakes_up_publishes_nothing_and_can_take_over_again() {
     let (shop, cluster) = <Shop>::across("frozen").await;
     let start = |client| shop.command(&["run"]).env("ONCESINK_KAFKA__CLIENT__ID", client).start();
