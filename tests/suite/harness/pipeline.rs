@@ -82,7 +82,10 @@ impl<P: TestDatabase> TestPipeline<P> {
     /// Creates a pipeline in the given test database, which must be empty.
     pub(crate) async fn at(kafka: &'static Kafka, schema: P, stem: &str, partitions: i32) -> Self {
         let pipeline = Self::unmigrated_at(kafka, schema, stem, partitions).await;
-        pipeline.migrate().await;
+
+        // This runs the same migration as the command, but saves starting a process.
+        super::writer::migrate(&pipeline.url).await;
+        pipeline.schema.guard_offsets().await;
         pipeline
     }
 
@@ -115,6 +118,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         }
     }
 
+    /// Creates the internal tables with `oncesink migrate`.
     pub(crate) async fn migrate(&self) {
         let (code, lines) = self.command(&["migrate"]).run(PATIENCE).await;
         assert_eq!(code, 0, "migrate: {lines:?}");

@@ -2,7 +2,7 @@
 
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::postgres::{Postgres as Store, PostgresConfig};
-use oncesink::sqlx::{Executor, Row, ValueRef};
+use oncesink::sqlx::{Row, ValueRef};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{Postgres as Server, Schema};
 
@@ -51,10 +51,9 @@ impl World for Postgres {
 
     async fn rows(&self, query: &str) -> Vec<String> {
         let query = self.named(query);
-        let mut connection = self.schema.connection().await;
-        connection.execute("SET TIME ZONE 'UTC'").await.unwrap();
-        // Without parameters the server answers in text.
-        let rows = connection.fetch_all(&*query).await.unwrap_or_else(|error| panic!("{query}: {error}"));
+        // The setting ends with the statements. Without parameters, the server answers in text.
+        let rows = self.schema.rows(&format!("SET LOCAL TIME ZONE 'UTC'; {query}")).await;
+
         let cell = |row: &oncesink::sqlx::postgres::PgRow, column| {
             let value = row.try_get_raw(column).unwrap();
             if value.is_null() { "null".to_owned() } else { value.as_str().unwrap().to_owned() }
