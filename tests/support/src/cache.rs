@@ -26,12 +26,20 @@ pub(crate) fn entry(name: &str, make: impl FnOnce(&Path)) -> PathBuf {
     }
     let parent = place.parent().expect("an entry has a folder");
     fs::create_dir_all(parent).expect("making the cache folder");
-    let lock = File::create(folder().join("lock")).expect("making the cache's lock file");
-    lock.lock().expect("locking the cache");
+    let _lock = lock(name);
     if !place.exists() {
         let half = parent.join(crate::unique("half"));
         make(&half);
         fs::rename(&half, &place).expect("renaming a cache entry into its place");
     }
     place
+}
+
+/// Waits for the lock with this name, which is held until the file is dropped. Each entry has its own lock,
+/// because making one entry can require another.
+pub(crate) fn lock(name: &str) -> File {
+    let file =
+        File::create(folder().join(format!("{name}.lock"))).expect("creating a lock file in the cache");
+    file.lock().expect("locking a file in the cache");
+    file
 }

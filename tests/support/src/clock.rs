@@ -4,9 +4,9 @@
 //! Unlike a real jump, it does not lengthen a wait on the wall clock that is already in progress.
 
 use std::fs;
-use std::path::PathBuf;
 
 use crate::process::{Launch, Process};
+use crate::programs;
 
 /// The file in the child's working folder that holds the clock offset.
 const FILE: &str = "clock";
@@ -19,7 +19,7 @@ impl Launch {
     pub fn with_clock(self) -> Self {
         let dressed = self.file(FILE, "+0h").env("FAKETIME_TIMESTAMP_FILE", FILE);
         let dressed = dressed.env("FAKETIME_CACHE_DURATION", "1").env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-        dressed.env("LD_PRELOAD", &library().display().to_string())
+        dressed.env("LD_PRELOAD", &library())
     }
 }
 
@@ -34,8 +34,8 @@ impl Process {
     }
 }
 
-fn library() -> PathBuf {
-    let folders = fs::read_dir("/usr/lib").into_iter().flatten().flatten();
-    let mut libraries = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    libraries.find(|path| path.exists()).expect("libfaketime, which scripts/install installs")
+/// Asks the `faketime` command for the thread-safe library, whose path differs between distributions.
+fn library() -> String {
+    programs::probe(&programs::require("faketime"), &["-m", "-f", "+0", "printenv", "LD_PRELOAD"])
+        .expect("asking faketime for its library")
 }

@@ -4,6 +4,7 @@
 //! it.
 
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -12,8 +13,7 @@ use crate::cache;
 
 /// Returns whether `micromamba` is on the search path.
 pub(crate) fn is_available() -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|folder| folder.join("micromamba").is_file())
+    crate::programs::find("micromamba").is_some()
 }
 
 /// Returns the folder with the programs of the newest release of `version`, such as `8.4`. `otherwise` is the
@@ -26,7 +26,10 @@ pub(crate) fn programs(package: &str, version: &str, otherwise: &str) -> PathBuf
 pub(crate) fn programs_with(package: &str, version: &str, extras: &[&str], otherwise: &str) -> PathBuf {
     let name = [&[package, version], extras].concat().join("-");
     let installed = cache::entry(&name, |place| {
-        eprintln!("{package} {version}: installing it from conda-forge, once");
+        // Unlike `eprintln!`, this is not captured by the test harness.
+        let notice = format!("installing from conda-forge: {package} {version}\n");
+        std::io::stderr().write_all(notice.as_bytes()).expect("writing to standard error");
+
         let home = cache::folder().join("conda").join(&name);
         if home.exists() {
             fs::remove_dir_all(&home).expect("removing what an earlier run left half installed");
@@ -38,6 +41,9 @@ pub(crate) fn programs_with(package: &str, version: &str, extras: &[&str], other
 }
 
 fn install(what: &str, extras: &[&str], home: &Path, otherwise: &str) {
+    // All installations share micromamba's cache of packages.
+    let _lock = cache::lock("micromamba");
+
     let mut micromamba = Command::new("micromamba");
     micromamba.args(["create", "-y", "-q", "-c", "conda-forge", "-p"]).arg(home).arg(what).args(extras);
     let output = micromamba.stdin(Stdio::null()).output().unwrap_or_else(|error| {
@@ -45,7 +51,7 @@ fn install(what: &str, extras: &[&str], home: &Path, otherwise: &str) {
     });
     assert!(
         output.status.success(),
-        "micromamba cannot install {what}:\n{}{}\nMend that, or {otherwise}",
+        "micromamba cannot install {what}:\n{}{}\nFix that, or {otherwise}",
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr)
     );

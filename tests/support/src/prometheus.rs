@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 
 use crate::process::{Launch, Process};
 use crate::scrape::Http;
-use crate::{cache, ports};
+use crate::{cache, ports, programs};
 
 fn program(name: &str) -> PathBuf {
     let named = std::env::var_os("ONCESINK_TEST_PROMETHEUS").map(PathBuf::from);
-    named.unwrap_or_else(|| cache::entry("prometheus", unpack).join("usr/bin")).join(name)
+    let installed = named.map(|folder| folder.join(name)).or_else(|| programs::find(name));
+    installed.unwrap_or_else(|| cache::entry("prometheus", unpack).join("usr/bin").join(name))
 }
 
 /// Unpacks Debian's package, because conda-forge's lacks `promtool`. Installing the package would start a

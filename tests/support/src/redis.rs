@@ -1,7 +1,8 @@
 //! A Redis or Valkey server on a free loopback port, with its data in a temporary folder.
 //!
 //! `ONCESINK_TEST_REDIS_SERVER` chooses the program. It can be `redis` for the system's `redis-server` (the
-//! default), `valkey` for Valkey from conda-forge, or the path of a server program.
+//! default), `valkey` for Valkey from conda-forge, or the path of a server program. If the system has no
+//! Redis, it is installed from conda-forge.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -14,9 +15,10 @@ pub use redis::{Connection, FromRedisValue, Value, cmd, pipe};
 
 use crate::child::Guarded;
 use crate::workdir::Workdir;
-use crate::{conda, ports};
+use crate::{conda, ports, programs};
 
 const VARIABLE: &str = "ONCESINK_TEST_REDIS_SERVER";
+const REDIS_VERSION: &str = "7";
 const VALKEY_VERSION: &str = "9";
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -156,9 +158,8 @@ impl RedisServer {
         let mut command = Command::new(program());
         command.arg(folder.join("redis.conf")).args(is_sentinel.then_some("--sentinel")).stdin(Stdio::null());
         command.stderr(log.try_clone().expect("a log")).stdout(log);
-        let process = Guarded::spawn(command, Signal::SIGKILL).unwrap_or_else(|error| {
-            panic!("cannot start {}: {error}. scripts/install installs it", program().display())
-        });
+        let process = Guarded::spawn(command, Signal::SIGKILL)
+            .unwrap_or_else(|error| panic!("cannot start {}: {error}", program().display()));
         let begin = Instant::now();
         while self.try_connect().and_then(|mut connection| cmd("PING").exec(&mut connection)).is_err() {
             let is_starting = process.ended().is_none() && begin.elapsed() < DEADLINE;
@@ -180,7 +181,10 @@ impl RedisServer {
 
 fn program() -> PathBuf {
     match std::env::var(VARIABLE).as_deref() {
-        Err(_) | Ok("" | "redis") => "redis-server".into(),
+        Err(_) | Ok("" | "redis") => programs::find("redis-server").unwrap_or_else(|| {
+            let otherwise = format!("install Redis, or set {VARIABLE} to the path of a server");
+            conda::programs("redis-server", REDIS_VERSION, &otherwise).join("redis-server")
+        }),
         Ok("valkey") => {
             let otherwise = format!("set {VARIABLE} to the path of valkey-server");
             conda::programs("valkey-server", VALKEY_VERSION, &otherwise).join("valkey-server")

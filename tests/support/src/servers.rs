@@ -10,6 +10,7 @@ use std::thread;
 use crate::kafka::{Kafka, KafkaCluster};
 use crate::mysql::{Mysql, MysqlServer};
 use crate::postgres::{Postgres, PostgresServer};
+use crate::{on_demand, panics};
 
 /// The variable that names running brokers: `host:port`, comma-separated.
 pub const KAFKA_VARIABLE: &str = "ONCESINK_TEST_KAFKA";
@@ -24,46 +25,72 @@ pub const MYSQL_VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 /// schemas and databases.
 #[derive(Debug)]
 pub struct Servers {
-    kafka: Kafka,
-    postgres: Postgres,
+    kafka: OnceLock<Kafka>,
+    postgres: OnceLock<Postgres>,
     mysql: OnceLock<Mysql>,
 }
 
 impl Servers {
-    /// The shared servers, started by the first caller unless the variables name running ones.
+    /// Returns the shared servers. Each starts on first use, unless its variable names a running one.
     pub async fn shared() -> &'static Self {
         static SHARED: OnceLock<Servers> = OnceLock::new();
-        tokio::task::spawn_blocking(|| SHARED.get_or_init(Self::find_or_start))
-            .await
-            .expect("starting the shared servers")
+        SHARED.get_or_init(|| {
+            raise_open_file_limit();
+            panics::record();
+            Self { kafka: OnceLock::new(), postgres: OnceLock::new(), mysql: OnceLock::new() }
+        })
     }
 
-    fn find_or_start() -> Self {
-        raise_open_file_limit();
-        let (kafka, postgres) = thread::scope(|scope| {
-            let kafka = scope.spawn(|| named(KAFKA_VARIABLE).unwrap_or_else(own_kafka));
-            let postgres = named(POSTGRES_VARIABLE).unwrap_or_else(own_postgres);
-            (kafka.join().expect("starting Kafka"), postgres)
-        });
-        Self { kafka: Kafka::connect(&kafka), postgres: Postgres::connect(&postgres), mysql: OnceLock::new() }
-    }
-
-    /// The shared Kafka.
+    /// Returns the shared Kafka. The first call blocks until it is ready.
     pub fn kafka(&self) -> &Kafka {
-        &self.kafka
+        self.kafka.get_or_init(|| Kafka::connect(&SharedServer::Kafka.find_or_start()))
     }
 
-    /// The shared Postgres.
+    /// Returns the shared Postgres. The first call blocks until it is ready.
     pub fn postgres(&self) -> &Postgres {
-        &self.postgres
+        self.postgres.get_or_init(|| Postgres::connect(&SharedServer::Postgres.find_or_start()))
     }
 
-    /// Returns the shared MySQL or MariaDB server. It starts on first use, because most test processes do not
-    /// need it.
+    /// Returns the shared MySQL or MariaDB server.
     pub async fn mysql(&'static self) -> &'static Mysql {
-        let start =
-            || self.mysql.get_or_init(|| Mysql::connect(&named(MYSQL_VARIABLE).unwrap_or_else(own_mysql)));
+        let start = || self.mysql.get_or_init(|| Mysql::connect(&SharedServer::Mysql.find_or_start()));
         tokio::task::spawn_blocking(start).await.expect("starting the shared MySQL")
+    }
+}
+
+/// One of the shared servers.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum SharedServer {
+    Kafka,
+    Postgres,
+    Mysql,
+}
+
+impl SharedServer {
+    pub(crate) const ALL: [Self; 3] = [Self::Kafka, Self::Postgres, Self::Mysql];
+
+    pub(crate) fn variable(self) -> &'static str {
+        match self {
+            Self::Kafka => KAFKA_VARIABLE,
+            Self::Postgres => POSTGRES_VARIABLE,
+            Self::Mysql => MYSQL_VARIABLE,
+        }
+    }
+
+    /// Returns the address from the environment or from a parent process, or else starts the server. Callers
+    /// must keep the result, because a second start would replace the first server.
+    pub(crate) fn find_or_start(self) -> String {
+        if let Some(address) = named(self.variable()).or_else(|| on_demand::request(self)) {
+            return address;
+        }
+
+        let start = match self {
+            Self::Kafka => own_kafka,
+            Self::Postgres => own_postgres,
+            Self::Mysql => own_mysql,
+        };
+        // Starting a server uses an async runtime, which cannot be nested in that of the caller.
+        thread::spawn(start).join().unwrap_or_else(|_| panic!("the shared {self:?} server did not start"))
     }
 }
 

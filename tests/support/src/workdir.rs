@@ -28,6 +28,8 @@ impl Workdir {
     }
 
     fn within(parent: &Path, stem: &str) -> Self {
+        crate::panics::record();
+
         static SWEEP: Once = Once::new();
         SWEEP.call_once(|| {
             sweep(&std::env::temp_dir());

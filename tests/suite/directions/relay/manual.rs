@@ -3,6 +3,7 @@
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 use oncesink::internal::config::RELAY_REFERENCE;
 use oncesink_test_support::documents::Page;
+use oncesink_test_support::programs;
 
 use super::*;
 use crate::harness::Mysql;
@@ -29,7 +30,8 @@ async fn application<P: TestDatabase>(shop: &Shop<P>, launch: Launch) {
 #[ignore = "slow"]
 async fn the_application_in_python() {
     let shop = <Shop>::new("python").await;
-    let launch = Launch::new("/usr/bin/python3").file("pay.py", &block("python", "")).arg("pay.py");
+    let launch =
+        Launch::new(programs::python_with_psycopg()).file("pay.py", &block("python", "")).arg("pay.py");
     let url = shop.url.split('?').next().unwrap();
     application(
         &shop,
@@ -47,7 +49,8 @@ async fn the_application_in_java_on_mysql() {
         "jdbc:mariadb://{place}?allowPublicKeyRetrieval=true&user={}",
         login.replace(':', "&password=")
     );
-    let launch = Launch::new("java").args(["-cp", "/usr/share/java/mariadb-java-client.jar", "Pay.java"]);
+    let driver = programs::mariadb_jdbc_driver();
+    let launch = Launch::new(programs::java()).args(["-cp", driver.to_str().unwrap(), "Pay.java"]);
     application(&shop, launch.file("Pay.java", &block("java", "")).env("DATABASE_URL", &url)).await;
 }
 

@@ -15,6 +15,7 @@ use rdkafka::consumer::Consumer;
 use super::client;
 use super::install::Installed;
 use crate::child::Guarded;
+use crate::programs;
 
 /// A broker starts in 2 to 3 seconds on an idle machine, but can take thirty times as long under load.
 pub(super) const START_DEADLINE: Duration = Duration::from_secs(240);
@@ -68,7 +69,7 @@ impl Broker {
             .append(true)
             .open(self.plan.folder.join("broker.log"))
             .expect("opening the broker's log");
-        let mut command = Command::new("java");
+        let mut command = Command::new(programs::java());
         command.args(&self.java).stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the broker's log")).stderr(log);
         let process = Guarded::spawn(command, Signal::SIGKILL).expect("starting java");

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 
 use super::{Kafka, install};
 use crate::process::{Launch, Process};
-use crate::{cache, ports};
+use crate::{cache, ports, programs};
 
 const JDBC: &str = include_str!("../../connect-jdbc/pom.xml");
 /// JVM options for fast startup and low resource use.
@@ -83,7 +83,7 @@ impl Connect {
              {more}",
             kafka.bootstrap(),
         );
-        let mut launch = Launch::new("java")
+        let mut launch = Launch::new(programs::java())
             .args(jvm.iter().copied())
             .arg("-XX:+ExitOnOutOfMemoryError")
             .args(["-cp", &install::class_path(&jars), "org.apache.kafka.connect.cli.ConnectStandalone"]);

@@ -5,6 +5,7 @@ use std::process::Command;
 use super::install::{Installed, installed, run};
 use super::{KafkaCluster, KafkaOptions};
 use crate::ports;
+use crate::programs;
 use crate::workdir::Workdir;
 
 /// A cluster of one such broker.
@@ -26,7 +27,7 @@ impl IamKafka {
     fn start_blocking() -> Self {
         let (usual, classes, port) = (installed(), Workdir::new("iam"), ports::free());
         // Debian's Java runtime includes the compiler module, but not the javac command.
-        let mut compile = Command::new("java");
+        let mut compile = Command::new(programs::java());
         compile.args([
             "-m",
             "jdk.compiler/com.sun.tools.javac.Main",

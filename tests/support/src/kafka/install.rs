@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-use crate::cache;
+use crate::{cache, programs};
 
 /// The Kafka version in the POM. It is part of the cache folder's name.
 const VERSION: &str = "4.4.0";
@@ -53,11 +53,11 @@ pub fn installed_version() -> String {
 pub(super) fn fetch_jars(folder: &str, place: &Path) {
     eprintln!("{folder}: fetching the jars by Maven, once");
     let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join("pom.xml");
-    let mut maven = Command::new("mvn");
-    maven.args(["--batch-mode", "--quiet", "--file"]).arg(pom);
-    maven.args(["dependency:copy-dependencies", "-DincludeScope=runtime"]);
-    maven.arg(format!("-DoutputDirectory={}", place.display()));
-    run(maven);
+    programs::run_maven(|maven| {
+        maven.arg("--file").arg(pom);
+        maven.args(["dependency:copy-dependencies", "-DincludeScope=runtime"]);
+        maven.arg(format!("-DoutputDirectory={}", place.display()));
+    });
 }
 
 /// Lists every jar in sorted order, because the archive is valid for exactly one class path.
@@ -82,7 +82,7 @@ fn format(class_path: &str, place: &Path) {
         place.display()
     );
     fs::write(&properties, text).expect("writing the properties to format with");
-    let mut java = Command::new("java");
+    let mut java = Command::new(programs::java());
     java.args(["-XX:TieredStopAtLevel=1", "-cp", class_path, "kafka.tools.StorageTool", "format"]);
     java.args(["--cluster-id", "b25jZXNpbmstdGVzdHM", "--config"]).arg(&properties);
     run(java);
@@ -92,7 +92,7 @@ fn format(class_path: &str, place: &Path) {
 
 /// Returns a hash of the JVM version and the class path, on both of which a class archive depends.
 fn java_identity(class_path: &str) -> u64 {
-    let mut java = Command::new("java");
+    let mut java = Command::new(programs::java());
     java.arg("-version");
     let version = java.output().expect("running java, which Kafka needs").stderr;
     let mut hasher = DefaultHasher::new();

@@ -1,5 +1,6 @@
 //! Clusters on the loopback interface in which every node accepts writes.
 
+use std::path::Path;
 use std::time::Duration;
 
 use sqlx::{Executor, Row};
@@ -8,11 +9,19 @@ use super::MysqlServer;
 use super::installed::Installed;
 use crate::{eventually, ports};
 
-const GALERA: &str = "/usr/lib/galera/libgalera_smm.so";
 const DEADLINE: Duration = Duration::from_secs(120);
 
 fn free_address() -> String {
     format!("127.0.0.1:{}", ports::free())
+}
+
+/// No program reports where Galera is installed, so this tries the folders that distributions use.
+fn galera_library() -> String {
+    ["lib/galera", "lib64/galera", "lib64/galera-4", "lib"]
+        .into_iter()
+        .map(|folder| format!("/usr/{folder}/libgalera_smm.so"))
+        .find(|library| Path::new(library).exists())
+        .expect("this test needs libgalera_smm.so. Install your distribution's package of Galera")
 }
 
 impl MysqlServer {
@@ -25,7 +34,7 @@ impl MysqlServer {
                 format!("gmcast.listen_addr=tcp://{address};ist.recv_addr={};gcache.size=8M", free_address());
             let settings = [
                 ("wsrep-on", "ON"),
-                ("wsrep-provider", GALERA),
+                ("wsrep-provider", &galera_library()),
                 ("wsrep-provider-options", &options),
                 ("wsrep-cluster-address", &format!("gcomm://{}", members.join(","))),
                 ("wsrep-node-name", &format!("node{nth}")),

@@ -9,10 +9,10 @@ use std::sync::OnceLock;
 use nix::unistd::geteuid;
 
 use crate::workdir::Workdir;
-use crate::{cache, conda};
+use crate::{cache, conda, programs};
 
 /// The variable that selects the server: `mysql-8.4` (the default), another MySQL release, `mariadb`, or a
-/// folder. Without `micromamba`, the default is `mariadb`.
+/// folder. Without `micromamba`, the default is `mariadb` if the system has it.
 pub const MYSQL_SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL_SERVER";
 
 const DEFAULT: &str = "mysql-8.4";
@@ -62,7 +62,7 @@ impl Installed {
             let name = std::env::var(MYSQL_SERVER_VARIABLE).unwrap_or_default();
             if !name.is_empty() {
                 Self::by_name(&name)
-            } else if conda::is_available() {
+            } else if conda::is_available() || programs::find("mariadbd").is_none() {
                 Self::by_name(DEFAULT)
             } else {
                 // Unlike `eprintln!`, this is not captured by the test harness.
@@ -87,9 +87,7 @@ impl Installed {
 
     fn by_name(name: &str) -> Self {
         if name == "mariadb" {
-            // Debian keeps the server out of an ordinary account's search path.
-            let debian = PathBuf::from("/usr/sbin/mariadbd");
-            return Self::at(if debian.exists() { debian } else { "mariadbd".into() });
+            return Self::at(programs::require("mariadbd"));
         }
         if let Some(release) = name.strip_prefix("mysql-") {
             return Self::at(conda::programs("mysql-server", release, OTHERWISE).join("mysqld"));

@@ -2,7 +2,6 @@
 //! defaults.
 
 use std::fs::{self, File};
-use std::path::Path;
 use std::process::Stdio;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -92,8 +91,7 @@ impl Pooler {
     }
 
     fn run(&self) {
-        let debian = Path::new("/usr/sbin/pgbouncer");
-        let mut command = unprivileged(if debian.exists() { debian } else { Path::new("pgbouncer") });
+        let mut command = unprivileged(&crate::programs::require("pgbouncer"));
         let said = File::create(self.folder.path().join("said")).expect("a file for what PgBouncer says");
         command.arg(self.folder.path().join("pgbouncer.ini")).current_dir(self.folder.path());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said);

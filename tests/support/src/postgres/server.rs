@@ -20,7 +20,7 @@ use super::Postgres;
 use crate::child::Guarded;
 use crate::disk::Disk;
 use crate::workdir::Workdir;
-use crate::{cache, conda, ports};
+use crate::{cache, conda, ports, programs};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -360,17 +360,20 @@ const OTHERWISE: &str = "name a running server by ONCESINK_TEST_POSTGRES, or by 
 
 /// A program of the chosen server.
 pub(super) fn program(name: &str) -> PathBuf {
-    static FOLDER: OnceLock<Option<PathBuf>> = OnceLock::new();
-    FOLDER.get_or_init(chosen).as_ref().map_or_else(|| PathBuf::from(name), |folder| folder.join(name))
+    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
+    FOLDER.get_or_init(chosen).join(name)
 }
 
-/// Returns the folder of the server that the variable selects, by default the newest installed one. Returns
-/// `None` if the programs are taken from the search path.
-fn chosen() -> Option<PathBuf> {
+/// The major version that is installed from conda-forge if the system has no server.
+const DEFAULT_VERSION: &str = "15";
+
+/// Returns the folder of the server that the variable selects, by default the newest installed one.
+fn chosen() -> PathBuf {
     let mut installed = installed();
     let name = std::env::var(POSTGRES_SERVER_VARIABLE).unwrap_or_default();
     if name.is_empty() {
-        return installed.pop_last().map(|(_, folder)| folder);
+        let newest = installed.pop_last().map(|(_, folder)| folder);
+        return newest.unwrap_or_else(|| conda::programs("postgresql", DEFAULT_VERSION, OTHERWISE));
     }
     let Ok(major) = name.parse() else {
         let folder = PathBuf::from(&name);
@@ -379,18 +382,21 @@ fn chosen() -> Option<PathBuf> {
             right,
             "{POSTGRES_SERVER_VARIABLE} is {name}: write a major version such as 18, or a folder with postgres"
         );
-        return Some(folder);
+        return folder;
     };
-    Some(installed.remove(&major).unwrap_or_else(|| conda::programs("postgresql", &name, OTHERWISE)))
+    installed.remove(&major).unwrap_or_else(|| conda::programs("postgresql", &name, OTHERWISE))
 }
 
-/// Debian keeps the programs of each major version in a folder out of the search path.
+/// Returns the folders of the system's servers by major version. Debian keeps them out of the search path.
 fn installed() -> BTreeMap<u32, PathBuf> {
     let debian = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let versions = debian.filter_map(|entry| {
-        let version = entry.file_name().to_str()?.parse().ok()?;
-        let folder = entry.path().join("bin");
-        folder.join("postgres").exists().then_some((version, folder))
+    let on_path = programs::find("postgres").and_then(|program| program.canonicalize().ok());
+    let servers = on_path.into_iter().chain(debian.map(|entry| entry.path().join("bin/postgres")));
+
+    let versions = servers.filter_map(|server| {
+        let version = programs::probe(&server, &["--version"])?;
+        let major = version.split(|c: char| !c.is_ascii_digit()).find_map(|digits| digits.parse().ok())?;
+        Some((major, server.parent()?.to_owned()))
     });
     versions.collect()
 }

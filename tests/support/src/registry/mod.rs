@@ -16,7 +16,7 @@ pub use self::front::{Front, Mood, guid_header};
 use crate::child::Guarded;
 use crate::kafka::install::run;
 use crate::workdir::Workdir;
-use crate::{cache, ports};
+use crate::{cache, ports, programs};
 
 const VERSION: &str = "2.6.13.Final";
 const START_MAX: Duration = Duration::from_secs(300);
@@ -86,7 +86,7 @@ impl Registry {
         let folder = Workdir::new("registry");
         let log = folder.path().join("log");
         let output = File::create(&log).expect("a log");
-        let mut java = Command::new("java");
+        let mut java = Command::new(programs::java());
         java.args(["-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]);
         java.arg(format!("-Djava.io.tmpdir={}", folder.path().display()));
         java.arg("-Dquarkus.http.host=127.0.0.1")
@@ -121,12 +121,12 @@ pub fn framed(number: u32, bytes: &[u8]) -> Vec<u8> {
 /// application.
 fn jar() -> PathBuf {
     let folder = cache::entry(&format!("apicurio-{VERSION}"), |place| {
-        fs::create_dir(place).expect("a folder in the cache");
-        let (mut maven, mut tar) = (Command::new("mvn"), Command::new("tar"));
-        maven.current_dir(place).args(["--batch-mode", "--quiet", "-DoutputDirectory=."]);
-        maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy");
-        maven.arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"));
-        run(maven);
+        programs::download_artifact(
+            &format!("io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"),
+            place,
+        );
+
+        let mut tar = Command::new("tar");
         let archive = place.join(format!("apicurio-registry-app-{VERSION}-all.tar.gz"));
         tar.current_dir(place).arg("xzf").arg(&archive);
         run(tar);
