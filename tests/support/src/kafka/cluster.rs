@@ -93,7 +93,9 @@ impl KafkaOptions {
     /// The options of the broker that all tests share. It keeps state for their topics and groups, and with
     /// the default heap it would mostly collect garbage after about 1,300 of them.
     pub fn shared() -> Self {
-        Self::one().with_rights().heap_mb(512)
+        // On a busy machine, heartbeats can be late by more than the usual three seconds. The controller would
+        // then fence the broker in the middle of unrelated tests. No test needs it to detect a failure here.
+        Self::one().with_rights().heap_mb(512).set("broker.session.timeout.ms", "600000")
     }
 
     /// Sets each broker's maximum heap in MB. The default of 96 is enough for a test. A broker needs 48 to
