@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use oncesink_test_support::process::EMPTY_CA_BUNDLE;
+use oncesink_test_support::programs::psql;
 
 use crate::harness::PATIENCE;
 
@@ -37,7 +38,11 @@ impl Folder {
     /// Runs a line in a shell, and returns its exit code and all of its output.
     pub(crate) async fn run(&self, line: &str) -> (i32, String) {
         let programs = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("its folder");
-        let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
+        let mut path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
+        if line.contains("psql ") {
+            path = format!("{path}:{}", psql().parent().expect("the folder of psql").display());
+        }
+
         let mut shell = tokio::process::Command::new("bash");
         shell
             .args(["-c", line])

@@ -102,3 +102,8 @@ pub fn python_with_psycopg() -> PathBuf {
         .find(|python| probe(python, &["-c", "import psycopg"]).is_some())
         .unwrap_or_else(|| conda::programs("psycopg", "3", "install psycopg for Python").join("python3"))
 }
+
+/// Returns the system's `psql`, or else the one that comes with the server of the tests.
+pub fn psql() -> PathBuf {
+    find("psql").unwrap_or_else(|| crate::postgres::program("psql"))
+}

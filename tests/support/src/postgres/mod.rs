@@ -12,6 +12,7 @@ pub use log_writer::LogWriter;
 pub use pooler::Pooler;
 pub use schema::Schema;
 pub use secured::SecuredPostgres;
+pub(crate) use server::program;
 pub use server::{POSTGRES_SERVER_VARIABLE, PostgresServer};
 
 use sqlx::{Connection, PgConnection};

@@ -359,7 +359,7 @@ pub const POSTGRES_SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES_SERVER";
 const OTHERWISE: &str = "name a running server by ONCESINK_TEST_POSTGRES, or by ONCESINK_TEST_POSTGRES_SERVER the folder of another one's programs";
 
 /// A program of the chosen server.
-pub(super) fn program(name: &str) -> PathBuf {
+pub(crate) fn program(name: &str) -> PathBuf {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(chosen).join(name)
 }
