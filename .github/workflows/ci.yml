@@ -18,7 +18,7 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # The tests are written for Debian 12. The runner's own MySQL would also keep MariaDB from being installed.
+    # Debian packages every program that the tests need. The runner's own MySQL would keep MariaDB from being installed.
     container:
       image: rust:1.95.0-bookworm
       options: --init

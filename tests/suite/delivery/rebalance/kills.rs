@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
+use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
-use oncesink_test_support::{Servers, eventually_within};
 
 use crate::delivery::rebalance::group::{pipeline, said};
 use crate::delivery::rebalance::load::Load;
@@ -57,33 +56,6 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
     assert!(written > 0, "the transaction in flight was not finished: {}", process.text());
     let stored: i64 = pipeline.stored_all().await.iter().sum();
     assert_eq!(written, stored);
-    pipeline.run_until_end().await;
-    pipeline.each_once().await;
-}
-
-/// What the exit code is then is no matter; that nothing is lost or written twice is.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
-    let cluster = KafkaCluster::start(KafkaOptions::one()).await;
-    let broker = cluster.broker(1);
-    let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "gone", 2).await;
-    pipeline.kafka_lines = "\"session.timeout.ms\" = 3000".to_owned();
-    for frozen in [true, false] {
-        pipeline.produce_idempotently(500).await;
-        let process = pipeline.run();
-        pipeline.all_once().await;
-        if frozen {
-            broker.freeze()
-        } else {
-            broker.kill9()
-        }
-        process.terminate();
-        process.wait_exit(PATIENCE).await;
-        pipeline.each_once().await;
-        if frozen { broker.thaw() } else { broker.restart().await }
-    }
-    pipeline.produce_idempotently(500).await;
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }

@@ -1,5 +1,6 @@
 //! Each row is written once while real processes join, leave, are suspended and resume.
 
+mod coordinator;
 mod flow;
 pub(crate) mod frozen;
 pub(crate) mod group;
