@@ -57,14 +57,20 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
         .zip(previewed)
         .filter(|(one, other)| one != other)
         .collect();
-    let [(proposed, previewed), (nested, flattened)] = &differing[..] else {
-        panic!("init and preview --ddl differ in {differing:?}")
-    };
+
     // One case without a schema has both `guest.name` and `guest_name`, so `init` keeps `guest` in one
-    // column.
-    assert!(nested.contains("flatten_visits") && !nested.contains("guest_home_town"), "{nested}");
-    assert!(flattened.contains("guest_home_town"), "{flattened}");
+    // column. `preview` flattens it, except on MySQL, where `init` configures that column as `json-text`.
+    assert_eq!(differing.len(), if H::KIND == "mysql" { 1 } else { 2 }, "the tables differ in {differing:?}");
+    let tables = statements(&folder.read("oncesink.sql"));
+    let nested = tables.iter().find(|table| table.contains("flatten_visits")).expect("the table of the case");
+    assert!(!nested.contains("guest_home_town"), "{nested}");
+    if let Some((kept, flattened)) = differing.get(1) {
+        assert_eq!(kept, nested);
+        assert!(flattened.contains("guest_home_town"), "{flattened}");
+    }
+
     // One case has a field that its schema does not declare, and only `init` proposes a column for that.
+    let (proposed, previewed) = &differing[0];
     assert!(proposed.contains("connect_omitted_fields"), "{proposed}");
     let is_declared = |column: &&str| !column.starts_with("\"d\"") && !column.starts_with("`d`");
     assert!(proposed.split(',').filter(is_declared).eq(previewed.split(',')), "{proposed}\n{previewed}");
