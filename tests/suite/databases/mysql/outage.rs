@@ -27,6 +27,9 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     ];
     let server = MysqlServer::start_with(&lazy).await;
     let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "lazy_log", 2).await;
+    // The process is suspended while the server restarts. If it lost its partitions in that time, it would
+    // forget the offsets that it had committed, and could not notice that they were rewound.
+    pipeline.kafka_lines = "session.timeout.ms = 120000".into();
     pipeline.sink_lines = "batch = { rows = 50 }".into();
     let process = pipeline.run();
     pipeline.produce(10).await;

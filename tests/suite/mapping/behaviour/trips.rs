@@ -32,27 +32,36 @@ async fn claimed<S: Store>(store: &S) -> Fence {
     }
 }
 
-/// What one transaction of the writer is, from BEGIN to COMMIT.
-async fn transaction<S: Store, K: Sink<S>>(
-    store: &S,
-    session: S::Session,
-    sink: &K,
-    fence: Fence,
-    (from, rows): (i64, i64),
-) -> S::Session {
+/// Encodes consecutive batches with these numbers of rows.
+fn batches<S: Store, K: Sink<S>>(sink: &K, sizes: &[i64]) -> Vec<(Batch, Interval)> {
+    let mut to = 0;
+    let intervals = sizes.iter().map(|rows| {
+        to += rows;
+        Interval { from: to - rows, to }
+    });
+    intervals.map(|interval| (encode::<S, K>(sink, interval), interval)).collect()
+}
+
+fn encode<S: Store, K: Sink<S>>(sink: &K, Interval { from, to }: Interval) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), from);
-    for offset in from..from + rows {
+    for offset in from..to {
         let (key, value) = (offset.to_string(), format!(r#"{{"v":{offset}}}"#));
         slice.push(offset, Some(0), None, Some(key.as_bytes()), Some(value.as_bytes()), []);
     }
     let mut batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
     batch.set_encoded(sink.encode(&batch).unwrap());
-    let step = Step {
-        place: TopicPartition::new("t", 0),
-        fence,
-        interval: Interval { from, to: from + rows },
-        end: SliceEnd::default(),
-    };
+    batch
+}
+
+/// Runs one transaction as a writer does, from BEGIN to COMMIT.
+async fn transaction<S: Store, K: Sink<S>>(
+    store: &S,
+    session: S::Session,
+    sink: &K,
+    fence: Fence,
+    (batch, interval): (Batch, Interval),
+) -> S::Session {
+    let step = Step { place: TopicPartition::new("t", 0), fence, interval, end: SliceEnd::default() };
     let mut tx = store.begin(session, K::STATEMENTS).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step]).await.unwrap(), [true]);
     sink.write(&mut tx, &batch).await.unwrap();
@@ -78,18 +87,17 @@ async fn c165_round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
     store.apply(None).await.unwrap();
     let fence = claimed(&store).await;
     let (sink, mut session) = open::<_, oncesink_postgres::Tables>(&store).await;
-    let mut from = 0;
     let mut taken = Vec::new();
     // The first transaction prepares the statements.
-    for rows in [10, 10, 500, 1000, 1500, 3000, 9000] {
+    let sizes = [10, 10, 500, 1000, 1500, 3000, 9000];
+    for batch in batches::<Postgres, _>(&sink, &sizes) {
         let before = proxy.seen().trips;
-        session = transaction(&store, session, &sink, fence, (from, rows)).await;
-        from += rows;
+        session = transaction(&store, session, &sink, fence, batch).await;
         taken.push(proxy.seen().trips - before);
     }
     taken.remove(0);
     assert!(taken.iter().all(|trips| *trips <= MOST && *trips == taken[0]), "{taken:?}");
-    assert_eq!(schema.count("t").await, from);
+    assert_eq!(schema.count("t").await, sizes.iter().sum::<i64>());
 }
 
 /// One INSERT holds up to 1,000 rows.
@@ -102,14 +110,19 @@ async fn c165_round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
     let store = Mysql::new(MysqlConfig::new(proxy.url()), "trips").unwrap();
     store.apply(None).await.unwrap();
     let fence = claimed(&store).await;
-    let (sink, mut session) = open::<_, oncesink_mysql::Tables>(&store).await;
-    let (mut from, mut taken) = (0, Vec::new());
+    let (sink, _) = open::<_, oncesink_mysql::Tables>(&store).await;
+
+    // Encoding comes before connecting. On a busy machine, it takes longer than a session may be idle.
+    let sizes = [1, 1, 2, 4, 20].map(|statements| statements * ROWS);
+    let batches = batches::<Mysql, _>(&sink, &sizes);
+    let mut session = store.connect().await.unwrap();
+
+    let mut taken = Vec::new();
     // The first one prepares statements.
-    for statements in [1, 1, 2, 4, 20] {
+    for (rows, batch) in sizes.into_iter().zip(batches) {
         let before = proxy.seen().trips;
-        session = transaction(&store, session, &sink, fence, (from, statements * ROWS)).await;
-        from += statements * ROWS;
-        taken.push((statements as u64, proxy.seen().trips - before));
+        session = transaction(&store, session, &sink, fence, batch).await;
+        taken.push(((rows / ROWS) as u64, proxy.seen().trips - before));
     }
     taken.remove(0);
     let fixed = taken[0].1 - 1;
@@ -117,5 +130,5 @@ async fn c165_round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
         fixed <= MOST && taken.iter().all(|(statements, trips)| *trips == fixed + statements),
         "{taken:?}"
     );
-    assert_eq!(database.count("t").await, from);
+    assert_eq!(database.count("t").await, sizes.iter().sum::<i64>());
 }
