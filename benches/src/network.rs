@@ -2,17 +2,16 @@
 //!
 //! A run is measured from its first commit, so neither the start of the process nor joining the group counts.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::database::Session;
-use oncesink_test_support::kafka::{Kafka, Record};
+use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::mysql::{Mysql, MysqlServer};
 use oncesink_test_support::postgres::Postgres;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::DelayProxy;
 use oncesink_test_support::unique;
-use oncesink_test_support::workloads::{self, Backlog, PARTITIONS, PLAIN_UPSERTS, Workload};
+use oncesink_test_support::workloads::{self, Backlog, PLAIN_UPSERTS, Workload};
 
 use crate::report::{Figure, least, median};
 use crate::{loads, process};
@@ -110,17 +109,9 @@ impl Input {
     }
 
     async fn produce(kafka: &Kafka, workload: Workload) -> Self {
-        let (mut backlog, prefix) = (workload.backlog(RECORDS), unique("bench_network"));
-        let records = Vec::from_iter(std::mem::take(&mut backlog.records).into_iter().map(|record| {
-            let (topic, tombstone) = (record.topic(&prefix), Record::to(record.partition).key(record.key));
-            (topic, record.value.into_iter().fold(tombstone, Record::value))
-        }));
-        let topics = BTreeMap::from_iter(records.iter().map(|(topic, _)| (topic.clone(), PARTITIONS)));
-        kafka.create_topics(&topics, &[]).await;
-        for chunk in records.chunks(50_000) {
-            kafka.produce_to_each(chunk).await;
-        }
-        Self { name: workload.name, backlog, topics: topics.into_keys().collect() }
+        let mut backlog = workload.backlog(RECORDS);
+        let topics = backlog.produce(kafka, &unique("bench_network")).await;
+        Self { name: workload.name, backlog, topics }
     }
 
     /// Writes the backlog to new tables, on MySQL if that is given.

@@ -43,7 +43,7 @@ mod sockets;
 pub mod sqlite;
 pub mod tls;
 pub mod tokens;
-mod url;
+pub mod url;
 pub mod watched;
 pub mod web;
 mod workdir;

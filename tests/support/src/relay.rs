@@ -5,6 +5,7 @@
 
 use std::io;
 use std::net::Ipv4Addr;
+use std::time::Instant;
 
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -149,7 +150,7 @@ pub async fn forward(
 
 /// Reads until `split` returns a message, for example during a handshake. The end of the stream is an error.
 pub async fn read_message<M>(
-    from: &mut TcpStream,
+    from: &mut (impl AsyncRead + Unpin),
     buffer: &mut BytesMut,
     split: impl Fn(&mut BytesMut) -> Option<M>,
 ) -> io::Result<M> {
@@ -166,6 +167,15 @@ pub async fn read_message<M>(
 async fn read_chunk(from: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut) -> io::Result<usize> {
     buffer.reserve(CHUNK);
     from.take(CHUNK as u64).read_buf(buffer).await
+}
+
+/// Sleeps on a thread, because the timers of the runtime are only accurate to a millisecond.
+pub(crate) async fn sleep_until(due: Instant) {
+    if Instant::now() < due {
+        let sleep = move || std::thread::sleep(due.saturating_duration_since(Instant::now()));
+        // This fails only when the relay is shutting down.
+        let _ = tokio::task::spawn_blocking(sleep).await;
+    }
 }
 
 /// Returns the error with which a hook cuts its connection.

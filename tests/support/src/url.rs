@@ -21,7 +21,7 @@ pub fn with_address(url: &str, address: &str) -> String {
 }
 
 /// The same URL with another database.
-pub(crate) fn with_database(url: &str, name: &str) -> String {
+pub fn with_database(url: &str, name: &str) -> String {
     let mut changed = url.to_owned();
     let begin = address_range(url).end;
     let end = url[begin..].find('?').map_or(url.len(), |at| begin + at);
@@ -30,7 +30,7 @@ pub(crate) fn with_database(url: &str, name: &str) -> String {
 }
 
 /// The same URL with another account; neither name nor password needs to be escaped.
-pub(crate) fn with_account(url: &str, name: &str, password: &str) -> String {
+pub fn with_account(url: &str, name: &str, password: &str) -> String {
     let mut changed = url.to_owned();
     let begin = url.find("://").expect("a URL with a scheme") + 3;
     changed.replace_range(begin..address_range(url).start, &format!("{name}:{password}@"));

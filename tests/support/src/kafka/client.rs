@@ -260,6 +260,21 @@ impl Kafka {
         self.watermarks(topic, partition).await.high
     }
 
+    /// Returns the last stable offset of each partition. The map holds each topic's number of partitions.
+    pub async fn end_offsets(&self, topics: &BTreeMap<String, i32>) -> BTreeMap<String, Vec<i64>> {
+        let topics = topics.clone();
+        self.blocking(move |kafka| {
+            let consumer = plain_consumer(&kafka.bootstrap, &[("isolation.level", "read_committed")]);
+            let end = |topic: &str, partition| {
+                poll_until("an end offset", || consumer.fetch_watermarks(topic, partition, CALL).ok()).1
+            };
+
+            let ends = |topic: &str, count| (0..count).map(|partition| end(topic, partition)).collect();
+            topics.iter().map(|(topic, count)| (topic.clone(), ends(topic, *count))).collect()
+        })
+        .await
+    }
+
     /// Whether the coordinator knows a consumer group of this name.
     pub async fn has_group(&self, group: &str) -> bool {
         let group = group.to_owned();

@@ -106,9 +106,11 @@ impl ProducerContext for Counted {
 }
 
 pub(super) fn producer(mut config: ClientConfig) -> BaseProducer<Deliveries> {
+    if config.get("linger.ms").is_none() {
+        config.set("linger.ms", "2");
+    }
     config
         .set("acks", "all")
-        .set("linger.ms", "2")
         // Only the topic should limit the size of a record.
         .set("message.max.bytes", "100000000")
         .set("queue.buffering.max.messages", "1000000")
@@ -181,7 +183,20 @@ impl Kafka {
 
     /// Produces each record to the topic that it is paired with, using one producer.
     pub async fn produce_to_each(&self, records: &[(String, Record)]) {
-        let (mut config, records) = (self.client_config(), records.to_vec());
+        self.produce_to_each_as(&[], records.to_vec(), Duration::ZERO).await;
+    }
+
+    /// Like [`Self::produce_to_each`], with these properties for the producer and this time between records.
+    pub async fn produce_to_each_as(
+        &self,
+        properties: &[(&str, &str)],
+        records: Vec<(String, Record)>,
+        interval: Duration,
+    ) {
+        let mut config = self.client_config();
+        for (key, value) in properties {
+            config.set(*key, *value);
+        }
         // Idempotence preserves the order if a new partition rejects its first records.
         config.set("enable.idempotence", "true");
         let work = move || {
@@ -189,6 +204,7 @@ impl Kafka {
             let outcomes: Outcomes = Arc::new(Mutex::new(vec![None; records.len()]));
             for (position, (topic, record)) in records.iter().enumerate() {
                 send(&producer, topic, record, position, &outcomes);
+                std::thread::sleep(interval);
             }
             producer.flush(DEADLINE).expect("flushing the producer");
             for outcome in outcomes.lock().expect("the outcomes' lock").drain(..) {

@@ -24,7 +24,15 @@ impl Kafka {
     /// Opens a transaction that the coordinator aborts after `timeout` (and up to 10 s more) if nobody ends
     /// it.
     pub async fn begin(&self, timeout: Duration) -> Transaction {
+        self.begin_as(&[], timeout).await
+    }
+
+    /// Like [`Self::begin`], with these properties for the producer.
+    pub async fn begin_as(&self, properties: &[(&str, &str)], timeout: Duration) -> Transaction {
         let mut config = self.client_config();
+        for (key, value) in properties {
+            config.set(*key, *value);
+        }
         config.set("transactional.id", crate::unique("tx"));
         config.set("transaction.timeout.ms", timeout.as_millis().to_string());
         let producer = tokio::task::spawn_blocking(move || {

@@ -19,18 +19,36 @@ use crate::{ports, url};
 pub struct DelayProxy {
     url: String,
     round_trips: watch::Receiver<u64>,
+    connections: watch::Receiver<Connections>,
     _relay: Relay,
+}
+
+#[derive(Default)]
+struct Connections {
+    opened: u64,
+    open: u64,
+    peak: u64,
 }
 
 impl DelayProxy {
     /// Starts a proxy in front of the server of a database URL.
     pub fn start(url: &str, delay: Duration) -> Self {
         let (counter, round_trips) = watch::channel(0);
+        let (connection_counter, connections) = watch::channel(Connections::default());
         let server = url::address(url).to_owned();
         let relay = Relay::start(ports::free(), async move |client| {
-            serve(client, relay::connect(server).await?, delay, counter).await
+            let server = relay::connect(server).await?;
+            connection_counter.send_modify(|connections| {
+                connections.opened += 1;
+                connections.open += 1;
+                connections.peak = connections.peak.max(connections.open);
+            });
+
+            let end = serve(client, server, delay, counter).await;
+            connection_counter.send_modify(|connections| connections.open -= 1);
+            end
         });
-        Self { url: url::with_address(url, &relay.address()), round_trips, _relay: relay }
+        Self { url: url::with_address(url, &relay.address()), round_trips, connections, _relay: relay }
     }
 
     /// Returns the database URL with the proxy's address.
@@ -42,6 +60,16 @@ impl DelayProxy {
     /// something after it has received a reply, so requests that travel together count once.
     pub fn round_trips(&self) -> u64 {
         *self.round_trips.borrow()
+    }
+
+    /// Returns the number of connections that have been opened so far.
+    pub fn logins(&self) -> u64 {
+        self.connections.borrow().opened
+    }
+
+    /// Returns the largest number of connections that were open at the same time.
+    pub fn peak_connections(&self) -> u64 {
+        self.connections.borrow().peak
     }
 
     /// Waits until there have been more than `limit` round trips.
@@ -66,7 +94,7 @@ async fn serve(
     let replies = relay::forward(from_server, BytesMut::new(), Replies { delay, queue });
     let deliveries = async {
         while let Some((due, reply)) = queued.recv().await {
-            sleep_until(due).await;
+            relay::sleep_until(due).await;
             has_reply.set(true);
             to_client.write_all(&reply).await?;
         }
@@ -75,15 +103,6 @@ async fn serve(
     tokio::select! {
         end = requests => end,
         (_, end) = async { tokio::join!(replies, deliveries) } => end,
-    }
-}
-
-/// Sleeps on a thread, because the timers of the runtime are only accurate to a millisecond.
-async fn sleep_until(due: Instant) {
-    if Instant::now() < due {
-        let sleep = move || std::thread::sleep(due.saturating_duration_since(Instant::now()));
-        // This fails only when the relay is shutting down.
-        let _ = tokio::task::spawn_blocking(sleep).await;
     }
 }
 

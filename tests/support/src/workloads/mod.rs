@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 pub use self::catalog::{ALL, PLAIN_UPSERTS};
 use crate::Dice;
 use crate::database::Session;
+use crate::kafka::{self, Kafka};
 
 /// The number of partitions of each topic.
 pub const PARTITIONS: i32 = 4;
@@ -79,6 +80,22 @@ impl Backlog {
     /// Creates the tables and their earlier rows.
     pub async fn create_tables(&self, session: &mut Session) {
         session.execute(&self.setup.join(";")).await.expect("creating the tables");
+    }
+
+    /// Creates the topics and moves the records there. Returns the topics, whose names begin with `prefix`.
+    pub async fn produce(&mut self, kafka: &Kafka, prefix: &str) -> Vec<String> {
+        let records = Vec::from_iter(std::mem::take(&mut self.records).into_iter().map(|record| {
+            let topic = record.topic(prefix);
+            let tombstone = kafka::Record::to(record.partition).key(record.key);
+            (topic, record.value.into_iter().fold(tombstone, kafka::Record::value))
+        }));
+
+        let topics = BTreeMap::from_iter(records.iter().map(|(topic, _)| (topic.clone(), PARTITIONS)));
+        kafka.create_topics(&topics, &[]).await;
+        for chunk in records.chunks(50_000) {
+            kafka.produce_to_each(chunk).await;
+        }
+        topics.into_keys().collect()
     }
 
     /// Panics unless the database has exactly the expected rows and the expected number of dead letters.

@@ -1,0 +1,1 @@
+CREATE TABLE events<<copy>> (id bigint, note text);

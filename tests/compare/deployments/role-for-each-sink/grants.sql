@@ -1,0 +1,1 @@
+GRANT SELECT, INSERT ON events<<copy>> TO <<role>>;

@@ -1,0 +1,1 @@
+CREATE TABLE payments (id bigint NOT NULL, amount decimal(10, 2));

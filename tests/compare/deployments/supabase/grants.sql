@@ -1,0 +1,2 @@
+GRANT USAGE ON SCHEMA auth TO <<role>>;
+GRANT SELECT, INSERT, UPDATE ON profiles TO <<role>>;

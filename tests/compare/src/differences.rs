@@ -1,0 +1,213 @@
+//! Compares the outcomes of two runs, and decides which differences are failures.
+
+use std::collections::BTreeSet;
+
+use crate::database::Table;
+use crate::run::{Cost, Outcome};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Similar,
+    Better,
+    /// Times depend on the machine's load, so this is not a failure.
+    Slower,
+    /// A binary that is compared with itself stalls in both runs.
+    StallsAlike,
+    /// The deployment declares the difference, with this reason.
+    Intended(String),
+    Different,
+    Doubled,
+    Stalled,
+    /// The deployment could not be set up.
+    Error,
+}
+
+/// One line of the report.
+#[derive(Debug)]
+pub(crate) struct Finding {
+    pub(crate) subject: String,
+    pub(crate) earlier: String,
+    pub(crate) current: String,
+    pub(crate) verdict: Verdict,
+    pub(crate) details: Vec<String>,
+}
+
+impl Finding {
+    fn new(subject: &str, values: [impl ToString; 2], verdict: Verdict) -> Self {
+        let [earlier, current] = values.map(|value| value.to_string());
+        Self { subject: subject.to_owned(), earlier, current, verdict, details: Vec::new() }
+    }
+
+    fn of_result(subject: &str, values: [impl ToString; 2], is_equal: bool) -> Self {
+        Self::new(subject, values, if is_equal { Verdict::Similar } else { Verdict::Different })
+    }
+
+    pub(crate) fn error(message: String) -> Self {
+        Self { details: vec![message], ..Self::new("setup", ["", ""], Verdict::Error) }
+    }
+
+    pub(crate) fn fails(&self) -> bool {
+        matches!(self.verdict, Verdict::Different | Verdict::Doubled | Verdict::Stalled | Verdict::Error)
+    }
+}
+
+pub(crate) fn between(earlier: &Outcome, current: &Outcome, is_same_binary: bool) -> Vec<Finding> {
+    let both = [earlier, current];
+
+    // The rows and costs of an unfinished run mean nothing.
+    let progress = match both.map(|outcome| outcome.stall.is_some()) {
+        [false, false] => None,
+        [true, false] => Some(Verdict::Better),
+        [true, true] if is_same_binary => Some(Verdict::StallsAlike),
+        [_, true] => Some(Verdict::Stalled),
+    };
+    if let Some(verdict) = progress {
+        let values = both.map(|outcome| outcome.stall.as_deref().unwrap_or("finished"));
+        return vec![Finding::new("progress", values, verdict)];
+    }
+
+    let mut findings = Vec::new();
+    for ((command, before), now) in earlier.exits.iter().zip(current.exits.values()) {
+        findings.push(Finding::of_result(&format!("exit code of {command}"), [before, now], before == now));
+    }
+
+    let missing = Table::default();
+    for name in BTreeSet::from_iter(earlier.tables.keys().chain(current.tables.keys())) {
+        let tables = both.map(|outcome| outcome.tables.get(name).unwrap_or(&missing));
+        findings.extend(compare_columns(name, tables));
+        findings.push(compare_rows(name, tables));
+    }
+
+    for (name, before) in &earlier.costs {
+        findings
+            .extend(current.costs.get(name).map(|now| compare_costs(name, before, now, Verdict::Doubled)));
+    }
+
+    let [before, now] =
+        both.map(|outcome| Cost { amount: outcome.writing_time.as_millis() as u64, noise: 1000 });
+    findings.push(compare_costs("writing time in ms", &before, &now, Verdict::Slower));
+    findings
+}
+
+fn compare_costs(name: &str, earlier: &Cost, current: &Cost, if_doubled: Verdict) -> Finding {
+    let has_doubled =
+        |from: &Cost, to: &Cost| to.amount >= 2 * from.amount && to.amount > from.amount + to.noise;
+    let verdict = if has_doubled(earlier, current) {
+        if_doubled
+    } else if has_doubled(current, earlier) {
+        Verdict::Better
+    } else {
+        Verdict::Similar
+    };
+    Finding::new(name, [earlier.amount, current.amount], verdict)
+}
+
+fn compare_columns(name: &str, tables: [&Table; 2]) -> Option<Finding> {
+    let [earlier, current] = tables.map(|table| &table.columns);
+    (earlier != current).then(|| Finding {
+        details: vec![format!("earlier: {}", earlier.join(", ")), format!("current: {}", current.join(", "))],
+        ..Finding::new(&format!("columns of {name}"), [earlier.len(), current.len()], Verdict::Different)
+    })
+}
+
+/// Compares the columns that both tables have. The order of the rows does not matter, but duplicates do.
+fn compare_rows(name: &str, tables: [&Table; 2]) -> Finding {
+    let shared = Vec::from_iter(tables[0].columns.iter().filter(|column| tables[1].columns.contains(column)));
+    let [earlier, current] = tables.map(|table| {
+        let position = |column: &&String| table.columns.iter().position(|own| own == *column);
+        let positions = Vec::from_iter(shared.iter().filter_map(position));
+        let mut rows = Vec::from_iter(table.rows.iter().map(|row| {
+            let values = positions.iter().map(|position| match &row[*position] {
+                Some(text) => format!("{}={text:?}", table.columns[*position]),
+                None => format!("{}=NULL", table.columns[*position]),
+            });
+            Vec::from_iter(values).join(" ")
+        }));
+        rows.sort_unstable();
+        rows
+    });
+
+    let mut finding =
+        Finding::of_result(&format!("rows of {name}"), [earlier.len(), current.len()], earlier == current);
+    if finding.fails() {
+        for (side, own, other) in [("earlier", &earlier, &current), ("current", &current, &earlier)] {
+            let rows = unmatched(own, other);
+            finding
+                .details
+                .extend(rows.first().map(|row| format!("{} only {side}, such as {row:.300}", rows.len())));
+        }
+    }
+    finding
+}
+
+/// Returns the rows that remain when each row of `other` cancels an equal row. Both lists must be sorted.
+fn unmatched<'r>(rows: &'r [String], other: &[String]) -> Vec<&'r String> {
+    let mut other = other.iter().peekable();
+    Vec::from_iter(rows.iter().filter(|row| {
+        while other.next_if(|candidate| candidate < row).is_some() {}
+        other.next_if(|candidate| candidate == row).is_none()
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_rows(values: &[Option<&str>]) -> Outcome {
+        let rows = values.iter().map(|value| vec![value.map(str::to_owned)]).collect();
+        Outcome {
+            tables: [("t".into(), Table { columns: vec!["v".into()], rows })].into(),
+            ..Outcome::default()
+        }
+    }
+
+    fn failures(earlier: &Outcome, current: &Outcome) -> Vec<String> {
+        between(earlier, current, false)
+            .into_iter()
+            .filter(Finding::fails)
+            .map(|found| found.subject)
+            .collect()
+    }
+
+    #[test]
+    fn lost_duplicated_and_changed_rows_fail() {
+        let earlier = with_rows(&[Some("a"), None]);
+
+        assert!(failures(&earlier, &with_rows(&[None, Some("a")])).is_empty());
+        for rows in [&[Some("a")][..], &[Some("a"), Some("a"), None], &[Some("a"), Some("NULL")]] {
+            assert_eq!(failures(&earlier, &with_rows(rows)), ["rows of t"], "{rows:?}");
+        }
+        assert_eq!(failures(&earlier, &Outcome::default()), ["columns of t", "rows of t"]);
+    }
+
+    #[test]
+    fn changed_exit_code_fails() {
+        let exit =
+            |code: &str| Outcome { exits: [("check".into(), code.into())].into(), ..Outcome::default() };
+
+        assert_eq!(failures(&exit("0"), &exit("3")), ["exit code of check"]);
+    }
+
+    #[test]
+    fn cost_fails_if_it_doubles_beyond_the_noise() {
+        let logins = |amount| Outcome {
+            costs: [("logins".into(), Cost { amount, noise: 20 })].into(),
+            ..Outcome::default()
+        };
+
+        assert_eq!(failures(&logins(30), &logins(60)), ["logins"]);
+        for (earlier, current) in [(30, 59), (2, 22), (60, 30)] {
+            assert!(failures(&logins(earlier), &logins(current)).is_empty(), "{earlier} and {current}");
+        }
+    }
+
+    #[test]
+    fn stall_fails_even_if_the_earlier_release_stalls_too() {
+        let finished = Outcome::default();
+        let stalled = Outcome { stall: Some("a partition stopped".into()), ..Outcome::default() };
+
+        assert_eq!(failures(&finished, &stalled), ["progress"]);
+        assert_eq!(failures(&stalled, &stalled), ["progress"]);
+        assert!(failures(&stalled, &finished).is_empty());
+    }
+}
