@@ -343,10 +343,17 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let (mut tx, outbox) = self.begin_transaction().await?;
         let skipped = outbox.stop_at(&mut tx, position).await?;
         relay.end(&mut self.connection, tx, outbox).await?;
-        self.running.progress().stopped = skipped.is_none().then_some(position);
-        let reason =
-            skipped.ok_or_else(|| transient(trouble::stopped(&relay.settings.name, position, why)))?;
-        Ok(format!("{why}; skipped: {reason}"))
+
+        if let Some(reason) = skipped {
+            self.running.progress().stopped = None;
+            return Ok(format!("{why}; skipped: {reason}"));
+        }
+
+        // The reason is logged first, because a run until the end exits as soon as it sees the stop.
+        let reason = trouble::stopped(&relay.settings.name, position, why);
+        self.running.live.raise_stall((&relay.ledger).into(), StallCause::Outbox, &reason, &reason, "");
+        self.running.progress().stopped = Some(position);
+        Err(transient(reason))
     }
 
     /// Runs the transaction. `events` receives the end of the events in each partition, even if it fails.
