@@ -43,7 +43,8 @@ class Bare(unittest.TestCase):
         self.assert_licensed(root)
         local = root / "usr/local"
         self.assertIn("ExecStart=/usr/local/bin/oncesink ", (local / "lib/systemd/system/oncesink.service").read_text())
-        for name in ("zsh/site-functions/_oncesink", "doc/oncesink/README.md", "doc/oncesink/examples/README.md"):
+        documents = ("doc/oncesink/README.md", "doc/oncesink/examples/README.md", "doc/oncesink/html/index.html")
+        for name in ("zsh/site-functions/_oncesink", *documents):
             self.assertIn("oncesink", (local / "share" / name).read_text())
 
     def test_pip_installs_the_wheel_and_removes_it(self):
