@@ -389,15 +389,18 @@ async fn check_target(
             return Ok(None);
         }
     };
-    findings.servers.add(sink, advice.capacity.clone());
-    let (targets, warnings) =
-        match context.registry.connector(sink)?.inspect(sink, topics, &operator_name()).await {
-            Ok(found) => (Ok(found.targets), found.warnings),
-            Err(SinkError::Failed(failure)) => {
-                (Err(SinkError::Failed(failure.of_sink(&sink.name))), BTreeSet::new())
-            }
-            Err(bad) => (Err(bad), BTreeSet::new()),
-        };
+
+    let inspected = context.registry.connector(sink)?.inspect(sink, topics, &operator_name()).await;
+    let sharing = inspected.as_ref().map(|found| found.sharing).unwrap_or_default();
+    findings.servers.add(sink, sharing, advice.capacity.clone());
+
+    let (targets, warnings) = match inspected {
+        Ok(found) => (Ok(found.targets), found.warnings),
+        Err(SinkError::Failed(failure)) => {
+            (Err(SinkError::Failed(failure.of_sink(&sink.name))), BTreeSet::new())
+        }
+        Err(bad) => (Err(bad), BTreeSet::new()),
+    };
     findings.checks.push(CheckFinding::new(
         "target",
         &shown,

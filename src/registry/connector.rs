@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU64;
 use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
 use oncesink::internal::tables::TableWarning;
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
@@ -23,6 +24,7 @@ pub(crate) struct InspectedTargets {
     /// Each topic with its target.
     pub(crate) targets: Vec<(Arc<str>, String)>,
     pub(crate) warnings: BTreeSet<TableWarning>,
+    pub(crate) sharing: SessionSharing,
 }
 
 /// A connector, which is a sink type together with its store type, as a trait object.
@@ -214,7 +216,11 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     ) -> Result<InspectedTargets, SinkError> {
         if sink.target.lacks_connector() {
             let targets = stored_targets(&S::of(sink, &sink.group, who)?, sink, topics).await?;
-            return Ok(InspectedTargets { targets, warnings: BTreeSet::new() });
+            return Ok(InspectedTargets {
+                targets,
+                warnings: BTreeSet::new(),
+                sharing: SessionSharing::Writer,
+            });
         }
         let config = self.config_source(sink)()?;
         let store = S::of(sink, &sink.group, who)?;
@@ -225,7 +231,8 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         store.rollback(tx).await;
         let opened = opened?;
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
-        Ok(InspectedTargets { warnings: TableWarning::all(&opened, &targets), targets })
+        let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
+        Ok(InspectedTargets { warnings: TableWarning::all(&opened, &targets), targets, sharing })
     }
 
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {

@@ -44,6 +44,10 @@ impl Database for Mysql {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
+        if catalog::runs_user_code(tx, &table).await? {
+            tx.sql().keep_private();
+        }
+
         catalog::add_obstacles(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
     }
@@ -57,6 +61,7 @@ impl Database for Mysql {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+        tx.sql().keep_private();
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await
     }
@@ -92,9 +97,6 @@ impl Database for Mysql {
         mappings: &TopicMappings<Table>,
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
-        if plan.work.iter().any(|work| work.table.behaviour.has_triggers) {
-            tx.sql().keep_private();
-        }
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
             return write::write(tx, batch, plan).await;

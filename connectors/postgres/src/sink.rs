@@ -46,6 +46,10 @@ impl Database for Postgres {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
+        if catalog::runs_user_code(tx, &table).await? {
+            tx.keep_private();
+        }
+
         catalog::add_obstacles(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
     }
@@ -55,6 +59,7 @@ impl Database for Postgres {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+        tx.keep_private();
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await
     }

@@ -92,7 +92,9 @@ pub mod schemas {
 
 pub mod store {
     pub use crate::model::store::begin_for;
-    pub use crate::model::store::budget::{ConnectionBudget, ServerCapacity};
+    pub use crate::model::store::budget::{
+        ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, ServerCapacity, SessionSharing,
+    };
     pub use crate::model::store::cluster_id::is_same_cluster;
     pub use crate::model::store::operator_rules::{
         OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,

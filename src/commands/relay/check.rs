@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use oncesink::Class;
 use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
 use oncesink::internal::relay::{promise, transactional_id};
+use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredState;
 use oncesink::relay::OutboxSnapshot;
 
@@ -36,7 +37,7 @@ pub(crate) async fn check(
     // The previous check has reported a database that cannot be used.
     if found.ok() {
         let advice = context.store(sink)?.advice().await?;
-        servers.add(sink, advice.capacity.clone());
+        servers.add(sink, SessionSharing::Sink, advice.capacity.clone());
         found.checks.extend(CheckFinding::from_advice("source", &database, advice));
     }
     let outbox = context.relay(sink)?.inspect(SAMPLED).await;

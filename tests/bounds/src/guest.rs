@@ -10,26 +10,48 @@ use crate::arena::Arena;
 
 const KINDS: [&str; 2] = ["postgres", "mysql"];
 
+fn trigger(kind: &str, table: &str) -> String {
+    let head = format!("CREATE TRIGGER {table} BEFORE INSERT ON {table} FOR EACH ROW");
+    if kind == "mysql" {
+        return format!("{head} SET NEW.a = 1");
+    }
+    format!(
+        "CREATE FUNCTION {table}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.a := 1; RETURN NEW; END';
+         {head} EXECUTE FUNCTION {table}()"
+    )
+}
+
 pub(crate) async fn connections(arena: &Arena) -> Vec<Bound> {
     let mut bounds = Vec::new();
-    for kind in KINDS {
+    for (kind, has_triggers) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let server = ObservedServer::start(kind).await;
         let mut fleet = server.fleet(&arena.kafka).await;
         let topics = fleet.topics(40, 3).await;
         for topic in topics.chunks(1) {
+            if has_triggers {
+                fleet.database.execute(&trigger(kind, &topic[0])).await;
+            }
             fleet.add_sink(topic, "");
             arena.kafka.fill(&topic[0], 3, 3000, record).await;
         }
+
         let _process = fleet.run().await;
         let backlog = fleet.observe(fleet.rows_reach(&topics, 3000)).await;
         let steady = fleet.observe(fleet.stream(&topics, 3, 200)).await;
         tokio::time::sleep(Duration::from_secs(60)).await;
         let idle = fleet.observe(tokio::time::sleep(Duration::from_secs(6))).await;
+
+        let (tables, busy_limit) = if has_triggers { ("triggers", 50.0) } else { ("plain tables", 20.0) };
         let bound = |limit, measured, when| {
-            Bound::at_most(limit, "connections", measured, format!("connections: 40 sinks on {kind}, {when}"))
+            Bound::at_most(
+                limit,
+                "connections",
+                measured,
+                format!("connections: 40 sinks with {tables} on {kind}, {when}"),
+            )
         };
         bounds.extend([
-            bound(20.0, backlog.connections.max(steady.connections) as f64, "busy"),
+            bound(busy_limit, backlog.connections.max(steady.connections) as f64, "busy"),
             bound(20.0, steady.logins as f64, "opened during 10 s of steady streams"),
             bound(5.0, idle.connections as f64, "after an idle minute"),
         ]);

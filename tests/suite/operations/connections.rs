@@ -1,5 +1,6 @@
 //! The sinks of a process share a budget of connections, without sharing the state of their sessions.
 
+use oncesink_test_support::database::Session;
 use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::{Servers, eventually};
@@ -7,6 +8,8 @@ use oncesink_test_support::{Servers, eventually};
 use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, ended, on_both, on_pooler};
 
 on_both!(
+    #[slow_on(mysql)]
+    sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full,
     #[slow_on(mysql)]
     more_sinks_than_connections_all_finish,
     #[slow_on(mysql)]
@@ -113,33 +116,96 @@ async fn tables_of_the_same_name_in_different_schemas_get_their_own_rows<P: Test
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_postgres_session_is_reset_before_another_sink_gets_it() {
-    let schema = Schema::make("reset").await;
+async fn postgres_session_in_which_user_code_has_run_is_not_shared() {
+    const WAYS_TO_RUN_CODE: [&str; 8] = [
+        "CREATE TRIGGER t AFTER INSERT ON @ EXECUTE FUNCTION on_insert()",
+        "ALTER TABLE @ ADD extra int DEFAULT set_tenant()",
+        "ALTER TABLE @ ADD extra text DEFAULT set_config('app.tenant', '7', true)",
+        "ALTER TABLE @ ADD extra int GENERATED ALWAYS AS (set_tenant()) STORED",
+        "ALTER TABLE @ ADD CHECK (set_tenant() = 7)",
+        "CREATE DOMAIN tenant AS int DEFAULT set_tenant(); ALTER TABLE @ ADD extra tenant",
+        "ALTER TABLE @ RENAME TO part; CREATE TABLE @ (LIKE part) PARTITION BY RANGE (id);
+         ALTER TABLE @ ATTACH PARTITION part DEFAULT;
+         CREATE TRIGGER t AFTER INSERT ON part FOR EACH ROW EXECUTE FUNCTION on_insert()",
+        // This default is replaced while the sink runs.
+        "ALTER TABLE @ ADD extra int DEFAULT 0",
+    ];
+    let schema = Schema::make("private").await;
     let mut fleet = fleet_in(&schema).await;
-    let topics = fleet.topics(2, 1).await;
-    let [dirty, clean] = [&topics[0], &topics[1]];
-    let triggers = format!(
-        "CREATE FUNCTION leave_state() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-             CREATE TEMPORARY TABLE IF NOT EXISTS {clean} (id bigint);
-             PERFORM set_config('app.tenant', 'dirty', false), pg_advisory_lock(pg_backend_pid());
-             NEW.a := pg_backend_pid(); RETURN NEW; END $$;
-         CREATE FUNCTION show_state() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-             NEW.b := concat(current_setting('application_name'), current_setting('app.tenant', true), to_regclass('pg_temp.{clean}'),
-                 (SELECT max(locktype) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'));
-             NEW.a := pg_backend_pid(); RETURN NEW; END $$;
-         CREATE TRIGGER state BEFORE INSERT ON {dirty} FOR EACH ROW EXECUTE FUNCTION leave_state();
-         CREATE TRIGGER state BEFORE INSERT ON {clean} FOR EACH ROW EXECUTE FUNCTION show_state()"
+    let topics = fleet.topics(WAYS_TO_RUN_CODE.len() + 1, 1).await;
+    let (reader, setters) = topics.split_at(1);
+    let functions = format!(
+        "CREATE FUNCTION set_tenant() RETURNS int LANGUAGE sql IMMUTABLE
+             AS $$ SELECT set_config('app.tenant', '7', true)::int $$;
+         CREATE FUNCTION on_insert() RETURNS trigger LANGUAGE plpgsql
+             AS $$ BEGIN PERFORM set_tenant(); RETURN NULL; END $$;
+         ALTER TABLE {} ADD seen text, ALTER seen SET DEFAULT coalesce(current_setting('app.tenant', true), 'unset')",
+        reader[0]
     );
-    schema.execute(&triggers).await;
-    topics
-        .chunks(1)
-        .for_each(|topic| fleet.add_sink(topic, &format!("connections = 3\ngroup = {:?}", topic[0])));
-    let _process = fleet.run().await;
-    for topic in topics.chunks(1).cycle().take(4) {
-        fleet.stream(topic, 1, 1).await;
+    schema.execute(&functions).await;
+    for (table, sql) in setters.iter().zip(WAYS_TO_RUN_CODE) {
+        schema.execute(&sql.replace('@', table)).await;
     }
-    assert_eq!(schema.texts(&format!("SELECT DISTINCT b FROM {clean}")).await, [format!("oncesink {clean}")]);
-    assert!(schema.count(&format!("{dirty} JOIN {clean} USING (a)")).await > 0, "they have shared a session");
+
+    // There is only one connection for rows, so the reader gets it next if it may.
+    topics.chunks(1).for_each(|topic| fleet.add_sink(topic, "connections = 3"));
+    let process = fleet.run().await;
+    let write_and_read = async |setter: &[String], case: &str| {
+        fleet.stream(setter, 1, 1).await;
+        fleet.stream(reader, 1, 1).await;
+        assert_eq!(
+            schema.texts(&format!("SELECT DISTINCT seen FROM {}", reader[0])).await,
+            ["unset"],
+            "{case}"
+        );
+    };
+    for (setter, sql) in setters.chunks(1).zip(WAYS_TO_RUN_CODE) {
+        write_and_read(setter, sql).await;
+    }
+
+    let last = &setters[setters.len() - 1..];
+    schema.execute(&format!("ALTER TABLE {} ALTER extra SET DEFAULT set_tenant()", last[0])).await;
+    write_and_read(last, "a new default").await;
+    assert_eq!(process.text().matches("writers take turns").count(), 1, "{}", process.text());
+}
+
+async fn sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full<P: TestDatabase>() {
+    let server = ObservedServer::start(P::KIND).await;
+    let mut fleet = server.fleet(Servers::shared().await.kafka()).await;
+    let topics = fleet.topics(8, 2).await;
+    for topic in topics.chunks(1) {
+        let sql = format!("INSERT INTO {} (id) VALUES (:id)", topic[0]);
+        fleet.add_sink(
+            topic,
+            &format!("into_rows = 'accept'\ntable = {{ sql = '{sql}', unknown_fields = 'ignore' }}"),
+        );
+    }
+    let check = async || {
+        let output = ended(fleet.command("check").run(PATIENCE).await).done();
+        Vec::from_iter(output.split_whitespace()).join(" ")
+    };
+
+    let process = fleet.run().await;
+    fleet.stream(&topics, 2, 4).await;
+    let seen = fleet.observe(fleet.stream(&topics, 2, 40)).await;
+    assert!(seen.connections > 16 && seen.logins <= 4, "only short queries may log in: {seen:?}");
+    assert!(check().await.contains("ok at most 24 connections per process for 8 sinks"));
+    process.terminate();
+    process.wait_exit(PATIENCE).await;
+    assert!(!process.text().contains("take turns"), "{}", process.text());
+
+    let mut other_users = Vec::new();
+    if P::KIND == "mysql" {
+        fleet.database.execute("SET GLOBAL max_connections = 22").await;
+    } else {
+        for _ in 0..60 {
+            other_users.push(Session::open(&fleet.url).await.expect("connecting"));
+        }
+    }
+    assert!(check().await.contains("WARN at most 16 connections per process for 8 sinks"));
+    let process = fleet.run().await;
+    fleet.stream(&topics, 2, 20).await;
+    assert_eq!(process.text().matches("few connections left").count(), 1, "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]

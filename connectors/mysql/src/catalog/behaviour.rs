@@ -3,6 +3,7 @@
 //! The server lists triggers only for an account with the TRIGGER privilege. For any other account, every
 //! table is written in the order that a trigger would need.
 
+use oncesink_sql::internal::bookkeeping::DEAD_LETTERS;
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::sink::TableBehaviour;
@@ -51,6 +52,17 @@ impl TriggerKinds {
         }
         Ok(kinds)
     }
+}
+
+/// Returns whether a trigger may run when a record is written to this table or to the dead letters.
+pub(crate) async fn runs_user_code(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
+    if table.behaviour.has_triggers {
+        return Ok(true);
+    }
+
+    let dead_letters =
+        Table { schema: tx.names.schema.clone(), name: DEAD_LETTERS.to_owned(), ..Table::default() };
+    Ok(!tx.sql().fetch_all(&*TriggerKinds::query(&dead_letters)).await?.is_empty())
 }
 
 /// The table must already have its definition, its columns and its triggers.

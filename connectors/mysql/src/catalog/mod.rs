@@ -26,7 +26,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
-pub(crate) use behaviour::TriggerKinds;
+pub(crate) use behaviour::{TriggerKinds, runs_user_code};
 pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};

@@ -62,6 +62,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -210,7 +211,7 @@ impl Mysql {
     /// Begins the transaction for a sink's rows.
     async fn begin_rows(
         &self,
-        mut session: Session,
+        session: Session,
         statements: Statements,
         isolation: Isolation,
     ) -> Result<Tx, Failure> {
@@ -218,7 +219,7 @@ impl Mysql {
             return Err(tx::incomplete_rollback());
         }
         if statements == Statements::Foreign {
-            session.connection.keep_private();
+            session.connection.restrict(SessionSharing::Writer);
         }
         tx::begin(session, Arc::clone(&self.names), self.timeouts(), statements, isolation).await
     }

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::config::{OptionalFeature, SinkSection};
 use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::internal::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::relay::{Backlog, OutboxTableConfig};
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
@@ -36,6 +37,10 @@ oncesink_sql::with_shared_methods! {
             let is_replica = replica::is_configured(sink, Target::Mysql.dialect());
             let store = Self::in_time_zone(config, group, SessionZone::configured(sink)?)?;
             Ok(store.with_replica_mode(is_replica).with_connections(sink.connections()).acting_as(who))
+        }
+
+        fn session_sharing(&self) -> SessionSharing {
+            self.pool.sharing()
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {

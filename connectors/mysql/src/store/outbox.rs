@@ -71,6 +71,9 @@ impl OutboxStore for Mysql {
     }
 
     async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure> {
+        // Deleting an event may fire a trigger, and the relay would not notice a new one.
+        tx.sql().keep_private();
+
         let columns = sqlx::query(COLUMNS).bind(schema).bind(table).bind(schema).bind(table);
         let columns =
             columns.fetch_all(tx.connection()).await?.iter().map(column).collect::<Result<_, _>>()?;

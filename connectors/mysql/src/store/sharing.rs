@@ -1,24 +1,28 @@
 //! Gets sessions from the pool that the stores of a process share.
 //!
-//! Invariant: a session is not shared after a user's SQL or a trigger may have run in it. The driver cannot
-//! reset a session, and no statement removes its variables and temporary tables.
+//! Invariant: a session in which a user's SQL or a trigger may have run belongs to its sink. The driver
+//! cannot reset a session, and no statement removes its variables and temporary tables.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
-use oncesink_engine::internal::store::ServerCapacity;
+use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::store::{ConnectionLimit, ServerCapacity};
 use oncesink_sql::internal::pool::{Driver, Lease, Purpose};
-use sqlx::mysql::MySqlConnectOptions;
+use sqlx::mysql::{MySqlConnectOptions, MySqlRow};
 use sqlx::{Connection, Executor, MySqlConnection, Row};
 
 use super::server::ServerInfo;
 use super::session::{self, Session, SessionId};
 use super::{Mysql, url};
 
-/// Reads the limits of the server and the account, and the number of connections of other accounts.
-const CAPACITY: &str = "
+/// ER_CON_COUNT_ERROR, ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED.
+const SERVER_IS_FULL: [u16; 3] = [1040, 1203, 1226];
+
+/// Reads the limits of the server and the account, and the numbers of their connections.
+const LIMITS: &str = "
     SELECT @@max_connections, @@max_user_connections,
            (SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = SUBSTRING_INDEX(USER(), '@', 1));
     SHOW GLOBAL STATUS LIKE 'Threads_connected'";
@@ -59,12 +63,25 @@ impl Mysql {
             Some(open) => self.adopt(open, purpose).await,
             None => None,
         };
+
+        let is_new = adopted.is_none();
         let connect = |server, options| async move { session::connect(self, server, &options).await };
         let (connection, (id, server)) = match adopted {
             Some(adopted) => adopted,
-            None => self.primary.find(url::servers(&self.config)?, connect).await?,
+            None => {
+                let opened = self.primary.find(url::servers(&self.config)?, connect).await;
+                opened.inspect_err(|failure| self.note_refusal(failure))?
+            }
         };
         lease.fill(connection, (id.clone(), Arc::clone(&server)));
+        if is_new && self.pool.needs_limits() {
+            let reading = async {
+                // Without autocommit, the query may have begun a transaction.
+                Ok(limits(&lease.fetch_all(&*format!("{LIMITS}; ROLLBACK")).await?))
+            };
+            self.pool.set_limits(reading, self.timeouts.connect).await?;
+        }
+
         Ok(Session::from_parts(lease, id, server))
     }
 
@@ -94,23 +111,36 @@ impl Mysql {
     /// Reads how many connections the server accepts.
     pub(super) async fn capacity(&self) -> Result<ServerCapacity, Failure> {
         let mut control = self.begin_query().await?;
-        let rows = control.sql().fetch_all(CAPACITY).await?;
+        let rows = control.sql().fetch_all(LIMITS).await?;
         control.rollback().await?.close().await;
-        let number = |row: usize, column: usize| -> Option<usize> {
-            rows.get(row)?.try_get_unchecked::<String, _>(column).ok()?.parse().ok()
-        };
-        let mut capacity = ServerCapacity::default();
-        capacity.server = self.pool.server().to_owned();
-        let others = number(1, 1).unwrap_or(0).saturating_sub(number(0, 2).unwrap_or(0));
-        let free = number(0, 0).unwrap_or(usize::MAX).saturating_sub(others);
-        if let Some(limit) = number(0, 1).filter(|limit| (1..free).contains(limit)) {
-            capacity.setting = "max_user_connections".to_owned();
-            capacity.limit = Some(limit);
-        } else {
-            capacity.setting = "max_connections".to_owned();
-            capacity.limit = number(0, 0);
-            capacity.in_use = others;
-        }
-        Ok(capacity)
+        Ok(self.pool.capacity(limits(&rows)))
     }
+
+    fn note_refusal(&self, failure: &Failure) {
+        if SERVER_IS_FULL.into_iter().any(|number| failure.has_cause(FailureCause::ErrorNumber(number))) {
+            self.pool.set_full();
+        }
+    }
+}
+
+/// Reads the result of [`LIMITS`]. A limit of 0 means that there is none.
+fn limits(rows: &[MySqlRow]) -> Vec<ConnectionLimit> {
+    let number = |row: usize, column: usize| -> usize {
+        let text = rows.get(row).and_then(|row| row.try_get_unchecked::<String, _>(column).ok());
+        text.and_then(|text| text.parse().ok()).unwrap_or(0)
+    };
+
+    let mut account = ConnectionLimit::default();
+    account.setting = "max_user_connections".to_owned();
+    account.allowed = number(0, 1);
+    account.in_use = number(0, 2);
+
+    let mut server = ConnectionLimit::default();
+    server.setting = "max_connections".to_owned();
+    server.is_server_wide = true;
+    server.allowed = number(0, 0);
+    server.in_use = number(1, 1);
+    server.used_by_others = server.in_use.saturating_sub(account.in_use);
+
+    [server, account].into_iter().filter(|limit| limit.allowed > 0).collect()
 }

@@ -16,6 +16,7 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt, TryStreamExt};
 use futures_util::{FutureExt, TryFutureExt};
 use oncesink_engine::Failure;
 use oncesink_engine::internal::custom_sink::copy_failure;
+use oncesink_engine::internal::store::SessionSharing;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
@@ -74,9 +75,9 @@ impl SqlExecutor {
         &mut self.connection
     }
 
-    /// Keeps the session from other sinks, because a trigger may leave state in it.
-    pub(crate) fn keep_private(&mut self) {
-        self.connection.keep_private();
+    /// Keeps the store's sessions from other sinks, because a user's code may run in them.
+    pub(crate) fn keep_private(&self) {
+        self.connection.restrict(SessionSharing::Sink);
     }
 
     pub(super) fn into_connection(self) -> LeasedConnection {

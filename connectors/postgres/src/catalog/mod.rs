@@ -15,6 +15,7 @@ mod read;
 mod syntax;
 mod time_zone;
 mod types;
+mod user_code;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -38,6 +39,7 @@ pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, finger
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
+pub(crate) use user_code::runs_user_code;
 
 use crate::value;
 

@@ -83,7 +83,8 @@ const SIMILAR: &str = "
 /// Computes a fingerprint for each table. It covers everything that the bytes of a COPY depend on. It also
 /// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
 /// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
-/// because another table may have taken it.
+/// because another table may have taken it. A new default or check counts too, since it may call a user's
+/// function. Setting a default rewrites the column's row in `pg_attribute`.
 ///
 /// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
 /// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
@@ -92,7 +93,7 @@ pub(crate) const FINGERPRINTS: &str = "
     SELECT f.* FROM pg_catalog.unnest((SELECT $1::oid[])) AS t (oid), LATERAL (
     SELECT n.nspname::text AS schema, c.relname::text AS name,
            c.relkind <> 'r' OR c.relhastriggers OR c.relhasrules OR c.relhassubclass AS may_defer,
-           c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text
+           c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text || c.relchecks::text
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
@@ -105,13 +106,13 @@ pub(crate) const FINGERPRINTS: &str = "
                         WHERE l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
                           AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
                   ELSE '' END
-               || string_agg(format(' %s %I %s %s %s %s%s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
-                                            a.attidentity), '' ORDER BY a.attnum) AS fingerprint
+               || string_agg(format(' %s %I %s %s %s %s%s %s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
+                                            a.attidentity, CASE WHEN a.atthasdef THEN a.xmin END), '' ORDER BY a.attnum) AS fingerprint
       FROM pg_catalog.pg_class c
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, n.nspname, may_defer) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relchecks, n.nspname, may_defer) f";
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::Statements;
+use oncesink_engine::internal::store::SessionSharing;
 use oncesink_sql::internal::offsets::OwnTableNames;
 use oncesink_sql::internal::pool::Lease;
 use sqlx::Connection;
@@ -49,12 +50,6 @@ impl SessionId {
     /// Returns whether the session goes through a transaction pooler.
     pub(super) fn is_pooled(self) -> bool {
         matches!(self.0, SessionKey::AdvisoryLock(_))
-    }
-
-    /// Returns the statement that prepares the marker of a direct session.
-    pub(super) fn prepare_marker(self) -> Option<String> {
-        let SessionKey::Backend { pid, started } = self.0 else { return None };
-        Some(format!("PREPARE {} AS SELECT", marker_statement(pid, started)))
     }
 
     /// Returns the SQL that is appended to the session settings. In a direct session, it fails unless the
@@ -125,10 +120,10 @@ impl Session {
         self.id
     }
 
-    /// Keeps the session from other sinks if these statements may leave state that cannot be reset.
-    pub(super) fn expect_statements(&mut self, statements: Statements) {
-        if self.id.is_pooled() && statements == Statements::Foreign {
-            self.connection.keep_private();
+    /// Keeps the session from other sinks if these statements may leave state in it.
+    pub(super) fn expect_statements(&self, statements: Statements) {
+        if statements == Statements::Foreign {
+            self.connection.restrict(SessionSharing::Writer);
         }
     }
 

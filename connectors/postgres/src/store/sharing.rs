@@ -1,44 +1,42 @@
 //! Gets sessions from the pool that the stores of a process share.
 //!
-//! Invariant: a direct session that has run a connector's statements is reset before anybody else uses it. A
-//! pooled session cannot be reset, because the server session may belong to another client by then. It is
-//! therefore not shared after a user's SQL.
+//! Invariant: a session in which a user's code may have run belongs to its sink. No statement restores such a
+//! session. A custom parameter, for example, stays defined once it has been set.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink_engine::Failure;
 use oncesink_engine::config::Secret;
-use oncesink_engine::internal::store::ServerCapacity;
+use oncesink_engine::internal::store::{ConnectionLimit, ServerCapacity};
+use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::pool::{Driver, Purpose};
-use sqlx::postgres::PgConnectOptions;
-use sqlx::{Connection, Executor, PgConnection};
+use sqlx::postgres::{PgConnectOptions, PgRow};
+use sqlx::{Connection, Executor, PgConnection, Row};
 
+use super::Postgres;
 use super::session::{Session, SessionId};
 use super::session_settings::set_application_name;
-use super::{Postgres, unnamed};
 
-/// Does what DISCARD ALL does, which cannot share its round trip with other statements. Cached plans stay.
-const RESET: &str = "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; DEALLOCATE ALL; UNLISTEN *; \
-                     SELECT pg_catalog.pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES";
+/// The SQLSTATEs with which the server and PgBouncer refuse one more connection.
+const SERVER_IS_FULL: [&str; 2] = ["53300", "08P01"];
 
-/// Returns the connection limit that has the least room, and the number of other programs' connections.
-const CAPACITY: &str = "
-    WITH others AS (SELECT usename, datname FROM pg_catalog.pg_stat_activity
-                    WHERE datname IS NOT NULL AND usename IS NOT NULL AND application_name NOT LIKE 'oncesink %')
-    SELECT l.setting, l.allowed::bigint, l.used
-    FROM pg_catalog.pg_roles AS r, pg_catalog.pg_database AS d, LATERAL (VALUES
-        ('max_connections',
+/// Returns each connection limit, with the number of all connections and of those of other programs.
+const LIMITS: &str = "
+    SELECT l.setting, l.role IS NULL AND l.database IS NULL, l.allowed::bigint,
+           count(a.pid), count(a.pid) FILTER (WHERE a.application_name NOT LIKE 'oncesink %')
+    FROM pg_catalog.pg_roles AS r
+    JOIN pg_catalog.pg_database AS d ON r.rolname = session_user AND d.datname = current_database()
+    CROSS JOIN LATERAL (VALUES
+        ('max_connections', NULL, NULL,
          current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-             - COALESCE(current_setting('reserved_connections', true)::int, 0),
-         (SELECT count(*) FROM others)),
-        ('the role''s CONNECTION LIMIT', CASE WHEN NOT r.rolsuper THEN r.rolconnlimit END,
-         (SELECT count(*) FROM others WHERE usename = r.rolname)),
-        ('the database''s CONNECTION LIMIT', CASE WHEN NOT r.rolsuper THEN d.datconnlimit END,
-         (SELECT count(*) FROM others WHERE datname = d.datname))) AS l (setting, allowed, used)
-    WHERE r.rolname = session_user AND d.datname = current_database() AND l.allowed >= 0
-    ORDER BY l.allowed - l.used
-    LIMIT 1";
+             - COALESCE(current_setting('reserved_connections', true)::int, 0)),
+        ('the role''s CONNECTION LIMIT', r.rolname, NULL, CASE WHEN NOT r.rolsuper THEN r.rolconnlimit END),
+        ('the database''s CONNECTION LIMIT', NULL, d.datname, CASE WHEN NOT r.rolsuper THEN d.datconnlimit END))
+        AS l (setting, role, database, allowed)
+    LEFT JOIN pg_catalog.pg_stat_activity AS a
+        ON a.usename = COALESCE(l.role, a.usename) AND a.datname = COALESCE(l.database, a.datname)
+    WHERE l.allowed >= 0
+    GROUP BY 1, 2, 3";
 
 pub(super) enum PostgresDriver {}
 
@@ -81,11 +79,17 @@ impl Postgres {
             Some((connection, facts)) => self.adopt(connection, facts, purpose).await,
             None => None,
         };
+
+        let is_new = adopted.is_none();
         let (connection, facts) = match adopted {
             Some(adopted) => adopted,
-            None => self.open_connection().await?,
+            None => self.open_connection().await.inspect_err(|failure| self.note_refusal(failure))?,
         };
         lease.fill(connection, facts.clone());
+        if is_new && !facts.id.is_pooled() && self.pool.needs_limits() {
+            self.pool.set_limits(read_limits(&mut lease), self.config.timeouts.connect).await?;
+        }
+
         Ok(Session {
             connection: lease,
             id: if facts.id.is_pooled() { SessionId::pooled(&self.group) } else { facts.id },
@@ -112,32 +116,45 @@ impl Postgres {
         if !self.is_current(facts.server, facts.id) {
             return None;
         }
-        if let Some(prepare_marker) = facts.id.prepare_marker().filter(|_| purpose == Purpose::Rows) {
-            let set_name = set_application_name(&self.group, false);
-            // The marker comes first, so that nothing is reset in a session that a pooler has replaced.
-            let reset = format!("{}; {RESET}; {set_name}; {prepare_marker}", facts.id.mark());
-            let resetting = async {
-                connection.execute(&*reset).await?;
+        if purpose == Purpose::Rows && !facts.id.is_pooled() {
+            // The marker comes first, so that nothing changes in a session that a pooler has replaced.
+            let rename = format!("{}; {}", facts.id.mark(), set_application_name(&self.group, false));
+            let handover = async {
+                connection.execute(&*rename).await?;
+                // They may have been prepared for a table that has been altered since.
                 connection.clear_cached_statements().await
             };
-            tokio::time::timeout(self.config.timeouts.connect, resetting).await.ok()?.ok()?;
+            tokio::time::timeout(self.config.timeouts.connect, handover).await.ok()?.ok()?;
         }
         Some((connection, facts))
     }
 
     /// Reads how many connections the server accepts.
     pub(super) async fn capacity(&self) -> Result<ServerCapacity, Failure> {
-        let mut capacity = ServerCapacity::default();
-        capacity.server = self.pool.server().to_owned();
         let mut control = self.begin_query().await?;
-        if !control.id().is_pooled() {
-            let (setting, limit, in_use): (String, i64, i64) =
-                unnamed::query_as(CAPACITY).fetch_one(control.sql()).await?;
-            capacity.setting = setting;
-            capacity.limit = usize::try_from(limit).ok();
-            capacity.in_use = usize::try_from(in_use).unwrap_or(0);
-        }
+        let limits = if control.id().is_pooled() { Vec::new() } else { read_limits(control.sql()).await? };
         control.rollback().await?.close().await;
-        Ok(capacity)
+        Ok(self.pool.capacity(limits))
     }
+
+    fn note_refusal(&self, failure: &Failure) {
+        let is_full = failure.sql_state.as_deref().is_some_and(|state| SERVER_IS_FULL.contains(&state));
+        if is_full && failure.class != Class::Fatal {
+            self.pool.set_full();
+        }
+    }
+}
+
+async fn read_limits(connection: &mut PgConnection) -> Result<Vec<ConnectionLimit>, Failure> {
+    let limit = |row: &PgRow| -> Result<_, Failure> {
+        let number = |column| row.try_get::<i64, usize>(column).map(|number| number as usize);
+        let mut limit = ConnectionLimit::default();
+        limit.setting = row.try_get(0)?;
+        limit.is_server_wide = row.try_get(1)?;
+        limit.allowed = number(2)?;
+        limit.in_use = number(3)?;
+        limit.used_by_others = number(4)?;
+        Ok(limit)
+    };
+    connection.fetch_all(LIMITS).await?.iter().map(limit).collect()
 }

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure};
 use oncesink_sql::internal::offsets::OwnTableNames;
@@ -51,6 +52,11 @@ impl Tx {
     /// Returns the id by which the session's backend can be terminated.
     pub fn session_id(&self) -> SessionId {
         self.session.id
+    }
+
+    /// Keeps the store's sessions from other sinks, because a user's code may run in them.
+    pub(crate) fn keep_private(&self) {
+        self.session.connection.restrict(SessionSharing::Sink);
     }
 
     /// Returns whether the store is in replica mode.

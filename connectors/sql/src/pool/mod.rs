@@ -14,14 +14,16 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, Once, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use oncesink_engine::internal::store::ConnectionBudget;
+use oncesink_engine::internal::store::{
+    ConnectionBudget, ConnectionDemand, ConnectionLimit, ServerCapacity, SessionSharing,
+};
 use oncesink_engine::{Class, Failure};
 use tokio::runtime::{self, Handle};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use self::slots::Purpose;
-use self::slots::{Grant, Idle, MemberSettings, Request, Slots, TURN};
+use self::slots::{Grant, Idle, Request, Slots, TURN};
 
 /// A connection that does not close gracefully within this time is dropped.
 const CLOSE_MAX: Duration = Duration::from_secs(1);
@@ -50,6 +52,7 @@ struct Pool<D: Driver> {
     runtime: Option<runtime::Id>,
     state: Mutex<PoolState<D>>,
     starts_expiry: Once,
+    logs_turns: Once,
 }
 
 struct PoolState<D: Driver> {
@@ -69,7 +72,8 @@ impl<D: Driver> Pool<D> {
             return pool;
         }
         let state = Mutex::new(PoolState { slots: Slots::new(), replies: HashMap::new() });
-        let pool = Arc::new(Self { server, runtime, state, starts_expiry: Once::new() });
+        let pool =
+            Arc::new(Self { server, runtime, state, starts_expiry: Once::new(), logs_turns: Once::new() });
         pools.push(Arc::<Self>::downgrade(&pool));
         pool
     }
@@ -82,7 +86,30 @@ impl<D: Driver> Pool<D> {
             // If the caller is being cancelled, its lease frees the slot.
             let _ = state.replies.remove(&id).map(|reply| reply.send(grant));
         }
+
+        if state.slots.has_taken_turns
+            && let Some(budget) = state.slots.budget()
+        {
+            self.logs_turns.call_once(|| self.log_turns(budget));
+        }
         result
+    }
+
+    fn log_turns(&self, budget: &ConnectionBudget) {
+        let turns = format!(
+            "writers take turns, because this process has {} connections to {}",
+            budget.shared(),
+            self.server
+        );
+        if budget.lacks_room() {
+            tracing::warn!(
+                "{turns}. Its sinks could use {}, but the server has few connections left. Raise the server's \
+                 limit, or choose a number with the sink option connections",
+                budget.wanted()
+            );
+        } else {
+            tracing::info!("{turns}, as the sink option connections says");
+        }
     }
 
     async fn close_expired(pool: Weak<Self>) {
@@ -113,27 +140,66 @@ impl<D: Driver> PoolMember<D> {
         let mut addresses = Vec::from_iter(addresses);
         addresses.sort();
         let pool = Pool::<D>::of(addresses.join(","));
-        let id = pool.change(|state| state.slots.next_id());
+        let id = pool.change(|state| state.slots.join());
         Self { pool, id }
     }
 
     /// Returns the addresses of the server.
-    pub fn server(&self) -> &str {
+    fn server(&self) -> &str {
         &self.pool.server
     }
 
     /// Declares that the store belongs to a sink with this many writers. The budget applies from then on.
     pub fn set_writers(&self, writers: usize) {
-        self.configure(|settings| settings.writers = Some(writers));
+        self.configure(|demand| demand.writers = writers);
     }
 
     /// Sets this store's value of the option `connections`.
     pub fn set_connections(&self, connections: Option<usize>) {
-        self.configure(|settings| settings.connections = connections);
+        self.configure(|demand| demand.connections = connections);
     }
 
-    fn configure(&self, change: impl FnOnce(&mut MemberSettings)) {
-        self.pool.change(|state| change(state.slots.members.entry(self.id).or_default()));
+    fn configure(&self, change: impl FnOnce(&mut ConnectionDemand)) {
+        self.pool.change(|state| state.slots.configure(self.id, change));
+    }
+
+    /// Returns who may use this store's sessions.
+    pub fn sharing(&self) -> SessionSharing {
+        self.pool.change(|state| state.slots.demand(self.id).sharing)
+    }
+
+    /// Describes the server that has these limits.
+    pub fn capacity(&self, limits: Vec<ConnectionLimit>) -> ServerCapacity {
+        let mut capacity = ServerCapacity::default();
+        capacity.server = self.server().to_owned();
+        capacity.login = self.pool.change(|state| state.slots.demand(self.id).login);
+        capacity.limits = limits;
+        capacity
+    }
+
+    /// Returns whether each new connection should read the server's limits, for [`Self::set_limits`].
+    pub fn needs_limits(&self) -> bool {
+        self.pool.change(|state| state.slots.budget().is_some_and(ConnectionBudget::depends_on_room))
+    }
+
+    /// Fits the budget into the limits that `reading` returns.
+    ///
+    /// # Errors
+    /// Fails if `reading` fails or takes longer than `wait_max`.
+    pub async fn set_limits(
+        &self,
+        reading: impl Future<Output = Result<Vec<ConnectionLimit>, Failure>>,
+        wait_max: Duration,
+    ) -> Result<(), Failure> {
+        let late = |_| Failure::new(Class::Transient, "reading the server's connection limits timed out");
+        let limits = timeout(wait_max, reading).await.map_err(late)??;
+        self.pool.change(|state| state.slots.set_limits(&limits));
+        Ok(())
+    }
+
+    /// Falls back to the smallest budget, because the server or a pooler has refused one more connection.
+    pub fn set_full(&self) {
+        self.pool.change(|state| state.slots.set_room(Some(0)));
     }
 
     /// Waits for the right to have a connection. The lease may come with one that has the same `login`.
@@ -155,13 +221,13 @@ impl<D: Driver> PoolMember<D> {
             state.replies.insert(id, reply);
             id
         });
-        let mut lease = Lease { pool: Arc::clone(pool), id, purpose, open: None, is_shareable: true };
+        let mut lease = Lease { pool: Arc::clone(pool), member: self.id, id, purpose, open: None };
         let grant = loop {
             if let Ok(Ok(grant)) = timeout(TURN / 4, &mut granted).await {
                 break grant;
             }
             // This also grants the requests that have only waited for the end of a turn.
-            let budget = pool.change(|state| state.slots.budget());
+            let budget = pool.change(|state| state.slots.budget().map(ConnectionBudget::shared));
             if let Some(budget) = budget.filter(|_| since.elapsed() >= wait_max.max(2 * TURN)) {
                 return Err(self.exhausted(budget, since.elapsed()));
             }
@@ -174,12 +240,12 @@ impl<D: Driver> PoolMember<D> {
         Ok(lease)
     }
 
-    fn exhausted(&self, budget: ConnectionBudget, waited: Duration) -> Failure {
+    fn exhausted(&self, connections: usize, waited: Duration) -> Failure {
         let message = format!(
             "waited {} s for one of the {} connections that this process shares for {}. Find out why its other \
              transactions are slow, or raise the sink option connections",
             waited.as_secs(),
-            budget.shared(),
+            connections,
             self.server()
         );
         Failure::new(Class::Transient, message)
@@ -197,10 +263,10 @@ impl<D: Driver> Drop for PoolMember<D> {
 /// It dereferences to the connection, which it must have at that time.
 pub struct Lease<D: Driver> {
     pool: Arc<Pool<D>>,
+    member: u64,
     id: u64,
     purpose: Purpose,
     open: Option<OpenConnection<D>>,
-    is_shareable: bool,
 }
 
 impl<D: Driver> Lease<D> {
@@ -217,17 +283,26 @@ impl<D: Driver> Lease<D> {
     /// Gives the lease its connection.
     pub fn fill(&mut self, connection: D::Connection, facts: D::Facts) {
         self.open = Some((connection, facts));
+        self.pool.change(|state| state.slots.set_connected(self.id));
     }
 
-    /// Records that the session may have state that cannot be reset. Nobody else will get this connection.
-    pub fn keep_private(&mut self) {
-        self.is_shareable = false;
+    /// Keeps all sessions of this store from other sinks, because a user's code may leave state in them.
+    ///
+    /// The first call decides. It happens while the sink is opened, when a custom sink can be told from a
+    /// built-in one that runs a user's SQL.
+    pub fn restrict(&self, sharing: SessionSharing) {
+        let restrict = |demand: &mut ConnectionDemand| {
+            if demand.sharing == SessionSharing::Process {
+                demand.sharing = sharing;
+            }
+        };
+        self.pool.change(|state| state.slots.configure(self.member, restrict));
     }
 
     /// Lets the pool close the connection or give it to others, until [`Self::resume`] is called.
     pub fn park(&mut self) {
         if let Some(connection) = self.open.take() {
-            let idle = Idle { connection, since: Instant::now(), is_shareable: self.is_shareable };
+            let idle = Idle { connection, since: Instant::now() };
             self.pool.change(|state| state.slots.park(self.id, idle));
         }
     }

@@ -5,15 +5,20 @@
 //!
 //! Invariants: the slots never exceed the budget. Slots for rows leave the reserve to the other purposes, and
 //! the last slot is only for [`Purpose::Rescue`]. A caller that has a slot therefore cannot deadlock by asking
-//! for one of a later purpose.
+//! for one of a later purpose. A connection for rows is reused only within its [`ConnectionGroup`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::{Duration, Instant};
 
-use oncesink_engine::internal::store::ConnectionBudget;
+use oncesink_engine::internal::store::{
+    ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, SessionSharing,
+};
 
 /// The number of short queries that run at once. It limits the connections that idle sinks keep open.
 const QUERIES_MAX: usize = 4;
+/// Claims wait while this many connections are busy with other work than rows, however many sinks there are.
+const OTHERS_MAX: usize = 16;
 /// A connection for rows is not closed in favour of another one before it has reached this age. That limits
 /// the rate of logins when sinks cannot share their connections.
 pub(super) const TURN: Duration = Duration::from_millis(500);
@@ -30,14 +35,6 @@ pub enum Purpose {
     Control,
     /// The termination of another session, which waits for no lock. It gets a new connection too.
     Rescue,
-}
-
-/// What a store has told the pool about itself.
-#[derive(Clone, Copy, Default)]
-pub(super) struct MemberSettings {
-    /// The number of writers, once the store belongs to a sink.
-    pub(super) writers: Option<usize>,
-    pub(super) connections: Option<usize>,
 }
 
 pub(super) struct Request {
@@ -68,18 +65,23 @@ pub(super) enum Grant<C> {
 struct Slot<C> {
     request: Request,
     opened: Instant,
+    is_connected: bool,
     idle: Option<Idle<C>>,
 }
 
 pub(super) struct Idle<C> {
     pub(super) connection: C,
     pub(super) since: Instant,
-    pub(super) is_shareable: bool,
 }
 
 /// The slots of one server and the requests that wait for them. A slot has the id of its request.
 pub(super) struct Slots<C> {
-    pub(super) members: BTreeMap<u64, MemberSettings>,
+    members: BTreeMap<u64, ConnectionDemand>,
+    room: Option<usize>,
+    /// There is no budget without a sink, because a command may need several connections at once.
+    budget: Option<ConnectionBudget>,
+    /// Whether a limited budget has made a writer take over the slot of another.
+    pub(super) has_taken_turns: bool,
     waiting: BTreeMap<u64, Request>,
     slots: BTreeMap<u64, Slot<C>>,
     last_id: u64,
@@ -87,21 +89,77 @@ pub(super) struct Slots<C> {
 
 impl<C> Slots<C> {
     pub(super) fn new() -> Self {
-        Self { members: BTreeMap::new(), waiting: BTreeMap::new(), slots: BTreeMap::new(), last_id: 0 }
+        Self {
+            members: BTreeMap::new(),
+            room: None,
+            budget: None,
+            has_taken_turns: false,
+            waiting: BTreeMap::new(),
+            slots: BTreeMap::new(),
+            last_id: 0,
+        }
     }
 
-    pub(super) fn next_id(&mut self) -> u64 {
+    fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
     }
 
-    /// Returns the budget. There is none without a sink, because a command may need several connections at once.
-    pub(super) fn budget(&self) -> Option<ConnectionBudget> {
-        let has_sink = self.members.values().any(|member| member.writers.is_some());
-        has_sink.then(|| ConnectionBudget::new(self.members.values().filter_map(|member| member.connections)))
+    pub(super) fn budget(&self) -> Option<&ConnectionBudget> {
+        self.budget.as_ref()
+    }
+
+    pub(super) fn demand(&self, member: u64) -> ConnectionDemand {
+        self.members.get(&member).copied().unwrap_or_default()
+    }
+
+    pub(super) fn join(&mut self) -> u64 {
+        let member = self.next_id();
+        self.members.insert(member, ConnectionDemand::default());
+        member
+    }
+
+    /// Changes what a store needs, unless it has left.
+    pub(super) fn configure(&mut self, member: u64, change: impl FnOnce(&mut ConnectionDemand)) {
+        let Some(demand) = self.members.get_mut(&member) else { return };
+        let before = *demand;
+        change(demand);
+        if *demand != before {
+            self.update_budget();
+        }
+    }
+
+    /// Records the server's limits, which were read with the connections that are open now.
+    pub(super) fn set_limits(&mut self, limits: &[ConnectionLimit]) {
+        let usage = Usage::new(self);
+        let ours = usage.rows.iter().chain(&usage.others).filter(|(_, slot)| slot.is_connected).count();
+        let has_one_login = self.budget().is_none_or(|budget| budget.logins() == 1);
+
+        let limits = limits.iter().filter(|limit| limit.is_server_wide || has_one_login);
+        self.set_room(limits.map(|limit| limit.room_beside(limit.in_use.saturating_sub(ours))).min());
+    }
+
+    pub(super) fn set_room(&mut self, room: Option<usize>) {
+        self.room = room;
+        self.update_budget();
+    }
+
+    fn update_budget(&mut self) {
+        let has_sink = self.members.values().any(|member| member.writers > 0);
+        self.budget = has_sink.then(|| ConnectionBudget::new(&self.members, self.room));
+    }
+
+    /// Records that a slot has its connection.
+    pub(super) fn set_connected(&mut self, id: u64) {
+        if let Some(slot) = self.slots.get_mut(&id) {
+            slot.is_connected = true;
+        }
     }
 
     pub(super) fn request(&mut self, request: Request) -> u64 {
+        let login = BuildHasherDefault::<DefaultHasher>::default().hash_one(&request.login);
+        self.configure(request.member, |demand| demand.login = Some(login));
+
         let id = self.next_id();
         self.waiting.insert(id, request);
         id
@@ -116,6 +174,12 @@ impl<C> Slots<C> {
         order.sort_by_cached_key(|(_, request)| usage.busy_slots_of(request));
         let (id, choice) =
             order.into_iter().find_map(|(id, request)| Some((*id, usage.choose(request, now)?)))?;
+        if let Grant::Replace(other) | Grant::Reuse(other) = &choice {
+            let is_limited = self.budget().is_some_and(ConnectionBudget::is_limited);
+            self.has_taken_turns |= is_limited && self.slots.get(other)?.request.is_for_rows();
+        }
+
+        let is_connected = matches!(choice, Grant::Reuse(_));
         let (grant, opened) = match choice {
             Grant::Open => (Grant::Open, now),
             Grant::Replace(other) => (Grant::Replace(self.slots.remove(&other)?.idle?.connection), now),
@@ -125,14 +189,13 @@ impl<C> Slots<C> {
             }
         };
         let request = self.waiting.remove(&id)?;
-        self.slots.insert(id, Slot { request, opened, idle: None });
+        self.slots.insert(id, Slot { request, opened, is_connected, idle: None });
         Some((id, grant))
     }
 
-    /// Makes a slot idle. If a sink with a smaller budget has joined, the connection may be dropped instead.
+    /// Makes a slot idle. If the budget or its group's quota has shrunk, the connection may be dropped instead.
     pub(super) fn park(&mut self, id: u64, idle: Idle<C>) {
-        let usage = Usage::new(self);
-        if usage.rows.len() > usage.rows_max {
+        if self.slots.get(&id).is_some_and(|slot| Usage::new(self).is_surplus(&slot.request)) {
             self.slots.remove(&id);
         } else if let Some(slot) = self.slots.get_mut(&id) {
             slot.idle = Some(idle);
@@ -170,6 +233,7 @@ impl<C> Slots<C> {
     /// Removes a store, with the idle connections that it has used last.
     pub(super) fn leave(&mut self, member: u64) {
         self.members.remove(&member);
+        self.update_budget();
         self.drop_idle(|request| request.member == member);
     }
 
@@ -187,37 +251,81 @@ impl<C> Slots<C> {
 
 /// The slots that count against the budget, at one moment.
 struct Usage<'s, C> {
+    members: &'s BTreeMap<u64, ConnectionDemand>,
+    /// The budget, if it gives each group a quota.
+    quotas: Option<&'s ConnectionBudget>,
     limit: usize,
     rows_max: usize,
+    /// The number of short queries that run at once with the same login.
+    queries_of_login_max: usize,
     /// The stores whose writers have connections outside the budget.
     exempt: BTreeSet<u64>,
-    /// The number of sinks that share the slots for rows, and have no busy one.
-    sinks_without_slot: usize,
     rows: Vec<(u64, &'s Slot<C>)>,
     others: Vec<(u64, &'s Slot<C>)>,
+}
+
+/// The slots for rows that a request competes for.
+struct Competition<'s, C> {
+    slots: Vec<(u64, &'s Slot<C>)>,
+    slots_max: usize,
 }
 
 impl<'s, C> Usage<'s, C> {
     fn new(slots: &'s Slots<C>) -> Self {
         let budget = slots.budget();
         let limit = budget.map_or(usize::MAX, ConnectionBudget::shared);
-        let mut exempt = BTreeSet::new();
-        let mut sharing = BTreeSet::new();
-        for (id, member) in &slots.members {
-            match budget.zip(member.writers) {
-                Some((budget, writers)) if budget.has_own_connections(writers) => exempt.insert(*id),
-                Some(_) => sharing.insert(*id),
-                None => continue,
-            };
-        }
+        let is_exempt = |demand| budget.is_some_and(|budget| budget.has_own_connections(demand));
+        let exempt = BTreeSet::from_iter(
+            slots.members.iter().filter(|(_, demand)| is_exempt(*demand)).map(|(id, _)| *id),
+        );
+
         let all = slots.slots.iter().map(|(id, slot)| (*id, slot));
         let (mut rows, others): (Vec<_>, Vec<_>) = all.partition(|(_, slot)| slot.request.is_for_rows());
         rows.retain(|(_, slot)| !exempt.contains(&slot.request.member));
-        for request in busy(&rows) {
-            sharing.remove(&request.member);
+
+        Self {
+            members: &slots.members,
+            quotas: budget.filter(|budget| !budget.is_limited()),
+            limit,
+            rows_max: limit - budget.map_or(0, ConnectionBudget::reserved),
+            queries_of_login_max: (QUERIES_MAX / budget.map_or(1, ConnectionBudget::logins)).max(1),
+            exempt,
+            rows,
+            others,
         }
-        let rows_max = limit - budget.map_or(0, ConnectionBudget::reserved);
-        Self { limit, rows_max, exempt, sinks_without_slot: sharing.len(), rows, others }
+    }
+
+    fn group(&self, member: u64) -> ConnectionGroup {
+        self.members.get(&member).map_or(ConnectionGroup::Sink(member), |demand| demand.group(member))
+    }
+
+    /// Returns whether two stores compete for the same slots for rows.
+    fn are_rivals(&self, one: u64, other: u64) -> bool {
+        self.quotas.is_none() || self.group(one) == self.group(other)
+    }
+
+    /// With quotas, a group may also have the spare slots that the other groups do not use.
+    fn competition(&self, request: &Request) -> Competition<'s, C> {
+        let (slots, rest): (Vec<_>, Vec<(u64, &Slot<C>)>) =
+            self.rows.iter().partition(|(_, slot)| self.are_rivals(slot.request.member, request.member));
+        let Some(budget) = self.quotas else { return Competition { slots, slots_max: self.rows_max } };
+
+        let mut counts = BTreeMap::<_, usize>::new();
+        for (_, slot) in rest {
+            *counts.entry(self.group(slot.request.member)).or_default() += 1;
+        }
+        let taken = counts.iter().map(|(group, count)| count.saturating_sub(budget.quota(*group))).sum();
+        let slots_max = budget.quota(self.group(request.member)) + budget.spare().saturating_sub(taken);
+        Competition { slots, slots_max }
+    }
+
+    /// Returns whether the slot of this request is one too many.
+    fn is_surplus(&self, request: &Request) -> bool {
+        if !request.is_for_rows() {
+            return self.rows.len() + self.others.len() > self.limit;
+        }
+        let competition = self.competition(request);
+        !self.exempt.contains(&request.member) && competition.slots.len() > competition.slots_max
     }
 
     /// Returns the number of busy slots that the requesting store has for the same kind of work.
@@ -229,8 +337,16 @@ impl<'s, C> Usage<'s, C> {
     /// Returns whether a store may have one more busy slot for rows. Up to half of them are kept for the sinks
     /// that have none, because the store's transactions may hang.
     fn is_fair(&self, request: &Request) -> bool {
-        let kept = self.sinks_without_slot.min(self.rows_max / 2);
-        self.busy_slots_of(request) == 0 || busy(&self.rows).count() + kept < self.rows_max
+        if self.busy_slots_of(request) == 0 {
+            return true;
+        }
+
+        let Competition { slots, slots_max } = self.competition(request);
+        let served = BTreeSet::from_iter(busy(&slots).map(|other| other.member));
+        let sinks =
+            self.members.iter().filter(|(id, demand)| demand.writers > 0 && !self.exempt.contains(id));
+        let unserved = sinks.filter(|(id, _)| !served.contains(id) && self.are_rivals(**id, request.member));
+        busy(&slots).count() + unserved.count().min(slots_max / 2) < slots_max
     }
 
     /// Returns how a request can be granted now. The grant holds the id of an idle slot.
@@ -240,11 +356,12 @@ impl<'s, C> Usage<'s, C> {
         match request.purpose {
             Purpose::Rows if self.exempt.contains(&request.member) => Some(Grant::Open),
             Purpose::Rows if !self.is_fair(request) => None,
-            Purpose::Rows if has_room && self.rows.len() < self.rows_max => self.new_slot(),
-            Purpose::Rows => self.idle_slot_for_rows(request, now),
+            Purpose::Rows => self.slot_for_rows(request, has_room, now),
             _ if !has_room => None,
+            Purpose::Control if self.quotas.is_some() && busy(&self.others).count() >= OTHERS_MAX => None,
             Purpose::Query => self.slot_for_query(request),
-            Purpose::Control | Purpose::Rescue => self.new_slot(),
+            Purpose::Control => self.slot_for_control(),
+            Purpose::Rescue => self.new_slot(),
         }
     }
 
@@ -255,11 +372,20 @@ impl<'s, C> Usage<'s, C> {
         idle(&self.others).min_by_key(|(.., idle)| idle.since).map(|(id, ..)| Grant::Replace(id))
     }
 
+    /// Replaces the idle connection of an earlier claim, so that a series of claims does not fill the budget.
+    fn slot_for_control(&self) -> Option<Grant<u64>> {
+        let earlier = idle(&self.others).find(|(_, slot, _)| slot.request.purpose == Purpose::Control);
+        earlier.map(|(id, ..)| Grant::Replace(id)).or_else(|| self.new_slot())
+    }
+
     /// Prefers the connection that was used last, so that the others expire.
     fn slot_for_query(&self, request: &Request) -> Option<Grant<u64>> {
-        if busy(&self.others).filter(|other| other.purpose == Purpose::Query).count() >= QUERIES_MAX {
+        let queries = Vec::from_iter(busy(&self.others).filter(|other| other.purpose == Purpose::Query));
+        let of_login = queries.iter().filter(|other| other.login == request.login).count();
+        if queries.len() >= QUERIES_MAX || of_login >= self.queries_of_login_max {
             return None;
         }
+
         let usable = idle(&self.others).filter(|(_, slot, _)| slot.request.login == request.login);
         usable
             .max_by_key(|(.., idle)| idle.since)
@@ -268,14 +394,28 @@ impl<'s, C> Usage<'s, C> {
     }
 
     /// Prefers the connection that has been idle longest, because its writer is least likely to want it back.
-    fn idle_slot_for_rows(&self, request: &Request, now: Instant) -> Option<Grant<u64>> {
-        let usable = idle(&self.rows)
-            .filter(|(_, slot, idle)| idle.is_shareable && slot.request.login == request.login);
+    fn slot_for_rows(&self, request: &Request, has_room: bool, now: Instant) -> Option<Grant<u64>> {
+        let Competition { mut slots, slots_max } = self.competition(request);
+        if slots.len() < slots_max {
+            if has_room && self.rows.len() < self.rows_max {
+                return self.new_slot();
+            }
+            // Other groups may still have slots from before their quotas shrank.
+            slots.extend(self.rows.iter().filter(|(_, slot)| self.is_surplus(&slot.request)));
+        }
+
+        let may_reuse = self.members.get(&request.member)?.sharing != SessionSharing::Writer;
+        let usable = idle(&slots).filter(|(_, slot, _)| {
+            may_reuse
+                && slot.request.login == request.login
+                && self.group(slot.request.member) == self.group(request.member)
+        });
         if let Some((id, ..)) = usable.min_by_key(|(.., idle)| idle.since) {
             return Some(Grant::Reuse(id));
         }
+
         // A connection that is in regular use is spared for one turn, in which a usable one may become idle.
-        let replaceable = idle(&self.rows)
+        let replaceable = idle(&slots)
             .filter(|(_, slot, idle)| slot.opened.max(idle.since.min(request.since)) + TURN <= now);
         replaceable.min_by_key(|(.., idle)| idle.since).map(|(id, ..)| Grant::Replace(id))
     }

@@ -11,13 +11,53 @@ struct Server {
 impl Server {
     fn new(writers: &[usize], connections: Option<usize>) -> Self {
         let mut slots = Slots::new();
-        let settings = writers.iter().map(|writers| MemberSettings { writers: Some(*writers), connections });
-        slots.members.extend((0..).zip(settings));
+        for writers in writers {
+            let member = slots.join();
+            slots.configure(member, |demand| {
+                demand.writers = *writers;
+                demand.connections = connections;
+            });
+        }
         Self { slots, now: Instant::now() }
     }
 
-    fn request(&mut self, member: u64, purpose: Purpose, login: &str) -> u64 {
-        self.slots.request(Request { member, purpose, login: login.to_owned(), since: self.now })
+    /// The tests number the sinks from 0, and the pool numbers its members from 1.
+    fn restrict(&mut self, sink: u64, sharing: SessionSharing) {
+        self.slots.configure(sink + 1, |demand| demand.sharing = sharing);
+    }
+
+    /// Has both writers of each sink write at the same time. Returns the number of logins.
+    fn write_round(&mut self, logins: &[String], writers: &mut HashMap<(u64, usize), u64>) -> usize {
+        let mut busy = Vec::new();
+        let mut waiting = 0;
+        for (sink, login) in (0..).zip(logins) {
+            for writer in 0..2 {
+                match writers.get(&(sink, writer)) {
+                    Some(id) if self.slots.resume(*id).is_some() => busy.push(*id),
+                    _ => {
+                        writers.insert((sink, writer), self.request(sink, Purpose::Rows, login));
+                        waiting += 1;
+                    }
+                }
+            }
+        }
+
+        let mut opened = 0;
+        for _ in 0..100 {
+            for (id, grant) in self.grants() {
+                opened += usize::from(!matches!(grant, Grant::Reuse(_)));
+                waiting -= 1;
+                busy.push(id);
+            }
+            self.now += TURN;
+            busy.drain(..).for_each(|id| self.park(id));
+        }
+        assert_eq!(waiting, 0, "every writer gets a connection");
+        opened
+    }
+
+    fn request(&mut self, sink: u64, purpose: Purpose, login: &str) -> u64 {
+        self.slots.request(Request { member: sink + 1, purpose, login: login.to_owned(), since: self.now })
     }
 
     fn grants(&mut self) -> Vec<(u64, Grant<u64>)> {
@@ -32,8 +72,8 @@ impl Server {
         self.grants().into_iter().map(|(id, _)| id).collect()
     }
 
-    fn park(&mut self, id: u64, is_shareable: bool) {
-        self.slots.park(id, Idle { connection: id, since: self.now, is_shareable });
+    fn park(&mut self, id: u64) {
+        self.slots.park(id, Idle { connection: id, since: self.now });
     }
 }
 
@@ -53,7 +93,7 @@ fn a_sink_leaves_connections_for_the_sinks_that_have_none() {
     assert_eq!(server.take(1, Purpose::Rows, 1).len(), 1);
     assert_eq!(server.take(2, Purpose::Rows, 1).len(), 1);
     let later = server.request(2, Purpose::Rows, "app");
-    server.park(first[0], true);
+    server.park(first[0]);
     assert_eq!(server.grants(), [(later, Grant::Reuse(first[0]))], "the sink with fewer goes first");
     assert_eq!(server.slots.resume(first[0]), None);
 }
@@ -67,16 +107,58 @@ fn raised_writers_have_their_own_connections() {
 
 #[test]
 fn a_private_connection_or_one_of_another_login_is_replaced_after_its_turn() {
-    for (login, is_shareable) in [("app", false), ("other", true)] {
+    for (login, sharing) in [("app", SessionSharing::Sink), ("other", SessionSharing::Process)] {
         let mut server = Server::new(&[2, 2], Some(3));
+        server.restrict(0, sharing);
         let first = server.take(0, Purpose::Rows, 1)[0];
         let second = server.request(1, Purpose::Rows, login);
-        server.park(first, is_shareable);
+        server.park(first);
         assert_eq!(server.grants(), []);
         assert_eq!(server.slots.resume(first), Some(first));
         server.now += TURN;
-        server.park(first, is_shareable);
+        server.park(first);
         assert_eq!(server.grants(), [(second, Grant::Replace(first))]);
+    }
+}
+
+#[test]
+fn running_sinks_do_not_log_in_again() {
+    use SessionSharing::{Process, Sink, Writer};
+
+    for (sinks, sharing, roles, connections) in [
+        (40, Process, 1, 12),
+        (10, Process, 10, 20),
+        (10, Sink, 1, 20),
+        (40, Sink, 1, 44),
+        (40, Writer, 1, 80),
+    ] {
+        let mut server = Server::new(&vec![2; sinks], None);
+        (0..sinks).for_each(|sink| server.restrict(sink as u64, sharing));
+        let logins = Vec::from_iter((0..sinks).map(|sink| format!("role {}", sink % roles)));
+
+        let mut writers = HashMap::new();
+        let opened = [(); 3].map(|()| server.write_round(&logins, &mut writers));
+
+        assert_eq!(opened, [connections, 0, 0], "{sinks} sinks with {roles} roles and {sharing:?}");
+        assert!(!server.slots.has_taken_turns);
+    }
+}
+
+#[test]
+fn writers_take_turns_while_the_server_has_few_connections_left() {
+    let mut limit = ConnectionLimit::default();
+    limit.allowed = 100;
+
+    for (in_use, connections, takes_turns) in [(0, 48, false), (45, 30, true), (100, 16, true)] {
+        let mut server = Server::new(&[2; 40], None);
+        (0..40).for_each(|sink| server.restrict(sink, SessionSharing::Sink));
+
+        limit.in_use = in_use;
+        server.slots.set_limits(std::slice::from_ref(&limit));
+        server.write_round(&vec!["app".to_owned(); 40], &mut HashMap::new());
+
+        assert_eq!(server.slots.budget().unwrap().shared(), connections);
+        assert_eq!(server.slots.has_taken_turns, takes_turns);
     }
 }
 
@@ -84,7 +166,7 @@ fn a_private_connection_or_one_of_another_login_is_replaced_after_its_turn() {
 fn only_idle_connections_expire() {
     let mut server = Server::new(&[2], None);
     let ids = server.take(0, Purpose::Rows, 2);
-    server.park(ids[1], true);
+    server.park(ids[1]);
     assert_eq!(server.slots.next_expired(server.now, TURN), None);
     assert_eq!(server.slots.next_expired(server.now + TURN, TURN), Some(ids[1]));
     assert_eq!(server.slots.next_expired(server.now + TURN, TURN), None);
@@ -115,7 +197,7 @@ fn random_requests_stay_within_the_budget_and_are_all_granted() {
                 );
             }
             if !busy.is_empty() && (step >= 100 || draw(2) == 0) {
-                server.park(busy.swap_remove(draw(busy.len())), true);
+                server.park(busy.swap_remove(draw(busy.len())));
             }
             server.now += TURN;
             for (id, grant) in server.grants() {

@@ -67,7 +67,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// The value of `kind` in `[sinks.<name>.target]` that selects this sink.
     const KIND: &'static str;
 
-    /// The kind of statements that [`open`](Sink::open) and [`write`](Sink::write) run. Use
+    /// The kind of statements that [`write`](Sink::write) runs. Use
     /// [`Statements::Known`] only if all statements have a known form and the sink returns every error.
     const STATEMENTS: Statements = Statements::Foreign;
 

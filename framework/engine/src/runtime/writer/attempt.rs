@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::Statements;
 use crate::model::batch::Batch;
 use crate::model::error::{Class, Failure, SinkError};
 use crate::model::inbox::DedupePlan;
@@ -276,7 +277,10 @@ async fn open_reusing<S: Store, K: Sink<S>>(
     config: K::Config,
     topics: &BTreeSet<String>,
 ) -> Result<(S::Session, K), Failure> {
-    let mut tx = store.begin(session, K::statements_on(store)).await?;
+    // This tells the store that a custom sink may leave anything in its session.
+    let statements = if K::is_built_in_on(store) { K::statements_on(store) } else { Statements::Foreign };
+    let mut tx = store.begin(session, statements).await?;
+
     let topics: Vec<String> = topics.iter().cloned().collect();
     let opened = match before {
         Some(before) => before.open_more(config, &topics, &mut tx).await,

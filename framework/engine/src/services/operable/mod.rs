@@ -19,6 +19,7 @@ use crate::config::{Environment, OptionalFeature, SinkKind, SinkSection};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
+use crate::model::store::budget::SessionSharing;
 use crate::model::store::controls::{DeadLetterRangeSource, OperatorControls};
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, ResetTarget, StatusRow, StoreCheckReport,
@@ -110,6 +111,12 @@ pub trait OperableStore: Store + Sized {
     #[doc(hidden)]
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         Ok((self.preflight().await?, None))
+    }
+
+    /// Returns who may use the sessions of the sink that was opened on this store.
+    #[doc(hidden)]
+    fn session_sharing(&self) -> SessionSharing {
+        SessionSharing::default()
     }
 
     /// Returns the warnings and notes that `check` prints in addition to the result of `preflight`.
