@@ -6,6 +6,7 @@
 mod first_zero;
 pub(crate) mod group_metrics;
 pub(crate) mod page;
+pub(crate) mod started;
 
 use std::future::Future;
 use std::io::ErrorKind;

@@ -39,13 +39,16 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         let task = kind.task(&context.config.kafka, sink, &operator_name(), until_end);
         tasks.push(task.map_err(|failure| super::sink_error(sink, failure))?);
     }
+    let tasks = Vec::from_iter(tasks.into_iter().map(|task| task.restarts(!until_end)));
+
     let live = Arc::new(ProcessHealthAndMetrics(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
     let sinks = live.0.clone();
     let groups = context.config.sinks.iter().map(|sink| sink.group.clone());
     let scope = MonitorScope::Process(groups.zip(live.0.clone()).collect());
     let page = http::page::routes(SnapshotCollector::spawn(context, scope, PAGE_INTERVAL));
-    let serving = tokio::spawn(bound.serve(live, recorded, page, std::future::pending()));
+    let routes = page.merge(http::started::routes(sinks.clone()));
+    let serving = tokio::spawn(bound.serve(live, recorded, routes, std::future::pending()));
     let running = oncesink::run(tasks, signals::stopped(stopped));
     let ended = match until_end {
         true => {

@@ -1,4 +1,4 @@
-//! Makes Prometheus see the value 0 at its first scrape of each dead letter series.
+//! Makes Prometheus see the value 0 at its first scrape of each series that counts bad records.
 //!
 //! `increase()` needs a sample from before the rise, but the first batch of a backlog is committed long
 //! before the first scrape. The real count follows at the next scrape.
@@ -6,13 +6,16 @@
 use std::collections::HashSet;
 use std::sync::{Mutex, PoisonError};
 
-use oncesink::metrics::names::RECORDS_DEAD_LETTERED;
+use oncesink::metrics::names::{BAD_RECORDS_SKIPPED, RECORDS_DEAD_LETTERED};
+
+/// The counters whose increase fires one of the shipped alerts.
+const COUNTERS: [&str; 2] = [RECORDS_DEAD_LETTERED, BAD_RECORDS_SKIPPED];
 
 /// A header that Prometheus and compatible scrapers send. Other clients, such as curl, get the real count and
 /// do not use up the initial 0.
 pub(super) const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 
-/// Reports each dead letter series as 0 at its first scrape. It holds the series that have been scraped.
+/// Reports each series of these counters as 0 at its first scrape. It holds those that have been scraped.
 #[derive(Default)]
 pub(super) struct FirstScrapeZero(Mutex<HashSet<String>>);
 
@@ -23,7 +26,8 @@ impl FirstScrapeZero {
         for line in text.lines() {
             match line.rsplit_once(' ') {
                 Some((series, _))
-                    if series.starts_with(RECORDS_DEAD_LETTERED) && scraped.insert(series.to_owned()) =>
+                    if COUNTERS.iter().any(|name| series.starts_with(name))
+                        && scraped.insert(series.to_owned()) =>
                 {
                     shown.extend([series, " 0\n"]);
                 }

@@ -167,8 +167,13 @@ impl BrokerClients {
             wanted.contains(position) && cluster.version(position, *found) == *version
         });
         for is_uncommitted in [false, true] {
+            // The first reader may not get past a large aborted transaction in time, and would start over in
+            // each round. The second one then supplies the time of the transaction's first record.
             let is_missing = |at: &&PartitionOffset| {
-                !self.looked_up.contains_key(*at) && cluster.is_uncommitted(at) == is_uncommitted
+                let is_denied = self.times.iter().flatten().any(|times| times.is_denied(&at.0.topic));
+                !self.looked_up.contains_key(*at)
+                    && !is_denied
+                    && (is_uncommitted || !cluster.is_uncommitted(at))
             };
             let (missing, slot) =
                 (Vec::from_iter(wanted.iter().filter(is_missing).cloned()), usize::from(is_uncommitted));

@@ -8,6 +8,8 @@ use crate::Bound;
 use crate::arena::{Arena, PATIENCE};
 
 const LIMIT_MIB: f64 = 256.0;
+/// The limit in the Kubernetes manifest.
+const POD_LIMIT_MIB: f64 = 512.0;
 const SINKS: usize = 12;
 const OPTIONAL_FIELDS: usize = 39;
 
@@ -26,9 +28,12 @@ pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
     let producer = [("compression.type", "zstd"), ("linger.ms", "100"), ("batch.size", "200000")];
     kafka.fill_as(&producer, &compressed, 24, compressed_records, connect_json()).await;
     let one = peak_mib(arena, &kafka, &compressed, 24, 1, compressed_records).await;
+    let many_compressed = peak_mib(arena, &kafka, &compressed, 24, SINKS, compressed_records).await;
+
     vec![
         Bound::at_most(LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
         Bound::at_most(LIMIT_MIB, "MiB", one, "memory: one sink with a compressed backlog"),
+        Bound::at_most(POD_LIMIT_MIB, "MiB", many_compressed, format!("memory: {SINKS} compressed backlogs")),
     ]
 }
 

@@ -35,6 +35,18 @@ async fn a_compressed_backlog_is_not_decompressed_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn fixed_fetch_size_that_overflows_the_queue_is_reported_once() {
+    let mut pipeline = TestPipeline::new("memory_fixed", 1).await;
+    pipeline.kafka_lines = "fetch.max.bytes = 262144".into();
+    fill(&mut pipeline, 500, 100_000, &[("compression.type", "zstd")]).await;
+
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+
+    let warnings = lines.iter().filter(|line| line.text.contains("Set a lower fetch.max.bytes")).count();
+    assert_eq!((code, warnings), (0, 1), "{lines:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_uncompressed_backlog_is_read_with_large_fetches() {
     let mut pipeline = TestPipeline::new("memory_plain", 1).await;
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
@@ -51,20 +63,29 @@ async fn an_uncompressed_backlog_is_read_with_large_fetches() {
 async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files() {
     const SINKS: usize = 4;
     let mut pipeline = TestPipeline::new("memory_shared", 1).await;
-    fill(&mut pipeline, 300, 10_000, &[]).await;
+    fill(&mut pipeline, 20, 10_000, &[]).await;
     let TestPipeline { topic, url, brokers, .. } = &pipeline;
     let mut config = format!("kafka.brokers = '{brokers}'\nhttp.listen = '127.0.0.1:0'\n");
     for number in 0..=SINKS {
         pipeline.schema.execute(&format!("CREATE TABLE t{number} (LIKE \"{topic}\")")).await;
         config += &format!(
             "[sinks.s{number}]\ntopics = ['{topic}']\ngroup = '{topic}-{number}'\ntable.table = 't{number}'\n\
-             batch.linger = '2 s'\ntarget = {{ kind = 'postgres', url = '{url}' }}\n"
+             batch.linger = '10 s'\ntarget = {{ kind = 'postgres', url = '{url}' }}\n"
         );
     }
     config += "memory = '64 MiB'\n";
     let script = ["-c", "ulimit -Sn 64; exec \"$0\" run", env!("CARGO_BIN_EXE_oncesink")];
     let process = Launch::new("/bin/sh").file("oncesink.toml", &config).args(script).start();
-    Http::of(&process).await;
+
+    // The sinks are busy while they hold the first records.
+    let http = Http::of(&process).await;
+    http.scrape_until(PATIENCE, |scrape| {
+        let read = scrape.sum("oncesink_buffered_records", &[]) + scrape.sum("oncesink_stored_offset", &[]);
+        read >= 20.0 * (SINKS + 1) as f64
+    })
+    .await;
+    fill(&mut pipeline, 480, 10_000, &[]).await;
+
     for number in 0..=SINKS {
         pipeline.rows_reach_in(&format!("t{number}"), 300).await;
         let query = format!("SELECT count(*) FROM t{number} GROUP BY xmin::text ORDER BY 1 DESC LIMIT 1");
@@ -72,11 +93,12 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
         let largest_batch = pipeline.schema.number(&query).await;
         assert_eq!(largest_batch <= 105, number < SINKS, "sink {number}: {largest_batch} rows");
     }
-    let threads = fs::read_dir(format!("/proc/{}/task", process.pid())).unwrap().flatten();
-    let names = threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok());
-    assert_eq!(
-        names.filter(|name| name.trim() == "rdk:main").count(),
-        SINKS + 2,
-        "the consumers and a monitor"
-    );
+
+    // These are the consumers and one monitor. A lookup of the lag can add a client for a moment.
+    let clients = async || {
+        let threads = fs::read_dir(format!("/proc/{}/task", process.pid())).unwrap().flatten();
+        let names = threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok());
+        names.filter(|name| name.trim() == "rdk:main").count()
+    };
+    oncesink_test_support::eventually_within(PATIENCE, clients, |clients| *clients == SINKS + 2).await;
 }

@@ -90,6 +90,9 @@ pub enum FailureCause {
     /// A query that must return a row returned none.
     #[error("no row")]
     RowNotFound,
+    /// Starting the sink again could damage data, or disturb another process.
+    #[error("an operator must restart the sink")]
+    UnsafeToRestart,
 }
 
 impl Failure {

@@ -4,6 +4,7 @@
 mod erased;
 #[cfg(test)]
 pub(crate) mod growing_numbers;
+mod memory;
 pub mod metrics;
 pub(crate) mod supervisor;
 pub(crate) mod writer;

@@ -28,8 +28,8 @@ async fn a_restart_joins_its_group_while_no_fetch_is_answered() {
     pipeline.run_until_end().await;
     pipeline.produce(5).await;
     let network = behind_proxy(&mut pipeline);
-    // These are the fetches of the sample, of its retry and of the consumer.
-    let _held = [(); 3].map(|()| network.hold(CLIENT, ApiKey::Fetch));
+    // These are the fetches of the sample, of its retry, of the consumer and of the lookup of the lag.
+    let _held = [(); 4].map(|()| network.hold(CLIENT, ApiKey::Fetch));
     let process = pipeline.run();
     let warning = process.wait_for_line(|line| line.text.contains(SKIPPED), PATIENCE).await;
     assert!(warning.text.contains("WARN"), "{warning:?}");

@@ -71,16 +71,22 @@ async fn every_query_of_the_dashboard_has_data() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
-    let mut pipeline = TestPipeline::new("first_letter", 1).await;
-    pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
-    pipeline.produce(5).await;
-    send_bad_record(&pipeline).await;
-    let process = pipeline.run();
-    let http = Http::of(&process).await;
-    let letters = async || http.scrape().await.sum("oncesink_records_dead_lettered_total", &[]);
-    eventually_within(PATIENCE, letters, |letters| *letters == 1.0).await;
-    alerts(&Prometheus::start(&http, &path(RULES)).await, "DeadLetters").await;
+async fn a_bad_record_before_the_first_scrape_is_an_increase() {
+    for (policy, counter, alert) in [
+        ("dead-letter", "oncesink_records_dead_lettered_total", "DeadLetters"),
+        ("skip", "oncesink_bad_records_skipped_total", "BadRecordsSkipped"),
+    ] {
+        let mut pipeline = TestPipeline::new("first_letter", 1).await;
+        pipeline.sink_lines = format!("on_bad_record = '{policy}'");
+        pipeline.produce(5).await;
+        send_bad_record(&pipeline).await;
+
+        let process = pipeline.run();
+        let http = Http::of(&process).await;
+        http.scrape_until(PATIENCE, |scrape| scrape.sum(counter, &[]) == 1.0).await;
+
+        alerts(&Prometheus::start(&http, &path(RULES)).await, alert).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -144,3 +144,22 @@ async fn sqlx_execute(connection: &mut oncesink::sqlx::PgConnection, sql: &str) 
     use oncesink::sqlx::Executor;
     connection.execute(sql).await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partition_that_was_paused_before_the_start_has_an_age() {
+    let mut pipeline = TestPipeline::new("paused_age", 1).await;
+    pipeline.produce(2).await;
+    pipeline.run_until_end().await;
+    pipeline.cli("pause @ --reason test").await.done();
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(row(0, 2)).timestamp(ago(3600))]).await;
+
+    let process = pipeline.run();
+
+    scraped(&Http::of(&process).await, |scrape| {
+        let age = scrape.partition("oncesink_lag_seconds", &pipeline.topic, 0);
+        let lag = scrape.partition("oncesink_lag_records", &pipeline.topic, 0);
+        assert!(age.is_some() || lag.is_none(), "the partition has lag, but no age");
+        age >= Some(3600.0)
+    })
+    .await;
+}

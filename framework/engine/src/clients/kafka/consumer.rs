@@ -9,6 +9,7 @@
 //! for `position()`. The only seek is to the start offset itself, because only a seek makes librdkafka
 //! validate the leader epoch.
 
+use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
@@ -27,7 +28,9 @@ use super::ffi::{self, ConsumerQueue, SharedClient, WakePipe, WriterQueueReader}
 use super::login::{self, TokenStatus};
 use super::membership::{MembershipAction, MembershipInput, RebalanceState};
 use super::mirror::{self, MirrorCommitter, MirroredOffsets};
+use super::monitor::locked;
 use super::settings::ConsumerSettings;
+use super::skips::SkipDetector;
 use super::writer_queue::WriterQueue;
 use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
@@ -62,6 +65,7 @@ pub struct ConsumerHandle {
     clock: Arc<LoopHeartbeat>,
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
+    skips: Arc<SkipDetector>,
 }
 
 impl ConsumerHandle {
@@ -81,6 +85,11 @@ impl ConsumerHandle {
     /// Returns why the client has no token to log in with, if that is the case.
     pub(crate) fn lack_of_token(&self) -> Option<String> {
         self.tokens.error().map(|lack| lack.to_string())
+    }
+
+    /// Returns the partitions that have passed over aborted or compacted records since the last call.
+    pub(crate) fn take_skipping(&self) -> HashSet<TopicPartition> {
+        self.skips.take_skipping()
     }
 
     /// Blocks until the thread ends. That never happens unless it was told to stop.
@@ -158,6 +167,7 @@ pub(crate) fn start_mirrored(
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
+    let skips = Arc::clone(&client.context().skips);
     let wake = Arc::new(WakePipe::new().map_err(|error| ClientError::new(&error))?);
     let queue = ConsumerQueue::of(&client, Arc::clone(&wake))
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
@@ -183,6 +193,7 @@ pub(crate) fn start_mirrored(
         client,
         queue,
         queues,
+        fetch_size,
         wake: wakeup,
         clock: Arc::clone(&clock),
         membership,
@@ -195,15 +206,19 @@ pub(crate) fn start_mirrored(
         .name("oncesink-consumer".into())
         .spawn(move || run(consumer_thread))
         .map_err(|error| ClientError::new(&error))?;
-    Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens }, drains))
+    Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens, skips }, drains))
 }
 
-/// Connects the choice of the fetch size to a client, unless the configuration has a size.
+/// Connects the choice of the fetch size to a client, unless its size is fixed.
 fn fetch_size(settings: &ConsumerSettings, client: &SharedClient) -> Arc<Mutex<FetchSize>> {
-    let is_fixed = settings.properties.contains_key("fetch.max.bytes");
+    let is_fixed = settings.properties.contains_key("fetch.max.bytes") || !ffi::can_set_fetch_max_bytes();
+    if is_fixed {
+        return FetchSize::fixed(settings.queue_limits(), &settings.group_id);
+    }
+
     let client = Arc::downgrade(client);
     FetchSize::shared(settings.queue_limits(), move |bytes| {
-        if let Some(client) = client.upgrade().filter(|_| !is_fixed) {
+        if let Some(client) = client.upgrade() {
             tracing::debug!("fetching up to {bytes} bytes at a time");
             ffi::set_fetch_max_bytes(&client, bytes);
         }
@@ -232,6 +247,7 @@ pub(super) struct ConsumerThread {
     pub(super) queue: ConsumerQueue,
     pub(super) queues: Vec<Arc<WriterQueue>>,
     pub(super) wake: Arc<WakePipe>,
+    fetch_size: Arc<Mutex<FetchSize>>,
     clock: Arc<LoopHeartbeat>,
     membership: RebalanceState,
     seat: Option<SharedGroupMembership>,
@@ -398,6 +414,9 @@ impl ConsumerThread {
                 if let Some(committer) = &mut self.committer {
                     committer.answered(answer);
                 }
+            }
+            CallbackEvent::Skipping(bytes_per_offset) => {
+                locked(&self.fetch_size).grow_for_skipping(bytes_per_offset, Instant::now());
             }
             CallbackEvent::Panicked => {
                 // The affected partitions are unknown, so all count as lost. The next assignment starts

@@ -7,7 +7,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rdkafka::client::ClientContext;
@@ -17,6 +17,7 @@ use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::types::{RDKafkaErrorCode, RDKafkaRespErr};
 use rdkafka::{Statistics, TopicPartitionList};
 
+use super::skips::SkipDetector;
 use crate::clients::diagnose::brokers::plain;
 use crate::model::record::TopicPartition;
 
@@ -32,6 +33,8 @@ pub(super) enum CallbackEvent {
     },
     /// The result of a commit of mirrored offsets.
     Mirrored(KafkaResult<()>),
+    /// Most of the fetched data is skipped. Holds the number of bytes for each offset.
+    Skipping(usize),
     /// A callback panicked, so the state of the group is unknown.
     Panicked,
 }
@@ -42,6 +45,7 @@ pub(super) struct CallbackContext {
     notes: Mutex<VecDeque<CallbackEvent>>,
     warned: RecentWarnings,
     is_closing: AtomicBool,
+    pub(super) skips: Arc<SkipDetector>,
 }
 
 impl CallbackContext {
@@ -78,7 +82,11 @@ impl ClientContext for CallbackContext {
 
     fn stats(&self, _statistics: Statistics) {}
 
-    fn stats_raw(&self, _statistics: &[u8]) {}
+    fn stats_raw(&self, statistics: &[u8]) {
+        if let Some(bytes_per_offset) = self.skips.observe(statistics) {
+            self.note(CallbackEvent::Skipping(bytes_per_offset));
+        }
+    }
 
     fn error(&self, error: KafkaError, reason: &str) {
         // This is also called at the end of each partition, which is not an error.

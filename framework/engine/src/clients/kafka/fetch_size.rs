@@ -5,18 +5,25 @@
 //! The size therefore starts small, and follows how full the queues turn out to be. It grows only during a
 //! backlog, because only a response that was cut off shows what the size amounts to.
 //!
+//! No size that is chosen in advance suits a process with many sinks. A distant broker needs hundreds of
+//! kilobytes, while twelve highly compressed backlogs allow only tens. The compression of records that have not
+//! been produced yet is unknown, and a new client would cause a rebalance.
+//!
 //! A broker always returns at least one record batch, so no size can stall a partition.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use super::settings::FETCH_MAX;
+use super::monitor::locked;
+use super::settings::{FETCH_MAX, RECORD_OVERHEAD};
 
 const SIZE_MIN: usize = 8192;
 /// The first response fits into a queue if its records are compressed by up to this factor.
 const INITIAL_COMPRESSION: usize = 64;
 /// It takes at least this many responses to fill a queue, so that its partitions take turns.
 const RESPONSES_PER_QUEUE: usize = 3;
+/// The size grows fourfold while a queue holds at most this fraction of its limit.
+const GROWS_FAST_BELOW: f64 = 0.125;
 /// The size can double while a queue holds at most this multiple of its limit.
 const GROWS_BELOW: f64 = 1.25;
 const SHRINKS_ABOVE: f64 = 2.0 * GROWS_BELOW;
@@ -27,6 +34,9 @@ const CAUTIOUS_GROWTH_EVERY: Duration = Duration::from_secs(10);
 const BACKLOG_REMEMBERED: Duration = Duration::from_secs(30);
 const FULL_REMEMBERED: Duration = Duration::from_secs(5);
 
+/// With a fixed size, a queue that exceeds its limit by this much causes a warning.
+const WARNS_ABOVE_BYTES: usize = 32 << 20;
+
 /// The limits at which librdkafka stops fetching for a queue.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct QueueLimits {
@@ -34,12 +44,28 @@ pub(super) struct QueueLimits {
     pub(super) value_bytes: usize,
 }
 
+impl QueueLimits {
+    /// Returns how full a queue with these items is. A fill of 1 is a queue at its limit.
+    fn fill(self, round: &Round) -> f64 {
+        f64::max(
+            round.records as f64 / self.records as f64,
+            round.value_bytes as f64 / self.value_bytes as f64,
+        )
+    }
+
+    fn largest_fetch(self) -> usize {
+        (self.value_bytes / RESPONSES_PER_QUEUE).clamp(SIZE_MIN, FETCH_MAX as usize)
+    }
+}
+
 /// The fetch size of one consumer, which all its writers adjust.
 pub(super) struct FetchSize {
+    /// What a queue may hold. It exceeds librdkafka's limits while the sink uses the memory of idle sinks.
     limits: QueueLimits,
     bytes: usize,
     initial: usize,
-    largest: usize,
+    /// The consumer group of a client with a fixed size, until the warning about its memory has been logged.
+    group_to_warn: Option<String>,
     next_growth: Option<Instant>,
     last_backlog: Option<Instant>,
     apply: Box<dyn Fn(usize) + Send>,
@@ -54,22 +80,47 @@ impl std::fmt::Debug for FetchSize {
 impl FetchSize {
     /// Calls `apply` with the initial size now, and later with each new size.
     pub(super) fn shared(limits: QueueLimits, apply: impl Fn(usize) + Send + 'static) -> Arc<Mutex<Self>> {
-        let largest = (limits.value_bytes / RESPONSES_PER_QUEUE).clamp(SIZE_MIN, FETCH_MAX as usize);
-        let initial = (limits.value_bytes / INITIAL_COMPRESSION).clamp(SIZE_MIN, largest);
+        let initial = (limits.value_bytes / INITIAL_COMPRESSION).clamp(SIZE_MIN, limits.largest_fetch());
         apply(initial);
         Arc::new(Mutex::new(Self {
             limits,
             bytes: initial,
             initial,
-            largest,
+            group_to_warn: None,
             next_growth: None,
             last_backlog: None,
             apply: Box::new(apply),
         }))
     }
 
+    /// Returns a size that is never applied. It only warns if the client's own size is far too large.
+    pub(super) fn fixed(limits: QueueLimits, group: &str) -> Arc<Mutex<Self>> {
+        let size = Self::shared(limits, drop);
+        locked(&size).group_to_warn = Some(group.to_owned());
+        size
+    }
+
+    /// Makes the fetches large while their records are skipped. If the next records are committed, a response
+    /// has about as many as fit into a queue.
+    pub(super) fn grow_for_skipping(&mut self, bytes_per_offset: usize, now: Instant) {
+        self.last_backlog = Some(now);
+        self.grow_to(bytes_per_offset.saturating_mul(self.limits.records), now);
+    }
+
+    fn warn_about_overflow(&mut self, queued_bytes: usize) {
+        if queued_bytes > self.limits.value_bytes + WARNS_ABOVE_BYTES
+            && let Some(group) = self.group_to_warn.take()
+        {
+            tracing::warn!(
+                "group {group}: fetched records took {} MiB after decompression, which is far more than the \
+                 sink's share of memory. Set a lower fetch.max.bytes in [kafka]",
+                queued_bytes >> 20
+            );
+        }
+    }
+
     fn set(&mut self, bytes: usize) {
-        let bytes = bytes.clamp(SIZE_MIN, self.largest);
+        let bytes = bytes.clamp(SIZE_MIN, self.limits.largest_fetch());
         if std::mem::replace(&mut self.bytes, bytes) != bytes {
             (self.apply)(bytes);
         }
@@ -103,10 +154,11 @@ struct Round {
     value_bytes: usize,
 }
 
-/// The rounds since the last decision about growth. A fill of 1 is a queue at its limit.
+/// The rounds since the last decision about growth.
 #[derive(Debug, Default)]
 struct RecentRounds {
-    total_fill: f64,
+    /// Whether the last of them may be a response that was cut off, although a larger one is allowed.
+    may_grow: bool,
     highest_fill: f64,
     most_records: usize,
     /// The fetch size that applied while the last of them arrived.
@@ -117,8 +169,13 @@ struct RecentRounds {
 #[derive(Debug)]
 pub(super) struct QueueMeter {
     size: Arc<Mutex<FetchSize>>,
+    /// The limits that librdkafka enforces.
+    native_limits: QueueLimits,
+    /// What the queue may hold at present.
     limits: QueueLimits,
     round: Round,
+    /// How many full queues have been polled since overdue partitions could last get a turn.
+    fill_since_turn: f64,
     recent: RecentRounds,
     /// The fetch sizes that applied while the current round arrived, and while the next one arrives.
     current_fetch_bytes: usize,
@@ -131,13 +188,29 @@ impl QueueMeter {
         let FetchSize { limits, bytes, .. } = *locked(size);
         Self {
             size: Arc::clone(size),
+            native_limits: limits,
             limits,
             round: Round::default(),
+            fill_since_turn: 0.0,
             recent: RecentRounds::default(),
             current_fetch_bytes: bytes,
             next_fetch_bytes: bytes,
             last_full: None,
         }
+    }
+
+    /// Lets responses fill the queue up to this many bytes, even if librdkafka stops fetching earlier.
+    pub(super) fn allow(&mut self, value_bytes: usize) {
+        let value_bytes = value_bytes.max(self.native_limits.value_bytes);
+        self.limits = QueueLimits {
+            value_bytes,
+            records: self.native_limits.records.max(value_bytes / RECORD_OVERHEAD as usize),
+        };
+
+        let mut size = locked(&self.size);
+        size.limits = self.limits;
+        let bytes = size.bytes;
+        size.set(bytes);
     }
 
     /// Counts an item that was polled. `waiting` returns the number of items that are still in the queue.
@@ -154,25 +227,27 @@ impl QueueMeter {
 
     /// Ends the current round. Call it when the queue is empty, because a poll skips outdated items.
     pub(super) fn end_round(&mut self, now: Instant) {
-        let Round { records, value_bytes, .. } = std::mem::take(&mut self.round);
-        if records == 0 {
+        let round = std::mem::take(&mut self.round);
+        if round.records == 0 {
             return;
         }
-        let fill = f64::max(
-            records as f64 / self.limits.records as f64,
-            value_bytes as f64 / self.limits.value_bytes as f64,
-        );
-        if fill >= 1.0 {
+
+        if self.native_limits.fill(&round) >= 1.0 {
             self.last_full = Some(now);
         }
+        let fill = self.limits.fill(&round);
+        self.fill_since_turn += fill;
+
+        let mut size = locked(&self.size);
         self.recent = RecentRounds {
-            total_fill: self.recent.total_fill + fill,
+            may_grow: size.bytes < self.limits.largest_fetch()
+                && 2 * round.value_bytes >= self.current_fetch_bytes,
             highest_fill: self.recent.highest_fill.max(fill),
-            most_records: self.recent.most_records.max(records),
+            most_records: self.recent.most_records.max(round.records),
             fetch_bytes: self.current_fetch_bytes,
         };
-        let mut size = locked(&self.size);
         if fill > SHRINKS_ABOVE {
+            size.warn_about_overflow(round.value_bytes);
             size.shrink_to((self.current_fetch_bytes as f64 / fill) as usize, now);
         }
         self.current_fetch_bytes = std::mem::replace(&mut self.next_fetch_bytes, size.bytes);
@@ -180,10 +255,19 @@ impl QueueMeter {
 
     /// Returns whether enough records have passed for [`Self::decide_growth`].
     pub(super) fn is_decision_due(&self) -> bool {
-        self.recent.total_fill >= 1.0
+        self.recent.may_grow || self.fill_since_turn >= 1.0
     }
 
-    /// Doubles the fetch size if there is a backlog and the queue has room. `unfetched` is the number of
+    /// Returns true once for each full queue that has been polled.
+    pub(super) fn take_turn(&mut self) -> bool {
+        let is_due = self.fill_since_turn >= 1.0;
+        if is_due {
+            self.fill_since_turn = 0.0;
+        }
+        is_due
+    }
+
+    /// Increases the fetch size if there is a backlog and the queue has room. `unfetched` is the number of
     /// offsets that are still at the brokers, in all partitions of the writer.
     pub(super) fn decide_growth(&mut self, unfetched: usize, now: Instant) {
         let recent = std::mem::take(&mut self.recent);
@@ -194,7 +278,9 @@ impl QueueMeter {
         }
         size.last_backlog = Some(now);
         if recent.highest_fill <= GROWS_BELOW {
-            size.grow_to(2 * recent.fetch_bytes, now);
+            let has_overflowed = size.next_growth.is_some();
+            let factor = if recent.highest_fill <= GROWS_FAST_BELOW && !has_overflowed { 4 } else { 2 };
+            size.grow_to(factor * recent.fetch_bytes, now);
         }
     }
 
@@ -202,10 +288,6 @@ impl QueueMeter {
     pub(super) fn was_full(&self, now: Instant) -> bool {
         self.last_full.is_some_and(|last| now < last + FULL_REMEMBERED)
     }
-}
-
-fn locked(size: &Mutex<FetchSize>) -> MutexGuard<'_, FetchSize> {
-    size.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -230,6 +312,7 @@ mod tests {
         }
         meter.end_round(now);
         if meter.is_decision_due() {
+            meter.take_turn();
             meter.decide_growth(unfetched, now);
         }
     }
@@ -261,6 +344,22 @@ mod tests {
             let largest = read_backlog(&mut meter(), compression, Instant::now());
             assert!(largest as f64 <= SHRINKS_ABOVE * LIMITS.value_bytes as f64, "{compression}: {largest}");
         }
+    }
+
+    #[test]
+    fn small_queue_gets_large_fetches_within_a_few_responses_while_memory_is_free() {
+        let small = QueueLimits { records: 1000, value_bytes: 120_000 };
+        let mut meter = QueueMeter::new(&FetchSize::shared(small, drop));
+
+        meter.allow(LIMITS.value_bytes);
+        for _ in 0..12 {
+            let bytes = size(&meter).max(RECORD);
+            receive(&mut meter, bytes, usize::MAX, Instant::now());
+        }
+        assert_eq!(size(&meter), FETCH_MAX as usize);
+
+        meter.allow(small.value_bytes);
+        assert_eq!(size(&meter), small.largest_fetch());
     }
 
     #[test]

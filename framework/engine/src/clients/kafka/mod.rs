@@ -33,6 +33,7 @@ mod close;
 mod fetch_size;
 pub(crate) mod ffi;
 pub(crate) mod refusal;
+mod skips;
 mod turns;
 pub(crate) mod watchdog;
 mod writer_queue;

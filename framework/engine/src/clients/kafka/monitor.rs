@@ -20,6 +20,7 @@ mod read_back;
 mod reader;
 mod record_times;
 mod sample;
+mod shared_request;
 mod topics;
 mod writing;
 
@@ -42,12 +43,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use self::client::{MonitorClient, MonitorState, client_of, config, create};
+use self::shared_request::SharedRequest;
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError};
 use super::last_timeout::LastTimeout;
 use super::login::TokenError;
 use super::watchdog::Activity;
 use super::{ErrorCode, SecretsFingerprint};
+use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
 use crate::util::secret::Secret;
 
@@ -61,6 +64,36 @@ static SHARED: Mutex<Vec<SharedMonitor>> = Mutex::new(Vec::new());
 struct SharedMonitor {
     properties: BTreeMap<String, Secret>,
     state: Weak<MonitorState>,
+}
+
+/// The requests that the sinks of a process make together. Polls are merged separately, so that a claim never
+/// waits for the turn of a poll.
+struct SharedRequests {
+    cluster: SharedRequest<(), ClusterFacts>,
+    all_topics: SharedRequest<(), Arc<Vec<(String, i32)>>>,
+    topics: SharedRequest<Arc<str>, TopicFacts>,
+    polled_topics: SharedRequest<Arc<str>, TopicFacts>,
+    ends: SharedRequest<TopicPartition, Result<PartitionBounds, String>>,
+    polled_ends: SharedRequest<TopicPartition, Result<PartitionBounds, String>>,
+    /// librdkafka lists one consumer group at a time, so these requests can only take turns.
+    group_turn: tokio::sync::Mutex<()>,
+}
+
+impl SharedRequests {
+    fn new() -> Self {
+        /// The sinks begin their polls at the same moment, and join within this time.
+        const POLL_LINGER: Duration = Duration::from_millis(5);
+
+        Self {
+            cluster: SharedRequest::new(Duration::ZERO, |_| false),
+            all_topics: SharedRequest::new(Duration::ZERO, |_| false),
+            topics: SharedRequest::new(Duration::ZERO, |_| false),
+            polled_topics: SharedRequest::new(POLL_LINGER, |_| false),
+            ends: SharedRequest::new(Duration::ZERO, Result::is_err),
+            polled_ends: SharedRequest::new(POLL_LINGER, Result::is_err),
+            group_turn: tokio::sync::Mutex::default(),
+        }
+    }
 }
 
 /// The error of a metadata request.
@@ -177,6 +210,7 @@ impl Monitor {
             client,
             watchdog: Mutex::default(),
             forbidden: Mutex::default(),
+            requests: SharedRequests::new(),
             last_timeout,
         })))
     }
@@ -204,8 +238,11 @@ impl Monitor {
     /// # Errors
     /// Fails if the brokers do not answer.
     pub async fn cluster(&self) -> Result<ClusterFacts, MonitorError> {
-        let (id, brokers) = self.ask(|client| ffi::describe_cluster(client, TIMEOUT)).await?;
-        Ok(ClusterFacts { id, brokers: brokers.len() })
+        let describe = |_| async {
+            let (id, brokers) = self.ask(|client| ffi::describe_cluster(client, TIMEOUT)).await?;
+            Ok(vec![ClusterFacts { id, brokers: brokers.len() }])
+        };
+        Ok(self.0.requests.cluster.get(&[()], describe).await?.remove(0))
     }
 
     async fn ask<T: Send + 'static>(

@@ -10,6 +10,8 @@ use std::time::Duration;
 use rdkafka::ClientConfig;
 
 use super::fetch_size::QueueLimits;
+use super::ffi;
+use super::skips::STATISTICS_INTERVAL;
 use crate::model::settings::GroupProtocol;
 
 /// Properties that the framework sets itself; a configuration must not name them.
@@ -92,11 +94,14 @@ const FETCH_SHARE_MIN: usize = 262_144;
 /// The maximum size of a fetch response. It is small, because a response can exceed the queue's limit by its
 /// whole size. A running sink [chooses](super::fetch_size) a size up to this one.
 pub(super) const FETCH_MAX: u64 = 1_048_576;
+/// The size of a fetch response with a version of librdkafka in which it cannot be changed later.
+const FETCH_FIXED: u64 = 262_144;
 /// The largest queue size that librdkafka accepts.
 pub(crate) const QUEUE_KILOBYTES_MAX: u32 = 2_097_151;
 /// The approximate number of bytes of librdkafka's overhead per record.
-const RECORD_OVERHEAD: u64 = 400;
+pub(super) const RECORD_OVERHEAD: u64 = 400;
 const MESSAGE_MAX_DEFAULT: u64 = 1_000_000;
+const MESSAGE_MAX_LOWEST: u64 = 1000;
 /// The time without a response after which a connection is closed, in milliseconds, as in the Java clients.
 /// librdkafka's default is a minute. A broker's partitions stall for that long when a connection is dropped
 /// silently, for example by a firewall.
@@ -149,11 +154,13 @@ impl ConsumerSettings {
         }
         self.set_forced(&mut config);
         self.set_group(&mut config);
+        fit_message_size(&mut config);
         config
     }
 
     fn set_defaults(&self, config: &mut ClientConfig) {
-        let fetch_max = FETCH_MAX.max(self.number("message.max.bytes", MESSAGE_MAX_DEFAULT));
+        let fetch_max = if ffi::can_set_fetch_max_bytes() { FETCH_MAX } else { FETCH_FIXED };
+        let fetch_max = fetch_max.max(self.number("message.max.bytes", 0));
         config
             .set("client.id", CLIENT_ID)
             .set("socket.timeout.ms", ANSWER_MAX.to_string())
@@ -209,6 +216,12 @@ impl ConsumerSettings {
         self.partitions_per_writer.clamp(FETCH_WAIT_MIN, FETCH_WAIT_MAX)
     }
 
+    /// Returns how often librdkafka reports its fetch positions. The cost of a report grows with the number
+    /// of partitions.
+    pub(crate) fn statistics_interval(&self) -> Duration {
+        Duration::from_millis(self.partitions_per_writer.saturating_mul(50).clamp(1000, 10_000) as u64)
+    }
+
     /// Returns `max.poll.interval.ms`. With the classic protocol, librdkafka requires it to be at least the
     /// session timeout.
     pub(crate) fn poll_interval(&self) -> Duration {
@@ -226,6 +239,7 @@ impl ConsumerSettings {
             .set("isolation.level", "read_committed")
             .set("enable.partition.eof", "true")
             .set("check.crcs", "true")
+            .set(STATISTICS_INTERVAL, self.statistics_interval().as_millis().to_string())
             .set("allow.auto.create.topics", "false")
             .set("max.poll.interval.ms", self.poll_interval().as_millis().to_string())
             .set("queued.max.messages.kbytes", self.queue_kilobytes.to_string());
@@ -260,6 +274,18 @@ impl ConsumerSettings {
                 config.set("group.protocol", "consumer");
             }
         }
+    }
+}
+
+/// Lowers a consumer's `message.max.bytes` to its `fetch.max.bytes`, as librdkafka requires. That does not
+/// limit the size of the records that it can read.
+pub(super) fn fit_message_size(config: &mut ClientConfig) {
+    let number = |key| config.get(key).and_then(|value| value.parse::<u64>().ok());
+    let Some(fetch_max) = number("fetch.max.bytes") else { return };
+
+    if fetch_max < number("message.max.bytes").unwrap_or(MESSAGE_MAX_DEFAULT) {
+        let size = fetch_max.max(MESSAGE_MAX_LOWEST).to_string();
+        config.set("message.max.bytes", &size).set("fetch.max.bytes", size);
     }
 }
 

@@ -63,12 +63,12 @@ impl WriterQueue {
     }
 
     /// Begins a turn if partitions are overdue, and returns the number of offsets that have not been fetched.
-    /// A turn ignores the queue's limit, so call this at most once for each full queue that was drained.
-    pub(super) fn review_backlog(&self, now: Instant) -> usize {
+    /// A turn ignores the queue's limit, so allow one at most once for each full queue that was drained.
+    pub(super) fn review_backlog(&self, may_begin_turn: bool, now: Instant) -> usize {
         let mut state = self.state();
         let unpolled = state.partitions.update(|place| self.main.progress(place), now);
         let places: Vec<TopicPartition> = state.partitions.overdue().cloned().collect();
-        if state.turn.is_none() && !places.is_empty() {
+        if may_begin_turn && state.turn.is_none() && !places.is_empty() {
             self.side.forward_to(None);
             for place in &places {
                 self.side.receive(place);

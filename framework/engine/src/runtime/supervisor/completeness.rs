@@ -17,7 +17,8 @@ use crate::model::store::{Mark, Store};
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::runtime::supervisor::watch::SharedWatchList;
 
-const EVERY: Duration = Duration::from_secs(3);
+/// The pause after a round. The next one begins with the following poll, so rounds are 3 s apart.
+const EVERY: Duration = Duration::from_millis(2500);
 /// The timeout of one round. A round that hangs is abandoned, and the next one tries again.
 const ROUND_MAX: Duration = Duration::from_secs(10);
 /// A warning is logged once the rounds have failed for this long.
@@ -52,6 +53,7 @@ impl CompletenessTracker {
         let (mut last, mut told) = (Instant::now(), false);
         loop {
             watch_list.next_query(EVERY).await;
+            super::watch::next_poll().await;
             let ours = watch_list.get().places;
             let first = ours.keys().filter(|place| place.partition == 0);
             let topics: Vec<Arc<str>> = first.map(|place| Arc::clone(&place.topic)).collect();
@@ -113,7 +115,7 @@ impl CompletenessTracker {
     /// yet.
     async fn with_ends(&self, marks: Vec<Mark>) -> Result<Vec<Mark>, Failure> {
         let places: Vec<TopicPartition> = marks.iter().flat_map(Mark::places).collect();
-        let mut told = self.monitor.ends(&places).await.map_err(from_kafka)?.into_iter();
+        let mut told = self.monitor.poll_ends(&places).await.map_err(from_kafka)?.into_iter();
         let whole = marks.into_iter().filter_map(|mark| {
             let of_topic = told.by_ref().take(mark.ends.len()).flatten();
             let ends: Vec<i64> = of_topic.map(|ends| ends.high_watermark).collect();

@@ -123,7 +123,7 @@ impl<S: Store> ForeignMemberWatcher<S> {
             !is_trusted && !is_ourselves && !member.places.is_empty()
         });
         let places = Vec::from_iter(members.iter().flat_map(|member| member.places.clone()));
-        let ends = places.iter().cloned().zip(self.monitor.ends(&places).await.ok()?);
+        let ends = places.iter().cloned().zip(self.monitor.poll_ends(&places).await.ok()?);
         let ends: HashMap<_, _> = ends.map(|(place, ends)| (place, ends.ok())).collect();
         self.observe_rows(observed, &ends).await?;
 

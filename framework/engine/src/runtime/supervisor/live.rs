@@ -11,6 +11,7 @@ use crate::clients::kafka::PartitionBounds;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::runtime::metrics::{LiveMetricsSource, PartitionMetrics, SinkMetrics};
+use crate::runtime::supervisor::lag_ages::WaitingRecord;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
 use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
@@ -30,14 +31,6 @@ pub(crate) struct PartitionView {
     pub(crate) ends: Option<(Option<i64>, PartitionBounds)>,
 }
 
-impl PartitionView {
-    /// Returns the offset of an open Kafka transaction, if all records before it are stored.
-    pub(crate) fn held_back_at(&self) -> Option<i64> {
-        let (_, ends) = self.ends?;
-        self.stored.filter(|stored| *stored == ends.last_stable && *stored < ends.high_watermark)
-    }
-}
-
 /// The fence and stored offset of a partition that is running in this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RunningPartition {
@@ -54,8 +47,8 @@ pub struct LiveSink {
     /// The number of topics that the sink reads.
     topics: AtomicUsize,
     buffered: Mutex<Vec<SharedBufferedRecords>>,
-    /// The first record of each open Kafka transaction that holds back a partition.
-    held_back: Mutex<HashMap<TopicPartition, FirstRecordTime>>,
+    /// The first record that is not stored, for each partition with lag.
+    waiting_records: Mutex<HashMap<TopicPartition, WaitingRecord>>,
     /// The last fence that this process had for each partition, including those that were revoked since.
     own_fences: Mutex<HashMap<TopicPartition, Fence>>,
     /// The supervisor's last heartbeat. It is `None` before the start, between two clients and after the end.
@@ -68,6 +61,8 @@ pub struct LiveSink {
     goal: Mutex<BTreeMap<TopicPartition, i64>>,
     /// The events that a relay last counted in its outbox.
     waiting_events: Mutex<Option<u64>>,
+    /// Whether the sink has passed its startup checks, and has not failed since.
+    started: AtomicBool,
     joined: AtomicBool,
     ended: AtomicBool,
     /// Whether the future that ran the sink was dropped or has panicked.
@@ -93,13 +88,14 @@ impl LiveSink {
             stall_table: Mutex::default(),
             topics: AtomicUsize::new(0),
             buffered: Mutex::default(),
-            held_back: Mutex::default(),
+            waiting_records: Mutex::default(),
             own_fences: Mutex::default(),
             heartbeat: Mutex::new(None),
             stored: Mutex::new(None),
             processed: AtomicU64::new(0),
             goal: Mutex::default(),
             waiting_events: Mutex::default(),
+            started: AtomicBool::new(false),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             abandoned: AtomicBool::new(false),
@@ -135,8 +131,8 @@ impl LiveSink {
         *self.buffered.lock().unwrap_or_else(PoisonError::into_inner) = buffered;
     }
 
-    pub(crate) fn set_held_back(&self, held_back: HashMap<TopicPartition, FirstRecordTime>) {
-        *self.held_back.lock().unwrap_or_else(PoisonError::into_inner) = held_back;
+    pub(super) fn waiting_records(&self) -> MutexGuard<'_, HashMap<TopicPartition, WaitingRecord>> {
+        self.waiting_records.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn own_fences(&self) -> MutexGuard<'_, HashMap<TopicPartition, Fence>> {
@@ -188,6 +184,26 @@ impl LiveSink {
     pub(crate) fn clear_heartbeat(&self) {
         self.held.send_replace(None);
         *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// Records that the sink has passed its startup checks, and clears an earlier failure.
+    pub(crate) fn set_started(&self) {
+        self.started.store(true, Ordering::Relaxed);
+        self.clear_stall(&StallScope::Sink, StallCause::Ended);
+    }
+
+    /// Checks that the sink has passed its startup checks, and has not failed since.
+    ///
+    /// # Errors
+    /// Returns the reason.
+    #[doc(hidden)]
+    pub fn started(&self) -> Result<(), String> {
+        if self.started.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+
+        let reasons = self.stall_lines_at(Instant::now());
+        Err(if reasons.is_empty() { format!("{}: starting", self.name) } else { reasons.join("\n") })
     }
 
     pub(crate) fn set_joined(&self, joined: bool) {
@@ -267,6 +283,8 @@ impl LiveSink {
             }
             SinkOutcome::Refused(failure) | SinkOutcome::Fatal(failure) => format!("ended: {failure}"),
         };
+        self.started.store(false, Ordering::Relaxed);
+        self.set_joined(false);
         stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
 
@@ -281,7 +299,7 @@ impl LiveSink {
     }
 
     /// Returns the number of a partition's buffered records, and its first record that is not stored yet.
-    fn held(&self, place: &TopicPartition, stored: Option<i64>) -> (u64, Option<FirstRecordTime>) {
+    pub(super) fn held(&self, place: &TopicPartition, stored: Option<i64>) -> (u64, Option<FirstRecordTime>) {
         let lanes = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
         let mut held = (0, None);
         for lane in lanes.iter() {
@@ -296,8 +314,8 @@ impl LiveSink {
 
     fn series(&self, place: &TopicPartition, shown: &PartitionView) -> PartitionMetrics {
         let (buffered_records, first) = self.held(place, shown.stored);
-        let held_back = self.held_back.lock().unwrap_or_else(PoisonError::into_inner).get(place).copied();
-        let first = first.or(held_back.filter(|first| Some(first.from) == shown.held_back_at()));
+        let since = first.and_then(|first| first.timestamp);
+        let since = since.or_else(|| self.waiting_records().get(place)?.since(shown.stored?));
         let ends = shown.ends.map(|(_, ends)| ends);
         let before = |end: fn(&PartitionBounds) -> i64| {
             shown.ends.and_then(|(stored, ends)| Some((end(&ends) - stored?).max(0)))
@@ -308,7 +326,7 @@ impl LiveSink {
             partition: place.partition,
             lag_records: before(|ends| ends.high_watermark),
             lag_readable_records: before(|ends| ends.last_stable),
-            lag_seconds: lag_seconds(shown, first, now()),
+            lag_seconds: lag_seconds(shown, since, now()),
             stored_offset: shown.stored,
             high_watermark: ends.map(|ends| ends.high_watermark),
             last_stable_offset: ends.map(|ends| ends.last_stable),
@@ -344,13 +362,12 @@ impl LiveSink {
     }
 }
 
-/// Returns the age of the first record that is not stored, or 0 if everything readable is stored. Otherwise
-/// the lag is unknown, and it is never estimated. `now` is in milliseconds since the Unix epoch.
-fn lag_seconds(shown: &PartitionView, first: Option<FirstRecordTime>, now: i64) -> Option<f64> {
-    match (first, shown.stored, shown.ends) {
-        (Some(first), ..) => first.timestamp.map(|then| now.saturating_sub(then).max(0) as f64 / 1000.0),
-        (None, Some(stored), Some((_, ends))) if stored >= ends.last_stable => Some(0.0),
-        _ => None,
+/// Returns the age of the first record that is not stored. It is 0 if there is no lag, or if the lag has only
+/// just been seen. The times are in milliseconds since the Unix epoch.
+fn lag_seconds(shown: &PartitionView, since: Option<i64>, now: i64) -> Option<f64> {
+    match since {
+        Some(since) => Some(now.saturating_sub(since).max(0) as f64 / 1000.0),
+        None => shown.stored.and(shown.ends).map(|_| 0.0),
     }
 }
 

@@ -29,10 +29,11 @@ use tokio::sync::watch::Receiver;
 
 use crate::clients::kafka::{self, ClaimNumber, ConsumerCommand, ConsumerHandle, FatalErrorKind, TopicState};
 use crate::config::SinkConfig;
-use crate::model::error::{BadRecord, Failure};
+use crate::model::error::{BadRecord, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Claimed, EventRow, Fence, Row, Store};
+use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit;
 use crate::runtime::supervisor::claimer::{
     AGAIN_AFTER, ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits,
@@ -76,6 +77,7 @@ const TICK: Duration = Duration::from_millis(250);
 /// Runs a sink until it ends. A Kafka client that dies is replaced after a back-off.
 pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     settings: SinkConfig,
+    share: Option<Arc<MemoryShare>>,
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     live: Arc<LiveSink>,
@@ -87,11 +89,20 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             Ok(checked) => checked,
             Err(ended) => return ended,
         };
+    live.set_started();
+
     let mut attempts = 0;
     loop {
         let began = Instant::now();
-        let session =
-            Supervisor::<S>::start::<K>(&settings, &store, &config, &live, &checked, shutdown.clone());
+        let session = Supervisor::<S>::start::<K>(
+            &settings,
+            share.as_ref(),
+            &store,
+            &config,
+            &live,
+            &checked,
+            shutdown.clone(),
+        );
         let session_end = match session {
             Ok(session) => session.run().await,
             // These settings have created a client before, so the failure is temporary, such as a secret that

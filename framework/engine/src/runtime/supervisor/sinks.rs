@@ -17,13 +17,17 @@ use crate::model::settings::{BadRecordsMax, SinkSettings};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
+use crate::runtime::memory::{MemoryShare, PROCESS_BUDGET};
 use crate::runtime::metrics::GaugeRecorder;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::memory::MemoryShare;
+use crate::runtime::supervisor::restarts::{ActiveSink, run_with_restarts};
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
 
 type SinkFuture = Pin<Box<dyn Future<Output = SinkOutcome> + Send>>;
+/// Starts a sink with its settings, its share of the memory and its shutdown signal.
+type SinkStarter =
+    Box<dyn FnMut(SinkConfig, Option<Arc<MemoryShare>>, watch::Receiver<bool>) -> SinkFuture + Send>;
 
 /// How a sink ended.
 #[derive(Debug)]
@@ -68,7 +72,8 @@ pub struct SinkTask {
     live: Arc<LiveSink>,
     settings: SinkConfig,
     records_gauges: bool,
-    start: Box<dyn FnOnce(SinkConfig, watch::Receiver<bool>) -> SinkFuture + Send>,
+    restarts: bool,
+    start: SinkStarter,
 }
 
 impl SinkTask {
@@ -90,10 +95,17 @@ impl SinkTask {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
-        let start = Box::new(move |settings, shutdown| -> SinkFuture {
-            Box::pin(supervise::<_, ErasedSink>(settings, store, config, shared, shutdown))
+        let start = Box::new(move |settings, share, shutdown| -> SinkFuture {
+            Box::pin(supervise::<_, ErasedSink>(
+                settings,
+                share,
+                store.clone(),
+                config.clone(),
+                shared.clone(),
+                shutdown,
+            ))
         });
-        Self { name, live, settings, records_gauges: false, start }
+        Self { name, live, settings, records_gauges: false, restarts: false, start }
     }
 
     /// Creates the task for a sink of a configuration file, with every setting of its section. The
@@ -186,6 +198,14 @@ impl SinkTask {
         self
     }
 
+    /// Sets whether the sink starts again after a failure, for as long as another sink is running.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn restarts(mut self, restarts: bool) -> Self {
+        self.restarts = restarts;
+        self
+    }
+
     /// Lets the sink follow `resume --dead-letter`.
     #[doc(hidden)]
     #[must_use]
@@ -207,12 +227,12 @@ impl SinkTask {
     /// the shutdown signal.
     pub(crate) fn within<F: Future<Output = SinkOutcome> + Send + 'static>(
         self,
-        outer: impl FnOnce(SinkFuture, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
+        outer: impl Fn(SinkFuture, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
     ) -> Self {
-        let inner = self.start;
-        let start = Box::new(move |settings, shutdown| -> SinkFuture {
+        let mut inner = self.start;
+        let start = Box::new(move |settings, share, shutdown| -> SinkFuture {
             let (stop, stopped) = watch::channel(false);
-            Box::pin(outer(inner(settings, stopped), stop, shutdown))
+            Box::pin(outer(inner(settings, share, stopped), stop, shutdown))
         });
         Self { start, ..self }
     }
@@ -271,17 +291,31 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
     let (stop, stopped) = watch::channel(false);
     let mut running =
         RunningSinks { tasks: JoinSet::new(), unfinished: sinks.iter().map(SinkTask::live).collect(), stop };
-    // All sinks are counted before the first one takes its share.
-    let shares = Vec::from_iter(sinks.iter().map(|sink| MemoryShare::register(&sink.settings)));
-    for (SinkTask { name, live, settings, records_gauges, start }, share) in sinks.into_iter().zip(shares) {
-        let ended = start(settings, stopped.clone());
+
+    // All sinks are counted before the first one starts.
+    let active_sinks = watch::Sender::new(0);
+    let count =
+        |sink: SinkTask| (PROCESS_BUDGET.register(&sink.settings), ActiveSink::new(&active_sinks), sink);
+    for (share, active, sink) in Vec::from_iter(sinks.into_iter().map(count)) {
+        let SinkTask { name, live, settings, records_gauges, restarts, mut start } = sink;
+        let shutdown = stopped.clone();
+        let mut start = move || start(settings.clone(), share.clone(), shutdown.clone());
+        let ended: SinkFuture = if restarts {
+            Box::pin(run_with_restarts(Arc::clone(&name), Arc::clone(&live), active, stopped.clone(), start))
+        } else {
+            let ended = start();
+            Box::pin(async move {
+                let _active = active;
+                ended.await
+            })
+        };
+
         let task = async move {
             let mut gauges = records_gauges.then(|| GaugeRecorder::new(live.clone()));
             let ended = match &mut gauges {
                 Some(gauges) => gauges.record_during(ended).await,
                 None => ended.await,
             };
-            drop(share);
             live.end(&ended);
             gauges.iter_mut().for_each(GaugeRecorder::record);
             (name, live, ended)
@@ -296,12 +330,12 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
             next = running.tasks.join_next() => match next {
                 Some(Ok((name, live, ended))) => {
                     running.unfinished.retain(|other| !Arc::ptr_eq(other, &live));
-                    log_end(&name, &ended, running.tasks.len());
+                    log_end(&name, &ended, *active_sinks.borrow());
                     results.push((name, ended));
                 }
                 Some(Err(error)) => {
                     let ended = SinkOutcome::Fatal(Failure::fatal(format!("a sink's task ended: {error}")));
-                    log_end("a sink", &ended, running.tasks.len());
+                    log_end("a sink", &ended, *active_sinks.borrow());
                     results.push(("".into(), ended));
                 }
                 None => return results,

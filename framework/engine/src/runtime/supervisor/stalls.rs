@@ -304,7 +304,11 @@ impl StallTable {
 
     /// Returns the lasting stalls, starting with those of the whole sink.
     pub(crate) fn lasting(&self, now: Instant) -> impl Iterator<Item = (&StallScope, StallCause, &str)> {
-        let lasting = self.stalls.iter().filter(move |(_, stall)| stall.lasts(now));
+        // The end of a sink is never transient, so it counts at once.
+        let lasting = self
+            .stalls
+            .iter()
+            .filter(move |((_, cause), stall)| *cause == StallCause::Ended || stall.lasts(now));
         lasting.map(|((scope, cause), stall)| (scope, *cause, stall.reason.as_str()))
     }
 

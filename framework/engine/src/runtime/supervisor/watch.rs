@@ -3,7 +3,7 @@
 //! This module must not decide anything. It sends its observations to the supervisor.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
@@ -126,6 +126,14 @@ pub(crate) async fn watch<S: Store>(
     tokio::join!(topics, ends, rows);
 }
 
+/// Waits for the next moment at which all sinks of the process poll Kafka, so that their requests are merged.
+pub(super) async fn next_poll() {
+    static FIRST: LazyLock<Instant> = LazyLock::new(Instant::now);
+
+    let since_last = FIRST.elapsed().as_nanos() % EVERY.as_nanos();
+    tokio::time::sleep(EVERY - Duration::from_nanos(since_last as u64)).await;
+}
+
 async fn poll_topics(
     monitor: &Monitor,
     watch_list: &SharedWatchList,
@@ -135,7 +143,7 @@ async fn poll_topics(
     let (mut answered, mut last, mut said) = (Instant::now(), Instant::now(), false);
     let mut identified = HashSet::new();
     while !to_supervisor.is_closed() {
-        tokio::time::sleep(EVERY).await;
+        next_poll().await;
         let look = watch_list.get();
         let answer = tokio::time::timeout(LOOK_MAX, monitor.poll_topics(&look.topics)).await;
         match &answer {
@@ -191,13 +199,13 @@ async fn poll_ends(
     to_supervisor: &UnboundedSender<BackgroundTaskResult>,
 ) {
     while !to_supervisor.is_closed() {
-        tokio::time::sleep(EVERY).await;
+        next_poll().await;
         let look = watch_list.get();
         let places: Vec<TopicPartition> = look.places.keys().cloned().collect();
         if places.is_empty() {
             continue;
         }
-        if let Ok(Ok(ends)) = tokio::time::timeout(LOOK_MAX, monitor.ends(&places)).await {
+        if let Ok(Ok(ends)) = tokio::time::timeout(LOOK_MAX, monitor.poll_ends(&places)).await {
             let known = places.into_iter().zip(ends).filter_map(|(place, ends)| {
                 let stored = look.places.get(&place).copied().flatten();
                 Some((place, stored, ends.ok()?))

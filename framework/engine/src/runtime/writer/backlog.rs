@@ -10,7 +10,7 @@ use crate::model::batch::{Batch, Part};
 use crate::model::record::TopicPartition;
 
 /// The memory that a record takes in a batch besides its payload, including spare capacity.
-const RECORD_OVERHEAD: usize = 128;
+pub(super) const RECORD_OVERHEAD: usize = 128;
 
 /// The closed batches that wait to be written, in order.
 pub(crate) struct BatchBacklog {
@@ -25,6 +25,15 @@ pub(crate) struct BatchBacklog {
 impl BatchBacklog {
     pub(crate) fn new(limit: usize) -> Self {
         Self { waiting: VecDeque::new(), bytes: 0, limit, draining: true }
+    }
+
+    pub(crate) fn set_limit(&mut self, limit: usize) {
+        self.limit = limit;
+    }
+
+    /// Returns the bytes that the waiting batches take.
+    pub(crate) fn memory(&self) -> usize {
+        self.bytes
     }
 
     /// Whether records may be taken from the queue.

@@ -119,6 +119,15 @@ impl BatchBuilder {
         self.rows >= self.limits.rows || self.bytes >= self.limits.bytes
     }
 
+    pub(crate) fn set_bytes_max(&mut self, bytes: usize) {
+        self.limits.bytes = bytes;
+    }
+
+    /// Returns the bytes that the collected records take.
+    pub(crate) fn memory(&self) -> usize {
+        self.bytes + self.rows * super::backlog::RECORD_OVERHEAD
+    }
+
     /// Returns when the batch should be written if no transaction is running, or `None` if there is nothing
     /// to write.
     pub(crate) fn due(&self) -> Option<Instant> {

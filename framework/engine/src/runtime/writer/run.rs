@@ -34,6 +34,7 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::sink::Sink;
 use crate::model::store::{Fence, Settled, Step, Store};
+use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit::{self, OffsetGapCause, TopicMetricHandles};
 use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection, WriteAttempt};
 use crate::runtime::writer::backlog::BatchBacklog;
@@ -113,6 +114,8 @@ pub(crate) struct WriterSettings {
     pub(crate) batch_interval: Duration,
     /// The writer stops draining its queue when its closed batches take this many bytes.
     pub(crate) ahead: usize,
+    /// The share of the process's memory, from which the limits in bytes follow while the writer runs.
+    pub(crate) share: Option<Arc<MemoryShare>>,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
     /// The option `timeout`, which limits each statement.
@@ -178,6 +181,9 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     logged_errors: HashSet<String>,
     /// Whether the log says that the size of transactions is limited.
     is_limited: bool,
+    /// The most bytes that were waiting to be written since the memory share was last read.
+    most_held: usize,
+    share_due: Instant,
     buffered_counts: BufferedCounts,
     last_empty: SharedInstant,
     meters: HashMap<Arc<str>, TopicMetricHandles>,
@@ -233,6 +239,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if not_empty && self.may_drain() {
                 not_empty = self.drain(&mut queue);
             }
+            self.follow_memory_share(&mut queue);
             self.log_size_limit();
             self.begin_next();
             self.publish();

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use crate::model::accounting::{TopicCounts, Written};
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::custom_sink::{classify_missing_row, is_cancelled};
-use crate::model::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
+use crate::model::error::{BadRecord, Class, CommitFailure, Failure, FailureCause, SinkError};
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
@@ -225,7 +225,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         let guarded =
             self.call("guard", self.store.guard(tx)).await.map_err(TransactionAbortReason::Dropped)?;
         took.guard = began.elapsed();
-        guarded.map_err(|failure| {
+        guarded.map_err(|mut failure| {
+            // The connector may have committed a part of the batch, and would do so again.
+            if failure.class == Class::Fatal {
+                failure = failure.with_source(FailureCause::UnsafeToRestart);
+            }
             TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
         })?;
         self.balance(&written)

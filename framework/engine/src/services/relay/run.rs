@@ -21,7 +21,7 @@ use crate::{Class, Failure, LiveSink, SinkOutcome, SinkTask, TopicPartition};
 
 /// The state that a running relay's publisher and backlog monitor share.
 pub(super) struct RunningRelay<S, K> {
-    pub(super) relay: Relay<S, K>,
+    pub(super) relay: Arc<Relay<S, K>>,
     pub(super) live: Arc<LiveSink>,
     pub(super) held: watch::Receiver<Option<RunningPartition>>,
     pub(super) meter: RelayMetricHandles,
@@ -54,36 +54,53 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let task =
             SinkTask::new::<S, VerifiedOutbox<K>>(self.settings.clone(), Arc::clone(&self.store), config);
         let live = task.live();
-        task.outside_memory_budget().within(move |mut sink, stop, mut shutdown| async move {
-            let source = tokio::select! {
-                source = self.start(StartupRetry { live: Some(&live), until_end }) => match source {
-                    Ok(source) => source,
-                    Err(failure) => return SinkOutcome::Refused(failure),
-                },
-                () = shutdown_requested(&mut shutdown) => return crate::runtime::supervisor::stopped_during_startup(&live),
-            };
-            let (held, meter) = (live.held.subscribe(), RelayMetricHandles::new(&self.settings.name));
-            let running = RunningRelay {
-                relay: self,
-                live,
-                held,
-                meter,
-                source,
-                verifier,
-                ledger_end: 0.into(),
-                progress: Mutex::default(),
-            };
-            let ended = tokio::select! {
-                ended = &mut sink => return ended,
-                never = publisher::run(&running) => match never {},
-                ended = running.end(shutdown, until_end) => ended,
-            };
-            stop.send_replace(true);
-            match sink.await {
-                SinkOutcome::Stopped => ended,
-                worse => worse,
-            }
+        let relay = Arc::new(self);
+        task.outside_memory_budget().within(move |sink, stop, shutdown| {
+            Arc::clone(&relay).run(Arc::clone(&live), Arc::clone(&verifier), sink, stop, shutdown, until_end)
         })
+    }
+
+    /// Runs the publisher together with the sink that reads its ledger. `stop` stops that sink.
+    async fn run(
+        self: Arc<Self>,
+        live: Arc<LiveSink>,
+        verifier: Arc<EventVerifier>,
+        mut sink: impl Future<Output = SinkOutcome> + Unpin,
+        stop: watch::Sender<bool>,
+        mut shutdown: watch::Receiver<bool>,
+        until_end: bool,
+    ) -> SinkOutcome {
+        let source = tokio::select! {
+            source = self.start(StartupRetry { live: Some(&live), until_end }) => match source {
+                Ok(source) => source,
+                Err(failure) => return SinkOutcome::Refused(failure),
+            },
+            () = shutdown_requested(&mut shutdown) => return crate::runtime::supervisor::stopped_during_startup(&live),
+        };
+
+        let (held, meter) = (live.held.subscribe(), RelayMetricHandles::new(&self.settings.name));
+        let running = RunningRelay {
+            relay: self,
+            live,
+            held,
+            meter,
+            source,
+            verifier,
+            ledger_end: 0.into(),
+            progress: Mutex::default(),
+        };
+
+        let ended = tokio::select! {
+            ended = &mut sink => return ended,
+            never = publisher::run(&running) => match never {},
+            ended = running.end(shutdown, until_end) => ended,
+        };
+
+        stop.send_replace(true);
+        match sink.await {
+            SinkOutcome::Stopped => ended,
+            worse => worse,
+        }
     }
 
     /// Runs the startup checks and returns the id of the source database.

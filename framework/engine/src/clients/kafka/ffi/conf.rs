@@ -8,7 +8,18 @@ use rdkafka::consumer::Consumer;
 
 use super::SharedClient;
 
-/// Changes `fetch.max.bytes` of a running consumer. Calls for the same client must not overlap.
+/// The version of librdkafka for which [`set_fetch_max_bytes`] was reviewed, which is 2.16.0.
+const REVIEWED_VERSION: i32 = 0x02_10_00_ff;
+
+/// Returns whether the linked librdkafka is the reviewed one. Any crate of a program can turn on dynamic
+/// linking, so the version in `Cargo.toml` does not prove this.
+pub(in crate::clients::kafka) fn can_set_fetch_max_bytes() -> bool {
+    // SAFETY: the function only returns a constant.
+    unsafe { native::rd_kafka_version() == REVIEWED_VERSION }
+}
+
+/// Changes `fetch.max.bytes` of a running consumer. Call it only if [`can_set_fetch_max_bytes`] allows that.
+/// Calls for the same client must not overlap.
 ///
 /// librdkafka documents a client's configuration as read-only, and has no other way to bound a decompressed
 /// response. Check the argument below before you upgrade it.
@@ -64,4 +75,12 @@ fn name_in_row(row: &str) -> Option<&str> {
     let (name, _) = row.split_once('|')?;
     let name = name.trim();
     (!name.is_empty() && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '.' | '_'))).then_some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn bundled_librdkafka_is_the_reviewed_version() {
+        assert!(super::can_set_fetch_max_bytes(), "review set_fetch_max_bytes, and update REVIEWED_VERSION");
+    }
 }

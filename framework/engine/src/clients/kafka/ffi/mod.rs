@@ -24,7 +24,7 @@ mod list;
 pub(super) use list::set_leader_epoch;
 mod conf;
 pub(super) mod transaction;
-pub(super) use conf::{property_names, set_fetch_max_bytes};
+pub(super) use conf::{can_set_fetch_max_bytes, property_names, set_fetch_max_bytes};
 mod token;
 pub(super) use token::{NativeClient, TokenHandle, WithTokenHandle};
 mod mock;

@@ -260,6 +260,11 @@ impl WriterQueueReader {
         self.meter.was_full(now)
     }
 
+    /// Lets fetch responses fill the queue up to this many bytes.
+    pub(crate) fn allow(&mut self, value_bytes: usize) {
+        self.meter.allow(value_bytes);
+    }
+
     /// Returns the next item without waiting. The item is valid until the next call.
     pub fn poll(&mut self) -> Option<QueueItem<'_>> {
         self.current = None;
@@ -274,7 +279,8 @@ impl WriterQueueReader {
         self.meter.polled(value.map_or(0, <[u8]>::len), || self.queue.main.len());
         if self.meter.is_decision_due() {
             let now = Instant::now();
-            self.meter.decide_growth(self.queue.review_backlog(now), now);
+            let unfetched = self.queue.review_backlog(self.meter.take_turn(), now);
+            self.meter.decide_growth(unfetched, now);
         }
         Some(item)
     }

@@ -11,12 +11,13 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::KafkaError;
 
-use super::{MonitorError, PropertySource, TIMEOUT, locked};
+use super::{MonitorError, PropertySource, SharedRequests, TIMEOUT, locked};
 use crate::clients::diagnose::brokers::{self, LastConnectionError};
 use crate::clients::kafka::consumer::ClientError;
 use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
+use crate::clients::kafka::skips::SkipDetector;
 use crate::clients::kafka::watchdog::{Activity, Overdue, Watchdog};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
 
@@ -35,6 +36,7 @@ pub(super) struct MonitorContext {
     pub(super) words: LastConnectionError,
     /// Whether any request has been answered. After that, requests always wait for their full timeout.
     answered: AtomicBool,
+    pub(super) skips: SkipDetector,
 }
 
 impl ClientContext for MonitorContext {
@@ -45,6 +47,10 @@ impl ClientContext for MonitorContext {
         } else {
             context::log(level, facility, message);
         }
+    }
+
+    fn stats_raw(&self, statistics: &[u8]) {
+        self.skips.observe(statistics);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
@@ -73,6 +79,7 @@ pub(super) struct MonitorState {
     pub(super) watchdog: Mutex<Watchdog>,
     /// The topics that we were not allowed to read when their permissions were last checked.
     pub(super) forbidden: Mutex<HashSet<String>>,
+    pub(super) requests: SharedRequests,
     /// The last timeout among the clients of a Kafka store, and when this monitor last checked it.
     pub(super) last_timeout: Option<(LastTimeout, Mutex<Instant>)>,
 }
@@ -101,6 +108,7 @@ pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     for key in crate::clients::kafka::FORCED_PROPERTIES {
         config.remove(key);
     }
+    settings::fit_message_size(&mut config);
     config.set("allow.auto.create.topics", "false");
     config.set("topic.metadata.refresh.interval.ms", METADATA_EVERY_MS);
     // Some reasons why a broker closes a connection are logged only at this level.

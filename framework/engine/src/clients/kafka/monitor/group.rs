@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::groups::GroupInfo;
 
+use super::shared_request::in_turn;
 use super::topics::all_topics;
 use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked};
 use crate::clients::kafka::ffi::{self, AdminError, GroupDescription};
@@ -114,7 +115,7 @@ impl Monitor {
     /// Fails if the brokers do not answer or deny access.
     pub async fn holders(&self, group: &str) -> Result<Vec<MemberAssignment>, MonitorError> {
         let asked = group.to_owned();
-        self.ask(move |client| {
+        let listing = self.ask(move |client| {
             // librdkafka asks every broker and keeps the error of the last reply only. If the coordinator's
             // reply is lost, the group seems not to exist, so that result has to be seen twice.
             let found = match listed_holders(client, &asked) {
@@ -125,8 +126,8 @@ impl Monitor {
                 Err(error) if error.is_permanent() => Ok(Vec::new()),
                 found => found.map(Option::unwrap_or_default),
             }
-        })
-        .await
+        });
+        in_turn(&self.0.requests.group_turn, TIMEOUT / 5, listing).await
     }
 }
 

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Monitor;
-use super::reader::{PartitionReader, ReaderEvent};
+use super::reader::{PartitionReader, REPORTS_SKIPS, ReaderEvent, is_skipping};
 use crate::clients::kafka::ClientError;
 use crate::clients::kafka::ffi::RawRecord;
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 
-/// The maximum time to wait for the next record.
+/// The maximum time without a record, unless the client is passing over aborted ones.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The approximate maximum size of one part that the reader returns.
 const PIECE_BYTES: usize = 1 << 20;
@@ -30,7 +30,7 @@ impl Monitor {
     /// Returns a reader of committed records. The consumer group is named for brokers that check it, and is
     /// not joined.
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
-        self.log_reader_with(group, place, &[])
+        self.log_reader_with(group, place, &[REPORTS_SKIPS])
     }
 
     /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
@@ -44,7 +44,7 @@ impl Monitor {
         self.log_reader_with(
             group,
             place,
-            &[("queued.max.messages.kbytes", "8192"), ("fetch.wait.max.ms", "5")],
+            &[("queued.max.messages.kbytes", "8192"), ("fetch.wait.max.ms", "5"), REPORTS_SKIPS],
         )
     }
 
@@ -120,6 +120,7 @@ fn piece(reader: &PartitionReader, place: TopicPartition, within: Interval) -> R
             }
             ReaderEvent::End(_) => slice.pass_to(within.to),
             ReaderEvent::Failed(error) => return Err(error.to_string()),
+            _ if is_skipping(&reader.client) => heard = Instant::now(),
             _ if heard.elapsed() > SILENCE_MAX => {
                 return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));
             }

@@ -41,8 +41,23 @@ impl Monitor {
         &self,
         places: &[TopicPartition],
     ) -> Result<Vec<Result<PartitionBounds, String>>, MonitorError> {
+        self.0.requests.ends.get(places, |places| self.request_ends(places)).await
+    }
+
+    /// Like [`ends`](Self::ends), for callers that poll.
+    pub(crate) async fn poll_ends(
+        &self,
+        places: &[TopicPartition],
+    ) -> Result<Vec<Result<PartitionBounds, String>>, MonitorError> {
+        self.0.requests.polled_ends.get(places, |places| self.request_ends(places)).await
+    }
+
+    async fn request_ends(
+        &self,
+        places: Vec<TopicPartition>,
+    ) -> Result<Vec<Result<PartitionBounds, String>>, MonitorError> {
         let queries = [OffsetQuery::LogStart, OffsetQuery::HighWatermark, OffsetQuery::LastStable];
-        let answers = self.offsets(places, queries.to_vec()).await?;
+        let answers = self.offsets(&places, queries.to_vec()).await?;
         Ok(places.iter().map(|place| ends_of(place, &answers)).collect())
     }
 

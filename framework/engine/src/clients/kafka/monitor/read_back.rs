@@ -11,7 +11,7 @@ use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaError;
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
-use super::reader::{READING, is_of_a_connection};
+use super::reader::{READING, REPORTS_SKIPS, is_of_a_connection, is_skipping};
 use super::{
     Monitor, MonitorClient, MonitorError, PartitionBounds, TopicWritability, client_of, config, locked,
 };
@@ -108,7 +108,7 @@ impl Monitor {
     ) -> Result<T, MonitorError> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
-        for (key, value) in READING {
+        for (key, value) in READING.into_iter().chain([REPORTS_SKIPS]) {
             config.set(key, value);
         }
         tokio::task::spawn_blocking(move || read(&config)).await.map_err(failed)?
@@ -166,6 +166,9 @@ fn fetch_topic(
     let mut waiting: BTreeMap<i32, _> = wanted.iter().map(|entry| (entry.0.partition, entry)).collect();
     let (mut found, mut deadline) = (TransactionReceipt::new(), Instant::now() + FETCH_MAX);
     while let Some((_, (late, _))) = waiting.first_key_value() {
+        if is_skipping(client) {
+            deadline = Instant::now() + FETCH_MAX;
+        }
         if Instant::now() >= deadline {
             return Err(failed(format!("{late} could not be read within {} s", FETCH_MAX.as_secs())));
         }

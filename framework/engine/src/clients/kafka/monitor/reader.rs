@@ -12,6 +12,7 @@ use rdkafka::message::BorrowedMessage;
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 use super::{Monitor, MonitorClient, client_of, config, locked};
+use crate::clients::kafka::skips::STATISTICS_INTERVAL;
 use crate::clients::kafka::{ClientError, ErrorCode};
 
 /// The maximum time for which one poll blocks.
@@ -37,6 +38,14 @@ pub(super) const READING: [(&str, &str); 9] = [
 /// record.
 pub(super) const SMALL_RESPONSES: [(&str, &str); 2] =
     [("fetch.max.bytes", "65536"), ("message.max.bytes", "65536")];
+
+/// The property with which [`is_skipping`] works. The client must be polled, or its reports pile up.
+pub(super) const REPORTS_SKIPS: (&str, &str) = (STATISTICS_INTERVAL, "2000");
+
+/// Returns whether a consumer has passed over aborted or compacted records since the last call.
+pub(super) fn is_skipping(client: &MonitorClient) -> bool {
+    !client.context().skips.take_skipping().is_empty()
+}
 
 impl Monitor {
     /// Returns the configuration of a [`PartitionReader`]. The consumer group is named for brokers that check

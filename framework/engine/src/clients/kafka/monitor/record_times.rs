@@ -113,6 +113,11 @@ impl RecordTimeReader {
         found
     }
 
+    /// Returns whether the brokers have recently denied access to a topic.
+    pub fn is_denied(&self, topic: &str) -> bool {
+        self.denied.get(topic).is_some_and(|since| since.elapsed() < DENIED_PAUSE)
+    }
+
     fn read_topic(
         &self,
         topic: &Arc<str>,

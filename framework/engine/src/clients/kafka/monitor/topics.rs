@@ -46,7 +46,8 @@ impl Monitor {
     /// # Errors
     /// Fails if the brokers do not answer.
     pub async fn topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
-        self.describe_topics(names, IncludeAuthorizedOperations::Check).await
+        let describe = |names| self.describe_topics(names, IncludeAuthorizedOperations::Check);
+        self.0.requests.topics.get(names, describe).await
     }
 
     /// Like [`topics`](Self::topics), but does not require the permission to read them.
@@ -55,37 +56,30 @@ impl Monitor {
     /// Fails if the brokers do not answer.
     #[doc(hidden)]
     pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
-        self.describe_topics(names, IncludeAuthorizedOperations::Skip).await
+        self.describe_topics(names.to_vec(), IncludeAuthorizedOperations::Skip).await
     }
 
     /// Like [`topics`](Self::topics), for callers that poll. Permissions are checked only while one of the
     /// topics is known to be forbidden. A revoked permission fails the next fetch, and the claim that follows
     /// checks it.
     pub(crate) async fn poll_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
-        let any_forbidden = {
-            let forbidden = locked(&self.0.forbidden);
-            names.iter().any(|name| forbidden.contains(&**name))
-        };
-        self.describe_topics(
-            names,
-            if any_forbidden {
-                IncludeAuthorizedOperations::Check
-            } else {
-                IncludeAuthorizedOperations::Skip
-            },
-        )
-        .await
+        if names.iter().any(|name| locked(&self.0.forbidden).contains(&**name)) {
+            return self.topics(names).await;
+        }
+
+        let describe = |names| self.describe_topics(names, IncludeAuthorizedOperations::Skip);
+        self.0.requests.polled_topics.get(names, describe).await
     }
 
     async fn describe_topics(
         &self,
-        names: &[Arc<str>],
+        names: Vec<Arc<str>>,
         permissions: IncludeAuthorizedOperations,
     ) -> Result<Vec<TopicFacts>, MonitorError> {
         if names.is_empty() {
             return Ok(Vec::new());
         }
-        let asked = names.to_vec();
+        let asked = names.clone();
         let answers = self
             .ask(move |client| {
                 let names: Vec<&str> = asked.iter().map(|name| &**name).collect();
@@ -119,11 +113,13 @@ impl Monitor {
         if topics.patterns().is_empty() {
             return Ok(Vec::new());
         }
-        let all = self.ask(all_topics).await?;
+        let list = |_| async { Ok(vec![Arc::new(self.ask(all_topics).await?)]) };
+        let all = self.0.requests.all_topics.get(&[()], list).await?.remove(0);
+
         let mut matching: Vec<(Arc<str>, i32)> = all
-            .into_iter()
+            .iter()
             .filter(|(name, _)| !topics.is_named(name) && topics.pattern_of(name).is_some())
-            .map(|(name, partitions)| (name.into(), partitions))
+            .map(|(name, partitions)| (name.as_str().into(), *partitions))
             .collect();
         matching.sort();
         Ok(matching)

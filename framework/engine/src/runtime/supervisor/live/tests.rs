@@ -44,18 +44,16 @@ fn a_partition_without_a_claim_shows_its_ends_and_no_lag() {
 }
 
 #[test]
-fn seconds_come_from_facts() {
-    let first = |timestamp| Some(FirstRecordTime { from: 3, timestamp });
+fn partition_has_an_age_whenever_its_lag_is_known() {
     let at = |stored| shown(Some(stored), Some(stored), ends(0, 5, 9));
     assert_eq!(lag_seconds(&at(5), None, 10_000), Some(0.0));
-    assert_eq!(lag_seconds(&at(3), first(Some(4_000)), 10_000), Some(6.0));
+    assert_eq!(lag_seconds(&at(3), Some(4_000), 10_000), Some(6.0));
     // Our clock is behind the producer's.
-    assert_eq!(lag_seconds(&at(3), first(Some(11_000)), 10_000), Some(0.0));
-    // The first record has no timestamp, or has not been read yet.
-    assert_eq!(lag_seconds(&at(3), first(None), 10_000), None);
-    assert_eq!(lag_seconds(&at(3), None, 10_000), None);
+    assert_eq!(lag_seconds(&at(3), Some(11_000), 10_000), Some(0.0));
+    // The lag has only just been seen.
+    assert_eq!(lag_seconds(&at(3), None, 10_000), Some(0.0));
     // A record has arrived since the ends were read.
-    assert_eq!(lag_seconds(&at(7), first(Some(4_000)), 10_000), Some(6.0));
+    assert_eq!(lag_seconds(&at(7), Some(4_000), 10_000), Some(6.0));
     let unknown = PartitionView { state: "claiming", stored: None, ends: None };
     assert_eq!(lag_seconds(&unknown, None, 10_000), None);
 }

@@ -340,10 +340,11 @@ impl<S: Store> Supervisor<S> {
                 SessionEnd::ClientLost
             }
             FatalErrorKind::FencedInstanceId => {
-                SessionEnd::Ended(SinkOutcome::Fatal(Failure::fatal(format!(
+                let failure = Failure::fatal(format!(
                     "two processes have the same group.instance.id, and the other one has fenced this one; give \
-                 each process its own id ({reason})"
-                ))))
+                     each process its own id ({reason})"
+                ));
+                SessionEnd::Ended(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
             }
             FatalErrorKind::UnreleasedInstanceId => {
                 let why = format!(

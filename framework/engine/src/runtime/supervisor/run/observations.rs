@@ -60,7 +60,7 @@ impl<S: Store> Supervisor<S> {
                 self.obstacles.halted_elsewhere = findings.halted;
             }
             BackgroundTaskResult::OtherProgram(why) if self.stopping.is_none() => {
-                self.stop_as(SinkOutcome::Fatal(why))
+                self.stop_as(SinkOutcome::Fatal(why.with_source(FailureCause::UnsafeToRestart)))
             }
             BackgroundTaskResult::OtherProgram(why) => tracing::error!("{why}"),
             BackgroundTaskResult::Noted(place, claim, reason) => self.noted(&place, claim, reason),

@@ -36,7 +36,9 @@ impl ConsumerProgress {
         let timeout = settings.socket_timeout();
         Self {
             watchdog: Watchdog::default(),
-            fetch_limit: (timeout + timeout.min(RETRY_MAX)).max(FETCH_LIMIT_MIN),
+            fetch_limit: (timeout + timeout.min(RETRY_MAX))
+                .max(FETCH_LIMIT_MIN)
+                .max(3 * settings.statistics_interval()),
             join_limit: settings.poll_interval() + RETRY_MAX,
             last_response: Instant::now(),
             has_topic: false,
@@ -57,7 +59,13 @@ impl<S: Store> Supervisor<S> {
                 && !self.live.holds(place)
                 && writer.is_some_and(|writer| writer.full_for() < FULL_MAX)
         });
-        let starved: HashSet<&TopicPartition> = starved.map(|(place, ..)| place).collect();
+        let mut starved: HashSet<&TopicPartition> = starved.map(|(place, ..)| place).collect();
+
+        // A new client would pass over the same aborted records again, so no partition replaces it meanwhile.
+        if self.consumer.take_skipping().iter().any(|place| starved.contains(place)) {
+            starved.clear();
+        }
+
         self.progress
             .watchdog
             .excuse(|activity| matches!(activity, Activity::Fetch(place) if !starved.contains(place)));

@@ -3,7 +3,7 @@
 use super::*;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::preflight::empty_target_check;
-use crate::runtime::supervisor::{handover, memory, transaction_ages};
+use crate::runtime::supervisor::{handover, lag_ages};
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -12,13 +12,14 @@ impl<S: Store> Supervisor<S> {
     /// Fails if the client or a writer cannot be created, for example because a secret cannot be read.
     pub(super) fn start<K: Sink<S>>(
         settings: &SinkConfig,
+        share: Option<&Arc<MemoryShare>>,
         store: &Arc<S>,
         config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
         checked: &Arc<StartupCheckReport>,
         shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
-        let settings = &memory::within_budget(settings);
+        let settings = &share.map_or_else(|| settings.clone(), |share| share.smallest(settings));
         let (events, kafka) = unbounded_channel();
         let (claim_results_tx, claim_results) = unbounded_channel();
         let (writer_messages_tx, writer_messages) = unbounded_channel();
@@ -41,6 +42,7 @@ impl<S: Store> Supervisor<S> {
             batch,
             batch_interval: settings.options.batch_interval,
             ahead: settings.payload_share(),
+            share: share.cloned(),
             call_max: settings.call_max(),
             timeout: settings.timeout,
             group: Arc::clone(&settings.group),
@@ -107,8 +109,7 @@ impl<S: Store> Supervisor<S> {
         };
         let mut watchers =
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(foreign_members.watch()).abort_handle()];
-        let ages =
-            transaction_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live));
+        let ages = lag_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live));
         watchers.push(tokio::spawn(ages).abort_handle());
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());

@@ -1,4 +1,4 @@
-//! Passes the duration and the conflicts of each transaction to the controller of their size.
+//! Adapts the size of transactions to their duration and conflicts, and that of batches to the free memory.
 
 use super::*;
 use crate::model::custom_sink::{IDLE_MAX, not_ready};
@@ -14,11 +14,31 @@ const INITIAL_RECORDS: usize = 200;
 /// The same for a custom sink, which may need several round trips for each record.
 const INITIAL_CUSTOM_RECORDS: usize = 16;
 
+/// How often a writer reads its sink's share of the memory.
+const SHARE_EVERY: Duration = Duration::from_millis(20);
+
 pub(super) fn initial_size(is_built_in: bool) -> TransactionSize {
     TransactionSize::starting_at(if is_built_in { INITIAL_RECORDS } else { INITIAL_CUSTOM_RECORDS })
 }
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+    /// Reports what the writer holds, and limits its batches and fetches to the sink's current share.
+    pub(super) fn follow_memory_share(&mut self, queue: &mut WriterQueueReader) {
+        let Some(share) = &self.settings.share else { return };
+        self.most_held = self.most_held.max(self.batch_builder.memory() + self.backlog.memory());
+
+        let now = Instant::now();
+        if now < self.share_due {
+            return;
+        }
+        self.share_due = now + SHARE_EVERY;
+
+        let limits = share.update(std::mem::take(&mut self.most_held), now);
+        self.batch_builder.set_bytes_max(limits.batch_bytes);
+        self.backlog.set_limit(limits.payload_share);
+        queue.allow(limits.payload_share);
+    }
+
     /// Adapts the size of the next transaction to the outcome of this one.
     pub(super) fn adapt_size(&mut self, outcome: &TransactionOutcome, batch: &Batch, took: &PhaseDurations) {
         let is_serializable = |opened: &OpenedSink<K>| opened.sink.isolation() == Isolation::Serializable;
