@@ -6,7 +6,8 @@ kind: ConfigMap
 metadata:
   name: oncesink
 data:
-  # This file is read only at startup. After a change, run: kubectl rollout restart deployment/oncesink
+  # This file is read only at startup. After a change, run:
+  #   kubectl rollout restart deployment/oncesink deployment/oncesink-monitor
   oncesink.toml: |
     [kafka]
     brokers = "kafka:9092"
@@ -28,7 +29,7 @@ metadata:
   name: oncesink
 spec:
   replicas: 2
-  # An invalid configuration or password ends a new pod within this time, which halts the rollout.
+  # A new pod must stay ready for this long before an old one is stopped.
   minReadySeconds: 30
   strategy:
     rollingUpdate:
@@ -64,11 +65,11 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-          # Do not use /readyz here. It returns 503 if all partitions of a pod are stopped, so stopped
-          # partitions could block the rollout that fixes them.
+          # /startedz returns 503 while any sink cannot start, which halts the rollout. Do not use /readyz
+          # here, because stopped partitions could then block the rollout that fixes them.
           readinessProbe:
             httpGet:
-              path: /healthz
+              path: /startedz
               port: metrics
           lifecycle:
             # Leaves time for a last scrape. The image has no shell, so the kubelet does the waiting.
@@ -104,3 +105,62 @@ spec:
             secretName: oncesink
         - name: tmp
           emptyDir: {}
+---
+# The lag exporter reports the lag even while no pod of the sinks is running.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: oncesink-monitor
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: oncesink-monitor
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: oncesink-monitor
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9719"
+    spec:
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: monitor
+          image: registry.example.com/oncesink:0.1.0
+          args: ["--config", "/etc/oncesink/oncesink.toml", "monitor"]
+          ports:
+            - name: metrics
+              containerPort: 9719
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+            limits:
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: ["ALL"]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/oncesink
+            - name: secrets
+              mountPath: /run/secrets/oncesink
+      volumes:
+        - name: config
+          configMap:
+            name: oncesink
+        - name: secrets
+          secret:
+            secretName: oncesink

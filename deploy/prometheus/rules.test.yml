@@ -57,7 +57,7 @@ tests:
             exp_annotations: { summary: "t/0 needs an operator. See oncesink status." }
           - exp_labels: { severity: critical, topic: t, partition: "1" }
             exp_annotations: { summary: "t/1 needs an operator. See oncesink status." }
-      - { alertname: OncesinkPartitionStopped, eval_time: 4m, exp_alerts: [] }
+      - { alertname: OncesinkPartitionStopped, eval_time: 5m, exp_alerts: [] }
 
   - name: what is blocked for long, not what passes
     interval: 1m
@@ -92,6 +92,32 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, topic: t }
             exp_annotations: { summary: "t is 20m 0s behind." }
+
+  - name: gaps in a series do not reset its alert
+    interval: 1m
+    input_series:
+      - series: oncesink_lag_seconds{group="g",topic="t",partition="0"}
+        values: 3600+0x6 stale 3600+0x6 0 3600+0x6
+      - series: oncesink_group_lag_seconds{group="g",topic="t",partition="0"}
+        values: 3600+0x6 stale 3600+0x6 stale 3600+0x6
+      - series: oncesink_sink_up{sink="orders"}
+        values: 0 0 0 stale 0 0 0 stale 0 0 0
+    alert_rule_test:
+      - alertname: OncesinkLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group: g, topic: t }
+            exp_annotations: { summary: "t is 1h 0m 0s behind." }
+      - alertname: OncesinkGroupLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group: g, topic: t }
+            exp_annotations: { summary: "Group g is 1h 0m 0s behind on t." }
+      - alertname: OncesinkSinkDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, sink: orders }
+            exp_annotations: { summary: "Sink orders is not working. See /readyz for the reason." }
 
   - name: retention is told before it reaches unread records
     interval: 1m
@@ -213,11 +239,6 @@ tests:
         values: 7+0x22
       - series: oncesink_group_lag_records{group="paused",topic="t",partition="0"}
         values: 0+100x22
-      # Its own process reports the lag of this group.
-      - series: oncesink_group_lag_seconds{group="slow",topic="t",partition="0"}
-        values: 600+0x22
-      - series: oncesink_lag_seconds{group="slow",topic="t",partition="0"}
-        values: 600+0x22
     alert_rule_test:
       - { alertname: OncesinkGroupNoProcess, eval_time: 5m, exp_alerts: [] }
       - { alertname: OncesinkGroupLagGrowing, eval_time: 5m, exp_alerts: [] }

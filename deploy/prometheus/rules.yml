@@ -1,11 +1,12 @@
 # Alert rules for oncesink. docs/operations/monitoring.md explains how to respond to each alert.
 # After a change, run: promtool test rules rules.test.yml
 # Most rules drop the label `instance`, so that an alert continues when its partition moves to another process.
+# They look back two minutes, so that a failed scrape or a restart does not reset a pending alert.
 groups:
   - name: oncesink
     rules:
       - alert: OncesinkSinkDown
-        expr: min by (job, sink) (oncesink_sink_up) == 0
+        expr: min by (job, sink) (last_over_time(oncesink_sink_up[2m])) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -22,21 +23,24 @@ groups:
           summary: "No process of sink {{ $labels.sink }} is reachable."
 
       - alert: OncesinkPartitionStopped
-        expr: max by (job, group, topic, partition) (oncesink_partition_state{state=~"stopped|refused"}) == 1
+        expr: >
+          max by (job, group, topic, partition) (
+            last_over_time(oncesink_partition_state{state=~"stopped|refused"}[2m])
+          ) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.topic }}/{{ $labels.partition }} needs an operator. See oncesink status."
 
       - alert: OncesinkBlocked
-        expr: sum by (job, sink, cause) (oncesink_standstills{cause!="stopped"}) > 0
+        expr: sum by (job, sink, cause) (last_over_time(oncesink_standstills{cause!="stopped"}[2m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink {{ $labels.sink }} is blocked ({{ $labels.cause }}). See /readyz for the reason."
 
       - alert: OncesinkLag
-        expr: max by (job, group, topic) (oncesink_lag_seconds) > 300
+        expr: max by (job, group, topic) (max_over_time(oncesink_lag_seconds[2m])) > 300
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -49,8 +53,8 @@ groups:
       # More than half of the partition is unread, and the sink reads no faster than retention deletes.
       - alert: OncesinkRetentionNear
         expr: >
-          max by (job, group, topic, partition) (oncesink_lag_records)
-            > clamp_min(partition:oncesink_retention_margin:records, 0)
+          max by (job, group, topic, partition) (last_over_time(oncesink_lag_records[2m]))
+            > clamp_min(last_over_time(partition:oncesink_retention_margin:records[2m]), 0)
           and delta(partition:oncesink_retention_margin:records[30m]) <= 0
         for: 10m
         labels: { severity: critical }
@@ -70,7 +74,7 @@ groups:
           summary: "Bad records of {{ $labels.topic }} were skipped. See the log for their offsets."
 
       - alert: OncesinkOutboxLag
-        expr: max by (job, relay) (oncesink_relay_oldest_event_seconds) > 300
+        expr: max by (job, relay) (last_over_time(oncesink_relay_oldest_event_seconds[2m])) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -80,7 +84,7 @@ groups:
   - name: oncesink-monitor
     rules:
       - alert: OncesinkGroupNoProcess
-        expr: max by (job, group) (oncesink_group_partition_state{state="no process"}) == 1
+        expr: max by (job, group) (last_over_time(oncesink_group_partition_state{state="no process"}[2m])) == 1
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -99,18 +103,15 @@ groups:
         annotations:
           summary: "The lag of group {{ $labels.group }} on {{ $labels.topic }} grows, and nothing is committed."
 
-      # OncesinkLag already covers a topic whose sink is running.
       - alert: OncesinkGroupLag
-        expr: >
-          max by (job, group, topic) (oncesink_group_lag_seconds) > 300
-          unless on (group, topic) oncesink_lag_seconds > 300
+        expr: max by (job, group, topic) (max_over_time(oncesink_group_lag_seconds[2m])) > 300
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}."
 
       - alert: OncesinkMonitorBlind
-        expr: min by (job, side, target) (oncesink_monitor_up) == 0
+        expr: min by (job, side, target) (last_over_time(oncesink_monitor_up[2m])) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
