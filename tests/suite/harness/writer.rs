@@ -42,15 +42,20 @@ pub(crate) struct Settings<'s> {
     pub(crate) partitions: i32,
 }
 
-/// Creates the internal tables, unless they exist.
+/// Creates the internal tables, unless they exist. Unlike the command, this process parses the system's CA
+/// bundle for each TLS connection, which can exceed the default connect timeout on a busy machine.
 pub(crate) async fn migrate(url: &str) {
     let url = url.to_owned();
     if url.starts_with("mysql:") {
-        Mysql::new(MysqlConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
+        let mut config = MysqlConfig::new(url);
+        config.timeouts.connect = super::PATIENCE;
+        Mysql::new(config, "migration").unwrap().apply(None).await.unwrap();
     } else if url.starts_with("sqlite:") {
         Sqlite::new(SqliteConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
     } else {
-        Postgres::new(PostgresConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
+        let mut config = PostgresConfig::new(url);
+        config.timeouts.connect = super::PATIENCE;
+        Postgres::new(config, "migration").unwrap().apply(None).await.unwrap();
     }
 }
 
