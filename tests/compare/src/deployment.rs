@@ -198,8 +198,8 @@ pub(crate) fn select(names: &[String]) -> Result<Vec<Deployment>, String> {
     let is_named =
         |deployment: &Deployment, name: &str| deployment.name == name || deployment.label() == name;
     if let Some(name) = names.iter().find(|name| !all.iter().any(|deployment| is_named(deployment, name))) {
-        let labels = Vec::from_iter(all.iter().map(Deployment::label)).join(", ");
-        return Err(format!("there is no deployment {name:?}; choose from {labels}"));
+        let labels = Vec::from_iter(all.iter().map(Deployment::label)).join("\n  ");
+        return Err(format!("there is no deployment {name:?}; choose from:\n  {labels}"));
     }
 
     all.retain(|deployment| names.is_empty() || names.iter().any(|name| is_named(deployment, name)));

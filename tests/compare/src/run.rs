@@ -122,6 +122,7 @@ impl Run<'_> {
         let as_administrator = self.config(self.kafka.bootstrap(), |_| self.database.url.clone());
         let as_sink =
             self.config(self.kafka.bootstrap(), |copy| self.database.with_role(&self.database.url, copy));
+        self.log += &format!("== the generated oncesink.toml\n{as_sink}\n");
         self.require("migrate", command(installer, &as_administrator).arg("migrate")).await?;
         self.database.grant().await?;
 
@@ -216,7 +217,10 @@ impl Run<'_> {
         let process = launch.start();
         match self.finish(name, &process).await {
             0 => Ok(process),
-            code => Err(format!("{name} exited with {code}")),
+            code => {
+                let last_line = process.lines().pop().map(|line| line.text).unwrap_or_default();
+                Err(format!("{name} exited with {code}: {last_line}"))
+            }
         }
     }
 
