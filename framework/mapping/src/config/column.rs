@@ -12,6 +12,7 @@ use super::table_config::{ColumnConfig, ColumnFrom};
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TimestampConverter;
 use crate::value::ValueInterpretation;
+use crate::value::time_format::TimeFormat;
 
 /// The options of one column, or of one parameter of a custom statement.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +32,7 @@ pub(crate) struct ColumnOptions {
     pub(crate) optional: bool,
     /// Overrides the option `round` of the table mapping.
     pub(crate) round: Option<bool>,
+    pub(crate) time_format: Option<TimeFormat>,
     pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
     /// The SQL expression that computes the column. The other options then describe the parameter that has
     /// the name of the column.
@@ -52,6 +54,7 @@ impl ColumnOptions {
             || self.conversion.is_some()
             || self.optional
             || self.round.is_some()
+            || self.time_format.is_some()
             || self.timestamp_converter.is_some()
     }
 
@@ -108,6 +111,7 @@ impl TryFrom<ColumnOptions> for ColumnConfig {
              add, join or optional";
         let from = match keys.from.as_slice() {
             _ if keys.sql.is_some() => return Err(crate::expression::UNSUPPORTED),
+            _ if keys.time_format.is_some() => return Err("this connector does not support time_format"),
             _ if keys.round.is_some() || keys.timestamp_converter.is_some() => {
                 return Err("this connector does not support round or timestamp_converter");
             }
@@ -141,6 +145,7 @@ enum ColumnOptionName {
     Optional,
     Sql,
     Round,
+    TimeFormat,
     TimestampConverter,
 }
 
@@ -198,6 +203,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::Optional => keys.optional = map.next_value()?,
                 ColumnOptionName::Round => keys.round = Some(map.next_value()?),
                 ColumnOptionName::TimestampConverter => keys.timestamp_converter = Some(map.next_value()?),
+                ColumnOptionName::TimeFormat => keys.time_format = Some(map.next_value()?),
                 ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
             }
         }
@@ -225,6 +231,21 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 if keys.timestamp_converter.as_ref().is_some_and(|transform| transform.lacks_format()) =>
             {
                 Err(de::Error::custom("the target type string needs a format, such as \"yyyy-MM-dd\""))
+            }
+            Some(keys)
+                if keys.time_format.is_some()
+                    && (keys.timestamp_converter.is_some()
+                        || keys.join.is_some()
+                        || keys.reading.is_some()
+                        || !matches!(
+                            keys.conversion,
+                            None | Some(ValueConversion::Date | ValueConversion::Time)
+                        )) =>
+            {
+                Err(de::Error::custom(
+                    "time_format cannot be used with timestamp_converter or join, and as can only be \"date\" or \
+                     \"time\"",
+                ))
             }
             Some(keys) => Ok(keys),
             None => Err(de::Error::invalid_length(0, &self)),

@@ -34,6 +34,7 @@ use crate::decode::object::FieldValue;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::capability::Class;
 use crate::table::column::{AcceptedValueKind, ColumnTypeDetail, NonFinite, Table};
+use crate::value::time_format::TimeFormat;
 use crate::value::{
     self, ColumnReadOptions, ConversionError, TimeKind, Value, ValueInterpretation, Zone, unscaled,
 };
@@ -56,14 +57,13 @@ pub(crate) struct ColumnConverter {
     /// The zone in which that writer sends its times, if the configuration names one.
     pub(crate) connector_zone: Option<Zone>,
     pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
+    pub(crate) time_format: Option<TimeFormat>,
     /// The suffix of an instant that is written as text.
     utc_suffix: &'static str,
     /// The time zone in which that text is written, unless it is UTC.
     session_zone: Option<Zone>,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
-    /// For a column of times with an offset, the statement that changes it to take times without one.
-    without_offset: Option<String>,
     /// Whether the options leave a value without a schema as it is.
     is_idle: bool,
     /// Whether the connector may be offered a typed value instead of JSON.
@@ -127,11 +127,6 @@ impl ColumnConverter {
         });
         let types = table.dialect().map(|dialect| &dialect.types);
         let is_unzoned = types.is_some_and(|types| types.has_unzoned_instants);
-        let without_offset = (class == Class::TimeWithOffset).then(|| {
-            let name = table.quoted(&table.columns()[column].name);
-            let brackets = if detail.element.is_some() { "[]" } else { "" };
-            format!("ALTER TABLE {} ALTER COLUMN {name} TYPE time{brackets}", table.sql())
-        });
         let session_zone = table.session_zone(column).map(|session| session.zone().clone());
         // The user's SQL may store a parameter as an instant, which the database reads in the session's zone.
         if class == Class::WallTime && session_zone.is_some() {
@@ -141,7 +136,7 @@ impl ColumnConverter {
             session_zone,
             utc_suffix: if class == Class::Untyped && is_unzoned { "" } else { "Z" },
             has_long_times: types.is_some_and(|types| types.has_long_times),
-            is_idle: times.is_none() && without_offset.is_none(),
+            is_idle: times.is_none() && class != Class::TimeWithOffset,
             takes_typed: takes != AcceptedValueKind::Unsupported
                 && detail.element.is_none()
                 && form.reading.is_none(),
@@ -149,7 +144,6 @@ impl ColumnConverter {
             detail,
             form,
             times,
-            without_offset,
             ..Self::for_documents(false)
         }
     }
@@ -167,10 +161,10 @@ impl ColumnConverter {
             jdbc: None,
             connector_zone: None,
             timestamp_converter: None,
+            time_format: None,
             utc_suffix: "Z",
             session_zone: None,
             has_long_times: false,
-            without_offset: None,
             is_idle: true,
             takes_typed: false,
             takes_any: false,
@@ -191,6 +185,13 @@ impl ColumnConverter {
         (self.form.reading, self.conversion) = (reading, conversion);
         self.is_idle &= conversion.is_none();
         self.takes_typed &= reading.is_none() && conversion.is_none();
+    }
+
+    /// Applies the column's option `time_format`, which takes precedence over `convert_like`.
+    pub(crate) fn read_times_as(&mut self, format: &TimeFormat) {
+        self.time_format = Some(format.clone());
+        self.jdbc = None;
+        self.is_idle = false;
     }
 
     #[inline]
@@ -347,6 +348,10 @@ impl ColumnConverter {
         if let Some(converted) = self.jdbc.and_then(|jdbc| self.like_jdbc(jdbc, value, schema, context)) {
             return converted;
         }
+        let value = match &self.time_format {
+            Some(format) => self.formatted_time(format, value, schema, context.arena)?,
+            None => value,
+        };
         let special = if value.is_string() {
             self.non_finite(value, schema, context)
                 .or_else(|| self.special_time_string(value, schema, context))
@@ -362,6 +367,24 @@ impl ColumnConverter {
         } else {
             Ok(converted)
         }
+    }
+
+    /// Applies `time_format` to a string or a number. A value whose schema declares a time needs no pattern.
+    #[inline(never)]
+    fn formatted_time<'b>(
+        &self,
+        format: &TimeFormat,
+        value: Value<'b>,
+        schema: Option<&Schema>,
+        arena: &'b RecordArena,
+    ) -> ConversionResult<'b> {
+        if schema.is_some_and(|schema| !matches!(schema.encoding, Encoding::Plain)) {
+            return Ok(value);
+        }
+
+        let raw = arena.json(value);
+        let text = if value.is_string() { value::text(raw)? } else { raw.into() };
+        Ok(self.iso_time(&format.to_iso(&text)?, arena))
     }
 
     /// Converts a value that is not a marker for infinity or another special case. The option `as` comes

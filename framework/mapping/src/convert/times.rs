@@ -327,11 +327,8 @@ impl ColumnConverter {
             Some(seconds) => Ok(arena.string(&(iso::time(micros) + &iso::offset(seconds.into())))),
             None => Err(ConversionError::new(
                 Reason::NotATime,
-                format!(
-                    "a time without an offset (set zone to \"UTC\" or to a fixed offset such as \"+01:00\", \
-                     or run: {})",
-                    self.without_offset.as_ref()?
-                ),
+                "a time without an offset (set zone to \"UTC\" or to a fixed offset such as \"+01:00\", or use a \
+                 column of type time)",
             )),
         })
     }

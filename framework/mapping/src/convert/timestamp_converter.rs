@@ -60,6 +60,15 @@ impl TimestampConverter {
         self.target == TargetType::String && self.format.is_none()
     }
 
+    /// Returns what a mapping that does not imitate a connector should use instead.
+    pub(crate) fn alternative(&self) -> &'static str {
+        match (self.target, &self.format) {
+            (TargetType::Unix | TargetType::String, _) => "a time column, or an expression in the option sql",
+            (_, Some(_)) => "time_format with the same pattern",
+            (_, None) => "the option as, such as as = \"epoch-ms\"",
+        }
+    }
+
     /// Returns the type of a new column for the result.
     pub(crate) fn column_type(&self) -> ColumnType {
         match self.target {

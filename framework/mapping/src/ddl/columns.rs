@@ -248,6 +248,13 @@ impl<'s> ColumnTypeEvidence<'s> {
             return found.map(|_| (transform.column_type(), false));
         }
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
+            (_, None, _) if keys.time_format.is_some() => match keys.time_format.as_ref()? {
+                format if !format.has_time() => ColumnType::Date,
+                format if !format.has_date() && format.has_offset() => ColumnType::TimeWithOffset,
+                format if !format.has_date() => ColumnType::Time,
+                format if format.has_offset() => ColumnType::Instant,
+                _ => ColumnType::LocalTimestamp,
+            },
             (_, Some(ValueConversion::TimeArray), _) => return Some((ColumnType::LocalTimestamp, false)),
             (Some(ValueInterpretation::JsonText), ..) => return Some((ColumnType::JsonText, false)),
             (Some(ValueInterpretation::Epoch(EpochUnit::Days)), ..) | (_, Some(ValueConversion::Date), _) => {

@@ -1,9 +1,11 @@
-//! Applies the options `round`, `convert_like` and `timestamp_converter` to the converters of a mapping.
+//! Applies the options `round`, `time_format`, `convert_like` and `timestamp_converter` to the converters of a
+//! mapping.
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;
 use crate::convert::jdbc::JdbcWriter;
 use crate::convert::options::ValueConversion;
+use crate::dialect::capability::Class;
 use crate::table::column::Table;
 
 impl<T: Table> Mapping<T> {
@@ -42,11 +44,42 @@ impl<T: Table> Mapping<T> {
             {
                 converter.jdbc = None;
             }
+            if let Some(format) = &options.time_format {
+                let needed = match converter.class {
+                    _ if converter.is_moment() => (!format.has_date()).then_some("a pattern with a date"),
+                    Class::TimeOfDay | Class::TimeWithOffset => {
+                        format.has_date().then_some("a pattern without a date")
+                    }
+                    Class::Text | Class::Untyped if !converter.detail.is_parsed => None,
+                    _ => Some("a date, time, timestamp or text column"),
+                };
+                if let Some(needed) = needed {
+                    return Err(entry.mistake(&format!(
+                        "columns.{name}: {}.{name} is {}, so time_format needs {needed}",
+                        self.table.display(),
+                        column.type_name
+                    )));
+                }
+                converter.read_times_as(format);
+            }
             // The transform changes a field of the value, and not the key's field of the same name.
             if !matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
                 converter.timestamp_converter.clone_from(&options.timestamp_converter);
             }
         }
         Ok(())
+    }
+
+    /// Returns a warning for each `timestamp_converter` in a mapping that was not imported.
+    pub(crate) fn timestamp_converter_warnings(&self) -> impl Iterator<Item = String> {
+        let columns = self.section.columns.iter().filter(|_| self.section.convert_like.is_none());
+        columns.filter_map(|(name, options)| {
+            Some(format!(
+                "columns.{name}: timestamp_converter imitates Kafka Connect, so it reads a local time as UTC \
+                 whatever zone says, and takes the digits of a fraction for milliseconds. Use {} instead. The \
+                 stored rows keep their values until you repair them",
+                options.value.timestamp_converter.as_ref()?.alternative()
+            ))
+        })
     }
 }

@@ -54,7 +54,7 @@ fn has_second_reading(converter: &ColumnConverter, is_debezium: bool) -> bool {
     let has_unit = converter.times.is_some() || converter.form.unit().is_some();
     let is_guessed = is_debezium && converter.form.reading.is_none() && converter.conversion.is_none();
     match converter.class {
-        _ if converter.timestamp_converter.is_some() => false,
+        _ if converter.timestamp_converter.is_some() || converter.time_format.is_some() => false,
         Class::Bytes | Class::Decimal => is_guessed,
         Class::TimeOfDay => is_guessed && has_unit,
         _ => converter.is_moment() && has_unit,

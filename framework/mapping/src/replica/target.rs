@@ -21,9 +21,10 @@ impl<T: Table> TopicMappings<T> {
     pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
         let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
         for mapping in &mappings {
-            let message = mapping.time_zone_warning();
+            let messages =
+                mapping.time_zone_warning().into_iter().chain(mapping.timestamp_converter_warnings());
             warnings
-                .extend(message.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
+                .extend(messages.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
         }
         for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
             let table = mapping.table.display();

@@ -30,6 +30,7 @@ pub use bytes::bytes;
 mod sum;
 pub(crate) use sum::DecimalSum;
 pub(crate) mod array_literal;
+pub(crate) mod time_format;
 pub(crate) mod time_pattern;
 pub(crate) mod unscaled;
 pub(crate) mod wall_time;
