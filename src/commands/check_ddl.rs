@@ -69,10 +69,10 @@ impl<'c> DdlCheck<'c> {
     /// Returns a warning and the SQL, if any is needed. The other checks decide whether the sink can run.
     pub(super) fn finish(self) -> Option<(CheckFinding, NeededDdl)> {
         let statements = Some(self.plan.statements()).filter(|statements| !statements.is_empty())?;
-        let mut says = vec![format!(
-            "{} examined; review the SQL below, and run it in the database",
-            counted(self.examined_records, "record")
-        )];
+        let has_sql = statements.iter().flat_map(|text| text.lines()).any(|line| !line.starts_with("--"));
+        let action =
+            if has_sql { "review the SQL below, and run it in the database" } else { "see the advice below" };
+        let mut says = vec![format!("{} examined; {action}", counted(self.examined_records, "record"))];
         says.extend(
             self.has_more_records.then(|| "more records are waiting, which may need more".to_owned()),
         );

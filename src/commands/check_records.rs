@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::internal::offline::without_advice;
 use oncesink::plan::FieldPathMatch;
 use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
@@ -130,7 +131,7 @@ pub(super) async fn mapping(
             said.join("; ")
         }
         Some(first) => {
-            let count = bad.len();
+            let (count, first) = (bad.len(), describe_cause(first));
             format!(
                 "{records} sampled, {count} of them bad ({} shows them); first {first}",
                 command_hints::command("preview")
@@ -143,7 +144,7 @@ pub(super) async fn mapping(
         let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
         format!("{place} cannot continue, because its next record is bad ({preview} shows it)")
     });
-    let at_the_end = describe_newest_bad_records(context, sink, topic, sample).await;
+    let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
@@ -196,20 +197,30 @@ fn stops_partition(sink: &SinkSection, bad: &BadRecord) -> bool {
     }
 }
 
+/// Describes a bad record without the advice, which follows the results.
+fn describe_cause(bad: &BadRecord) -> String {
+    format!("{}@{}: {}", bad.place, bad.offset, without_advice(&bad.message))
+}
+
 /// Describes the bad records among the newest ones. They show that a producer has changed what it writes.
+/// The cause of the record that is already `reported` is not repeated.
 async fn describe_newest_bad_records(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     sample: &TopicSample,
+    reported: Option<&BadRecord>,
 ) -> Option<String> {
     let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
     let count = newest.len();
     match sample::previewed(context, sink, topic, newest).await {
         Ok((_, previewed)) => {
             let bad: Vec<BadRecord> = previewed.becomes.into_iter().filter_map(Result::err).collect();
-            let first = bad.first()?;
-            Some(format!("bad among the newest records: {} of {count}, first {first}", bad.len()))
+            let is_new = |bad: &&BadRecord| {
+                reported.is_none_or(|known| (known.reason, &known.column) != (bad.reason, &bad.column))
+            };
+            let example = describe_cause(bad.iter().find(is_new)?);
+            Some(format!("bad among the newest records: {} of {count}, such as {example}", bad.len()))
         }
         Err(error) => Some(format!("the newest records cannot be mapped: {error}")),
     }

@@ -23,12 +23,7 @@ fn folder_with(columns: &str, options: &str, record: &str) -> Folder {
 #[tokio::test]
 async fn the_option_that_an_error_names_converts_the_value() {
     for (column_type, value, option, stored) in [
-        (
-            "date",
-            r#""30/11/2026""#,
-            r#"timestamp_converter = { target = "date", format = "..." }"#,
-            "2026-11-30",
-        ),
+        ("date", r#""30/11/2026""#, r#"time_format = "...""#, "2026-11-30"),
         ("date", r#""2026-11-30T12:00:00Z""#, r#"as = "date""#, "2026-11-30"),
         ("text", "[1,2]", r#"as = "json-text""#, "[1,2]"),
         ("bigint", "19.5", "round = true", "20"),
@@ -38,7 +33,8 @@ async fn the_option_that_an_error_names_converts_the_value() {
         let folder = folder_with(&column, "", &record);
         folder.write("rows.jsonl", r#"{"table":"t","insert":{}}"#);
         let error = folder.says("oncesink test --records records.jsonl --rows rows.jsonl", 1, option).await;
-        assert!(error.find("ALTER TABLE").is_some_and(|at| Some(at) < error.find(option)), "{error}");
+        let is_statement_first = error.find("ALTER TABLE").is_some_and(|at| Some(at) < error.find(option));
+        assert_eq!(is_statement_first, column_type == "bigint", "{error}");
         let options = format!("columns.c = {{ {} }}", option.replace("...", "dd/MM/yyyy"));
         folder_with(&column, &options, &record).says(PRINT, 0, stored).await;
     }
@@ -54,7 +50,7 @@ async fn as_json_parses_a_string_for_one_column() {
 }
 
 #[tokio::test]
-async fn a_text_column_keeps_its_strings_when_it_is_widened_to_json() {
+async fn a_text_column_keeps_its_strings_when_it_is_converted_to_json() {
     let mut pipeline = TestPipeline::<Schema>::of("json", 1).await;
     pipeline.sink_lines = "table.table = 'notes'".to_owned();
     TestDatabase::execute(&pipeline.schema, "CREATE TABLE notes (c text)").await;
@@ -65,7 +61,7 @@ async fn a_text_column_keeps_its_strings_when_it_is_widened_to_json() {
     let folder = Folder::new();
     let output =
         folder.write("oncesink.toml", pipeline.config()).says("oncesink check 2> log", 3, "-- Sink").await;
-    TestDatabase::execute(&pipeline.schema, &output[output.find("-- Sink").unwrap()..]).await;
+    TestDatabase::execute(&pipeline.schema, &output[output.find("ALTER TABLE").unwrap()..]).await;
     pipeline.run_until_end().await;
     assert_eq!(
         TestDatabase::texts(&pipeline.schema, "SELECT concat(c) FROM notes ORDER BY c").await,

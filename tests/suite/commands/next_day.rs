@@ -150,6 +150,8 @@ async fn one_check_prints_all_the_ddl_that_the_waiting_records_need<H: TestDatab
 
     let sql = pipeline.apply_printed_ddl(3).await;
     assert!(!sql.contains("CREATE") && !sql.contains("address"), "{sql}");
+    // The conversion of the date to text is only a comment.
+    pipeline.database.execute(sql.lines().last().unwrap().strip_prefix("-- ").expect(&sql)).await;
     pipeline.folder.says(&format!("oncesink resume && {RUN}"), 0, "").await;
     let changed =
         "price = 19.5 OR (coupon = 'X' AND version LIKE '%acacia') OR customer_email = 'a@b' OR weight > 0";

@@ -143,6 +143,20 @@ impl plan::Table for Table {
         self.kind(column).map(ColumnType::class)
     }
 
+    fn widened_collation(&self, column: usize) -> Option<&str> {
+        // The collations of a table that was only declared in a file are not known.
+        let ColumnType::Text(text) = self.kind(column).filter(|_| !self.definition.is_empty())? else {
+            return None;
+        };
+        let Collation { name, charset, .. } = text.collation.as_ref()?;
+        Some(match charset.as_str() {
+            "utf8mb4" => name,
+            _ if name.ends_with("_unicode_ci") => "utf8mb4_unicode_ci",
+            _ if name.ends_with("_ci") => "utf8mb4_general_ci",
+            _ => "utf8mb4_bin",
+        })
+    }
+
     fn encode(
         &self,
         column: usize,

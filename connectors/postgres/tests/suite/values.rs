@@ -65,7 +65,7 @@ async fn what_would_be_altered_is_bad() {
         bad[9].message,
         format!(
             "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2). \
-             To widen the column: ALTER TABLE \"{schema}\".\"t\" ALTER COLUMN \"amount\" TYPE text"
+             To set such records aside as dead letters, use on_bad_record = \"dead-letter\""
         )
     );
     assert_eq!(fixture.schema.count("t").await, 0);

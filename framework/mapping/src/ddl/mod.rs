@@ -5,6 +5,7 @@
 //! module must not change or drop an existing column, or use a database.
 
 mod absent;
+pub(crate) mod advice;
 pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;

@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use oncesink_engine::{Record, SinkError};
 
+use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
-use super::sql::{NewColumn, TableLayout};
-use super::widen::Widening;
+use super::sql::{NewColumn, TableLayout, comment};
 use super::{column_inputs, generated_key, limits};
 use crate::batch::encode::TopicMappings;
 use crate::config::template::TableName;
@@ -73,7 +73,7 @@ pub async fn read_ddl_plan<D: Database>(
         tables,
         vacancies,
         additions: Vec::new(),
-        widenings: BTreeMap::new(),
+        advice: BTreeMap::new(),
     }))
 }
 
@@ -91,8 +91,8 @@ struct PlannedTables<T> {
     vacancies: HashMap<TableName, TableName>,
     /// The statements that create tables and add columns.
     additions: Vec<String>,
-    /// The widest change for each column, by the name of its table and its position.
-    widenings: BTreeMap<(String, usize), Widening>,
+    /// The advice for each column that some value does not fit, by its qualified name.
+    advice: BTreeMap<String, ColumnAdvice>,
 }
 
 impl<T: Table> DdlPlan for PlannedTables<T> {
@@ -112,7 +112,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             tables: self.tables.clone(),
             vacancies: self.vacancies.clone(),
             additions: self.additions.clone(),
-            widenings: self.widenings.clone(),
+            advice: self.advice.clone(),
             ..*self
         };
         let can_continue = plan.add_configured(topic, records)?;
@@ -126,19 +126,9 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
     }
 
     fn statements(&self) -> Vec<String> {
-        let caveat = self.factory.dialect.ddl.widening_caveat;
-        let caveat =
-            caveat.map(|caveat| comment(&format!("To widen the column, {caveat}"))).unwrap_or_default();
-        let widenings = self.widenings.values().map(|widening| match &widening.statement {
-            Ok(sql) => format!("{caveat}{sql};\n"),
-            Err(instruction) => comment(instruction),
-        });
-        self.additions.iter().cloned().chain(widenings).collect()
+        let advice = self.advice.iter().map(|(column, advice)| advice.script(column));
+        self.additions.iter().cloned().chain(advice).collect()
     }
-}
-
-fn comment(sentence: &str) -> String {
-    format!("-- {}.\n", sentence.replace(char::is_control, " "))
 }
 
 impl<T: Table> PlannedTables<T> {
@@ -161,7 +151,7 @@ impl<T: Table> PlannedTables<T> {
                 Ok(None) => continue,
                 Err(why) => {
                     let table = name.display();
-                    let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}");
+                    let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}.");
                     self.additions.push(comment(&sentence));
                     can_continue = false;
                     continue;
@@ -260,12 +250,10 @@ impl<T: Table> PlannedTables<T> {
                 }
                 row.build(step)
                     .or_else(|bad| if RowBuilder::is_readable_after(&bad) { Ok(()) } else { Err(bad) })?;
-                for column in 0..row.cells.len() {
-                    let Some(widening) = step.widening(&row, column) else { continue };
-                    let key = (mapping.table.display(), column);
-                    if self.widenings.get(&key).is_none_or(|known| known.rank < widening.rank) {
-                        self.widenings.insert(key, widening);
-                    }
+                for (index, column) in mapping.table.columns().iter().enumerate() {
+                    let Some(advice) = step.advice(&row, index) else { continue };
+                    let name = format!("{}.{}", mapping.table.display(), column.name);
+                    self.advice.entry(name).or_default().add(advice);
                 }
                 let unmapped = row.unmapped_in_row();
                 if needs_columns && !unmapped.is_empty() {

@@ -8,6 +8,11 @@ use crate::dialect::SqlDialect;
 use crate::dialect::ddl::PlainIndex;
 use crate::dialect::types::ColumnType;
 
+/// Returns one line of comment. A line break in a name cannot end it.
+pub(super) fn comment(text: &str) -> String {
+    format!("-- {}\n", text.replace(char::is_control, " "))
+}
+
 /// A column to create.
 #[derive(Clone, Debug)]
 pub(crate) struct NewColumn {

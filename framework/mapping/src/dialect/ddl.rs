@@ -1,5 +1,7 @@
 //! The forms and limits of the statements that create and alter tables.
 
+use super::capability::Class;
+
 /// The caveat for SQL that replaces the definition of a column.
 pub(super) const LOSES_ATTRIBUTES: &str = "add its default and other attributes, or they are lost";
 
@@ -27,7 +29,9 @@ pub struct DdlForms {
     /// What the user has to add to that SQL.
     pub widening_caveat: Option<&'static str>,
     /// Whether that SQL can also convert the values of a column to JSON, in one transaction.
-    pub widens_to_json: bool,
+    pub converts_to_json: bool,
+    /// Whether that SQL turns the 32-bit float 0.1 into the 64-bit float 0.1, and not into 0.10000000149.
+    pub widens_floats: bool,
     /// The maximum number of columns in a table.
     pub columns_max: usize,
     /// The maximum number of columns in a key.
@@ -47,7 +51,8 @@ impl DdlForms {
             Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} SET DATA TYPE {new_type}"))
         },
         widening_caveat: None,
-        widens_to_json: false,
+        converts_to_json: false,
+        widens_floats: false,
         columns_max: usize::MAX,
         key_columns_max: usize::MAX,
     };
@@ -75,8 +80,12 @@ pub struct ColumnChange<'c> {
     pub column: &'c str,
     /// A name for the old column, if its values have to be copied.
     pub old_column: &'c str,
+    /// The class of the present type.
+    pub old_class: Class,
     /// The type that the column needs.
     pub new_type: &'c str,
+    /// The collation with which the values compare as before, if the statement has to name it.
+    pub collation: Option<&'c str>,
     /// Whether the column is NOT NULL.
     pub not_null: bool,
     /// Whether the existing values have to be converted to JSON.

@@ -35,7 +35,8 @@ pub static POSTGRES: SqlDialect = SqlDialect {
         plain_index: PlainIndex::Unnamed,
         adds_several_columns: true,
         widening_statement,
-        widens_to_json: true,
+        converts_to_json: true,
+        widens_floats: true,
         columns_max: 1600,
         key_columns_max: 32,
         ..DdlForms::STANDARD
@@ -66,7 +67,13 @@ pub const POSTGRES_TEXT_FUNCTIONS: TextFunctions = TextFunctions {
 
 fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, new_type, .. } = change;
-    let using = if change.becomes_json { format!(" USING to_jsonb({column})") } else { String::new() };
+    let using = match change.old_class {
+        _ if change.becomes_json => format!(" USING to_jsonb({column})"),
+        Class::Float => format!(" USING {column}::text::{new_type}"),
+        // A cast would follow the session's DateStyle.
+        Class::Date => format!(" USING to_jsonb({column}) #>> '{{}}'"),
+        _ => String::new(),
+    };
     Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} TYPE {new_type}{using}"))
 }
 

@@ -36,7 +36,7 @@ pub static SQLITE: SqlDialect = SqlDialect {
         generated_key: "INTEGER PRIMARY KEY",
         widening_statement,
         widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
-        widens_to_json: true,
+        converts_to_json: true,
         columns_max: 2000,
         ..DdlForms::STANDARD
     },

@@ -19,6 +19,7 @@ pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
+pub use crate::ddl::advice::without_advice;
 #[doc(hidden)]
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;

@@ -250,6 +250,13 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         None
     }
 
+    /// Returns the collation that a text column needs when it is widened, so that its values compare as before.
+    #[doc(hidden)]
+    fn widened_collation(&self, column: usize) -> Option<&str> {
+        let _ = column;
+        None
+    }
+
     /// Appends the canonical form of an encoded key value. Two values must have the same form exactly when
     /// the database considers them the same key.
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

@@ -70,7 +70,7 @@ async fn a_misfit_names_the_statement_that_makes_room<H: TestDatabase>() {
     for _ in &fields {
         let shown = answer(&pipeline, "preview").await;
         let message = shown["records"][0]["becomes"]["bad"]["message"].as_str().unwrap();
-        assert!(message.contains("To widen the column"), "{message}");
+        assert!(message.contains("ALTER TABLE"), "{message}");
         pipeline.schema.execute(message.rsplit(": ").next().unwrap()).await;
     }
     pipeline.run_until_end().await;

@@ -1,0 +1,149 @@
+//! Advises on a value that does not fit its column. A wider type of the same kind comes first, because it loses
+//! nothing. An option or dead letters come next, and a type of another kind comes last.
+//!
+//! Invariant: in a script, only a widening is a statement. All other advice is a comment.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::{BadRecord, Reason};
+
+use super::sql::comment;
+use super::widen::TypeChange;
+use crate::decode::text::TextFormat;
+use crate::dialect::capability::Class;
+use crate::map::row::RowBuilder;
+use crate::route::step::{RowAction, RowStep};
+use crate::table::column::Table;
+use crate::value;
+
+/// The number of columns for which one message has advice. `check` prints the advice for all of them.
+const ADVISED_COLUMNS_MAX: usize = 3;
+
+/// The text with which the advice for a column begins in a message.
+const ADVICE_START: &str = ". To ";
+
+const NULL_MARKER: &str =
+    "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\"";
+const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
+
+/// Shortens the message of a bad record for a report that prints the advice separately.
+pub fn without_advice(message: &str) -> &str {
+    message.split_once(ADVICE_START).map_or(message, |(cause, _)| cause)
+}
+
+/// What can be done about the values that do not fit one column.
+#[derive(Clone, Default)]
+pub(super) struct ColumnAdvice {
+    widening: Option<TypeChange>,
+    /// The changes to the configuration. Each follows the word "to".
+    options: BTreeSet<String>,
+    conversion: Option<TypeChange>,
+}
+
+impl ColumnAdvice {
+    /// Adds the advice for another value. A value that a widening lets in needs nothing else.
+    pub(super) fn add(&mut self, other: Self) {
+        if other.widening.is_none() {
+            self.options.extend(other.options);
+        }
+        self.widening =
+            self.widening.take().into_iter().chain(other.widening).max_by_key(|change| change.rank);
+        self.conversion = self.conversion.take().or(other.conversion);
+    }
+
+    fn sentence(self) -> String {
+        let clause = |change: TypeChange| {
+            format!("{}: {}", change.purpose, change.statement.unwrap_or_else(|instruction| instruction))
+        };
+        let clauses =
+            self.widening.map(clause).into_iter().chain(self.options).chain(self.conversion.map(clause));
+        format!("{ADVICE_START}{}", Vec::from_iter(clauses).join("; or, to "))
+    }
+
+    /// Returns the advice as a part of a SQL script.
+    pub(super) fn script(&self, column: &str) -> String {
+        let mut script = String::new();
+        if let Some(TypeChange { purpose, statement, .. }) = &self.widening {
+            script += &comment(&format!("To {purpose}:"));
+            script += &statement
+                .as_ref()
+                .map_or_else(|instruction| comment(instruction), |sql| format!("{sql};\n"));
+        }
+
+        if !self.options.is_empty() {
+            script += &comment(&format!("Some values do not fit {column}, and a wider type would not help."));
+            script.extend(self.options.iter().map(|option| comment(&format!("To {option}."))));
+        }
+
+        // The conversion was chosen for the present type, which a widening replaces.
+        if let (Some(TypeChange { purpose, statement, .. }), None) = (&self.conversion, &self.widening) {
+            script += &comment(&format!("Or, to {purpose}:"));
+            script += &comment(&statement.as_ref().map_or_else(String::clone, |sql| format!("{sql};")));
+        }
+        script
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Appends advice to the message of a record that is bad because of a value.
+    #[cold]
+    pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+        let columns = self.mapping.table.columns();
+        let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
+        let reported = (0..columns.len())
+            .filter(|index| reports_all_fields || bad.column.as_ref() == Some(&columns[*index].name));
+        let advice = reported.filter_map(|index| self.advice(row, index)).take(ADVISED_COLUMNS_MAX);
+        let advice: String = advice.map(ColumnAdvice::sentence).collect();
+        bad.message += &advice;
+        bad
+    }
+
+    /// Returns `None` if the row's value fits, or if there is nothing to add to its error.
+    pub(super) fn advice(&self, row: &RowBuilder<'_>, index: usize) -> Option<ColumnAdvice> {
+        let reason = row.encoded(self, index).err()?.reason;
+        let mapping = self.mapping;
+        let converter = &mapping.converters[index];
+        let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;
+
+        let has_digits = raw.contains(|next: char| next.is_ascii_digit());
+        let may_be_marker = matches!(mapping.section.text, Some(TextFormat::Csv(_)))
+            && !has_digits
+            && (converter.is_number() || converter.is_time() || converter.class == Class::Boolean);
+        let is_timestamp = value::wall(raw, 6, &form).is_ok();
+        let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
+        let set = |purpose: &str, option: &str| {
+            Some(format!("{purpose}, set {option} for {}", mapping.table.columns()[index].name))
+        };
+
+        let option = match (converter.class, reason) {
+            _ if may_be_marker => Some(NULL_MARKER.to_owned()),
+            (_, Reason::Inexact) if converter.can_round() && !converter.rounds => {
+                set("round the number", "round = true")
+            }
+            (Class::Text | Class::FoldedText, Reason::WrongType)
+                if raw.starts_with(['{', '[']) && converter.detail.element.is_none() =>
+            {
+                set("store each new value as JSON text, in which strings have quotes", "as = \"json-text\"")
+            }
+            (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp => {
+                set("keep only the day", "as = \"date\"")
+            }
+            _ if is_unreadable_time && has_digits && raw.starts_with('"') => {
+                set("read another format", "time_format = \"...\"")
+            }
+            // The error for a time that lacks its zone or its unit names the option itself.
+            _ if converter.is_time() && !is_unreadable_time && reason != Reason::OutOfRange => return None,
+            _ => None,
+        };
+
+        let widening = self.widening(row, index);
+        if widening.is_some() {
+            return Some(ColumnAdvice { widening, options: option.into_iter().collect(), conversion: None });
+        }
+
+        let option = option.or_else(|| mapping.table_factory.map(|_| DEAD_LETTERS.to_owned()))?;
+        let is_other_kind = !(may_be_marker || is_timestamp || reason == Reason::Inexact);
+        let conversion = self.conversion(row, index).filter(|_| is_other_kind);
+        Some(ColumnAdvice { widening, options: [option].into(), conversion })
+    }
+}
