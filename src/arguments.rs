@@ -86,8 +86,15 @@ pub(crate) enum CliCommand {
     /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
     /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. If the
     /// waiting records need a table, a column or a wider type, the SQL for that follows the results.
-    #[command(after_help = examples(&["check"]))]
-    Check,
+    #[command(after_help = examples(&["check", "check --promote customer.email"]))]
+    Check {
+        /// Print the SQL that moves this field from the column for unknown fields into its own column
+        ///
+        /// Separate nested names with dots. The option can be repeated. It reads the whole table, in order to
+        /// choose a type that fits all stored values.
+        #[arg(long, value_name = "FIELD")]
+        promote: Vec<String>,
+    },
 
     /// Run a crash test that compares oncesink with an ordinary consumer
     ///

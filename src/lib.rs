@@ -242,7 +242,7 @@ async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) 
         CliCommand::Completions { shell } => commands::completions::run(shell, context.output),
         CliCommand::Demo(demo) => demo::run(&demo, context.output),
         CliCommand::Run { until_end } => commands::run::run(context, until_end, any_port).await,
-        CliCommand::Check => commands::check::run(&context).await,
+        CliCommand::Check { promote } => commands::check::run(&context, &promote).await,
         // `execute` prints the configuration before it creates any client.
         CliCommand::Config { .. } => Ok(Exit::Done),
         CliCommand::Migrate(migrate) => commands::migrate::run(&context, &migrate).await,

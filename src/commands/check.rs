@@ -16,6 +16,7 @@ use serde::Serialize;
 use super::check_capacity::event_id_capacity;
 use super::check_connections::ServerUsers;
 use super::check_ddl::{DdlCheck, NeededDdl};
+use super::check_fields::{self, PromotedFields};
 use super::check_records::{event_ids, ids_shared_by_topics, mapping, read_sample};
 use super::cluster::StoredTopicStatus;
 use super::{CommandContext, cluster, group_conflict, obstacles, operator_name};
@@ -70,6 +71,8 @@ pub(crate) struct CheckReport {
     #[serde(skip)]
     pub(super) servers: ServerUsers,
     pub(super) ddl: Vec<NeededDdl>,
+    #[serde(skip)]
+    pub(super) promoted: PromotedFields,
 }
 
 impl CheckReport {
@@ -96,15 +99,22 @@ impl CheckReport {
     }
 }
 
-pub(crate) async fn run(context: &CommandContext) -> Result<Exit, CliError> {
-    let findings = check_all(context).await?;
+pub(crate) async fn run(context: &CommandContext, promoted: &[String]) -> Result<Exit, CliError> {
+    let findings = check_all(context, promoted).await?;
     context.output.print(&findings, &findings.text(Terminal::stdout()))?;
     Ok(if findings.ok() { Exit::Done } else { Exit::Preflight })
 }
 
 /// Runs all checks. A problem in one component does not hide the problems of the others.
-pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, CliError> {
-    let mut findings = CheckReport { checks: check_registry(context).await, ..CheckReport::default() };
+pub(crate) async fn check_all(
+    context: &CommandContext,
+    promoted: &[String],
+) -> Result<CheckReport, CliError> {
+    let mut findings = CheckReport {
+        checks: check_registry(context).await,
+        promoted: PromotedFields::new(promoted),
+        ..CheckReport::default()
+    };
     for sink in &context.config.sinks {
         if let Some(relay) = sink.relay() {
             let found = super::relay::check(context, sink, relay, &mut findings.servers).await?;
@@ -160,6 +170,7 @@ pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, C
         }
     }
     findings.checks.extend(findings.servers.findings());
+    findings.checks.extend(findings.promoted.findings());
     Ok(findings)
 }
 
@@ -341,6 +352,10 @@ async fn check_mappings(
     findings: &mut CheckReport,
 ) {
     let mut ddl = DdlCheck::begin(context, sink, topics).await;
+    let fields = match &ddl {
+        Some(ddl) => check_fields::check(context, sink, &*ddl.plan, writable, &mut findings.promoted).await,
+        None => CheckReport::default(),
+    };
     for topic in if ddl.is_some() { topics } else { writable } {
         let is_writable = writable.contains(topic);
         match read_sample(context, sink, topic, true).await {
@@ -362,6 +377,8 @@ async fn check_mappings(
         findings.checks.push(finding);
         findings.ddl.push(needed);
     }
+    findings.checks.extend(fields.checks);
+    findings.ddl.extend(fields.ddl);
 }
 
 /// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
@@ -490,6 +507,7 @@ mod tests {
             ],
             promises: vec!["orders: exactly once".into()],
             ddl: Vec::new(),
+            promoted: PromotedFields::default(),
         };
         assert!(!findings.ok());
         assert_eq!(

@@ -15,7 +15,7 @@ use crate::output::counted;
 /// The SQL that the user has to review and run in the database of one sink.
 #[derive(Debug, Serialize)]
 pub(super) struct NeededDdl {
-    sink: String,
+    pub(super) sink: String,
     pub(super) sql: String,
 }
 
@@ -23,7 +23,7 @@ pub(super) struct NeededDdl {
 pub(super) struct DdlCheck<'c> {
     context: &'c CommandContext,
     sink: &'c SinkSection,
-    plan: Box<dyn DdlPlan>,
+    pub(super) plan: Box<dyn DdlPlan>,
     examined_records: usize,
     has_more_records: bool,
     /// The topics that could not be examined, each with the reason.

@@ -7,6 +7,7 @@ pub(crate) mod check;
 mod check_capacity;
 mod check_connections;
 mod check_ddl;
+mod check_fields;
 mod check_records;
 pub(crate) mod cluster;
 pub(crate) mod completions;

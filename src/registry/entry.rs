@@ -30,6 +30,7 @@ pub(crate) struct RegistryEntry {
     pub(super) table_creator: Option<Box<dyn TableCreator>>,
     /// Reads the tables that exist, for `init` and for the DDL that `check` prints.
     pub(super) table_reader: Option<TableReader>,
+    pub(super) field_reader: Option<tables::FieldReader>,
     pub(crate) verifier: Option<Verifier>,
     pub(super) row_deleter: Option<Box<dyn RowDeleter>>,
     pub(super) relay: Option<RelaySupport>,
@@ -45,6 +46,7 @@ impl RegistryEntry {
             offline: None,
             table_creator: None,
             table_reader: None,
+            field_reader: None,
             verifier: None,
             row_deleter: None,
             relay: None,
@@ -67,6 +69,7 @@ impl RegistryEntry {
             offline: Some(offline),
             table_creator: Some(Box::new(SqlTableCreator::<D::Store>(PhantomData))),
             table_reader: Some(|sink, topics| Box::pin(tables::read_tables::<D>(sink, topics))),
+            field_reader: Some(|sink, survey| Box::pin(tables::read_fields::<D>(sink, survey))),
             verifier: Some(|context, sink, arguments| {
                 Box::pin(verify::verify_tables::<D>(context, sink, arguments))
             }),
@@ -90,6 +93,7 @@ impl RegistryEntry {
     pub(crate) fn inherit(&mut self, bundled: Self) {
         let is_same_sink = self.connector.sink_type() == bundled.connector.sink_type();
         self.verifier = bundled.verifier.filter(|_| is_same_sink);
+        self.field_reader = bundled.field_reader.filter(|_| is_same_sink);
         self.table_reader = bundled.table_reader.filter(|_| is_same_sink);
         self.offline = bundled.offline;
         self.table_creator = bundled.table_creator;

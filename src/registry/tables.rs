@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::{SinkKind, SinkSection};
-use oncesink::internal::offline::{DdlPlan, DeclaredTable, DryRun, OfflineConnector, read_ddl_plan};
-use oncesink::internal::verify::VerifiableDatabase;
+use oncesink::internal::offline::{
+    DdlPlan, DeclaredTable, DryRun, FieldSurvey, OfflineConnector, read_ddl_plan,
+};
+use oncesink::internal::verify::{RowVisitor, VerifiableDatabase};
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
@@ -31,7 +33,35 @@ where
     plan
 }
 
+pub(super) type FieldReader =
+    for<'s> fn(&'s SinkSection, &'s mut dyn FieldSurvey) -> LocalBoxFuture<'s, Result<(), Failure>>;
+
+/// Passes the stored rows to a survey, without blocking a writer.
+pub(super) async fn read_fields<D>(sink: &SinkSection, survey: &mut dyn FieldSurvey) -> Result<(), Failure>
+where
+    D: VerifiableDatabase<Store: OperableStore>,
+{
+    let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
+    let mut tx = D::snapshot(&store).await?;
+
+    let query = survey.query();
+    let visit: &mut RowVisitor<'_> = &mut |row| survey.add_row(row);
+    let scanned = D::scan(&mut tx, &query, visit).await;
+    store.rollback(tx).await;
+    scanned
+}
+
 impl ConnectorRegistry {
+    /// Reads the stored rows for a survey of a sink's unknown fields.
+    pub(crate) async fn read_fields(
+        &self,
+        sink: &SinkSection,
+        survey: &mut dyn FieldSurvey,
+    ) -> Result<(), Failure> {
+        let reader = self.sink_entry(sink).and_then(|entry| entry.field_reader);
+        reader.ok_or_else(|| Failure::configuration(has_no_tables(sink).message))?(sink, survey).await
+    }
+
     /// Reads the tables of some topics. Returns `None` unless the sink is a bundled sink for SQL tables.
     pub(crate) async fn ddl_plan(&self, sink: &SinkSection, topics: &[Arc<str>]) -> Option<PlanResult> {
         Some(self.sink_entry(sink)?.table_reader?(sink, topics).await)

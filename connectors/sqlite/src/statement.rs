@@ -11,6 +11,7 @@ use std::fmt::Write;
 use oncesink_sql::plan::{MergeRules, Mode, quote};
 
 use crate::catalog::{ColumnType, DecimalBounds, Table};
+use crate::store::MERGE_FUNCTION;
 
 /// The maximum number of rows in one statement. Larger statements were measured to be slower.
 const ROWS_MAX: usize = 100;
@@ -106,6 +107,9 @@ fn assignment(table: &Table, merge: &MergeRules, column: usize, row: &str, new: 
     /// The number of significant decimal digits that a 64-bit float always preserves.
     const EXACT: u32 = 15;
     let name = name(table, column);
+    if merge.fields == Some(column) {
+        return format!("{name} = {MERGE_FUNCTION}({row}.{name}, {new})");
+    }
     if !merge.sums.contains(&column) {
         return format!("{name} = {new}");
     }

@@ -15,6 +15,14 @@ pub use crate::verify::row_change::{
 };
 pub use crate::verify::scratch::inserts;
 
+/// What a connector needs to merge unknown fields into a stored object, and `verify` to compare the result.
+pub mod collected {
+    pub use crate::decode::json_merge::{is_equivalent, merge};
+    pub use crate::dialect::json::mysql::merge as merge_in_mysql;
+    pub use crate::dialect::json::postgres::merge as merge_in_postgres;
+    pub use crate::map::collected::CollectingColumn;
+}
+
 pub mod extract {
     pub use crate::extract::*;
 }

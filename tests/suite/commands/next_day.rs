@@ -63,7 +63,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
     }
 
     fn reject_new_fields(&self) {
-        self.edit("\"column:other_fields\"", "\"error\"");
+        self.edit("\"merge:other_fields\"", "\"error\"");
     }
 
     /// Runs the SQL that `check` prints, and returns it.

@@ -143,6 +143,13 @@ impl plan::Table for Table {
         self.kind(column).map(ColumnType::class)
     }
 
+    fn refuses_merging(&self, column: usize) -> Option<&'static str> {
+        matches!(self.kind(column), Some(ColumnType::Json { native: true })).then_some(
+            "MySQL's type json could change the stored numbers with each merge; change the column to longtext, \
+             and set as = \"json-text\" for it",
+        )
+    }
+
     fn widened_collation(&self, column: usize) -> Option<&str> {
         // The collations of a table that was only declared in a file are not known.
         let ColumnType::Text(text) = self.kind(column).filter(|_| !self.definition.is_empty())? else {

@@ -6,6 +6,7 @@
 //! mapping has SQL expressions. A delete uses `WHERE key IN (...)`. If the server would scan the whole table
 //! for a list of keys, each key gets its own statement.
 
+use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
@@ -63,11 +64,16 @@ impl<'p> SqlBuilder<'p> {
                 if is_sum {
                     write!(sql, "COALESCE({name}, 0) + ");
                 }
+                let start = sql.command.text.len();
                 sql.operand(row, column);
+                if merge.fields == Some(column) {
+                    let new = sql.command.text.split_off(start);
+                    sql.push(&merge_in_mysql(&name, &new));
+                }
             };
             write!(sql, "{name} = ");
             match rows {
-                [row] if is_sum => new_value(sql, *row),
+                [row] if is_sum || merge.fields == Some(column) => new_value(sql, *row),
                 [row] => sql.value(*row, column),
                 _ => {
                     sql.case(rows.iter().copied().filter(|row| row.sets(work, column)), new_value);

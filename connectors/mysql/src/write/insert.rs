@@ -6,6 +6,7 @@
 //! REPLACE is not used, because it deletes the existing row. The syntax must work on both MySQL 8 and
 //! MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
+use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 
@@ -137,6 +138,9 @@ fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> 
             return assign(*column, &format!("COALESCE({name}, 0) + VALUES({name})"), conditions);
         }
         conditions.extend(version.map(|version| version_condition(work, version, *column)));
+        if merge.fields == Some(*column) {
+            return assign(*column, &merge_in_mysql(&name, &format!("VALUES({name})")), conditions);
+        }
         assign(*column, &format!("VALUES({name})"), conditions)
     });
     all.collect::<Vec<_>>().join(", ")

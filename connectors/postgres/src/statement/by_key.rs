@@ -3,6 +3,7 @@
 //! Upserts use ON CONFLICT, which always probes the index. MERGE can choose another plan for a source without
 //! statistics, and is not safe against concurrent inserts.
 
+use oncesink_sql::internal::collected::merge_in_postgres;
 use oncesink_sql::internal::dialect::POSTGRES_TEXT_FUNCTIONS;
 use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
@@ -145,6 +146,9 @@ pub(super) fn assignments(
         let mut value = new(*index);
         if merge.sums.contains(index) {
             value = format!("COALESCE(t.{name}, 0) + {value}");
+        }
+        if let Some(of) = table.column_type(*index).filter(|_| merge.fields == Some(*index)) {
+            value = format!("({})::{}", merge_in_postgres(&format!("t.{name}"), &value), of.stored_sql());
         }
         if optional.contains(index) {
             value = format!("CASE WHEN {} THEN {value} ELSE t.{name} END", single_row::is_present(*index));

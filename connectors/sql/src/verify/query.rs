@@ -98,9 +98,21 @@ pub(super) fn layout<D: VerifiableDatabase>(
     } else if is_usable(&record) {
         (Identity::Record, record)
     } else {
-        (Identity::Content, written.iter().copied().filter(is_exact).collect())
+        // Moving a field to its own column can change how the remaining fields are printed.
+        let may_be_reprinted = |column: &usize| {
+            written.len() > 1
+                && destination.collecting.get(column).is_some_and(|column| column.has_merge_option)
+        };
+        (
+            Identity::Content,
+            written.iter().copied().filter(|column| is_exact(column) && !may_be_reprinted(column)).collect(),
+        )
     };
     let rule = |column: usize| match table.class(column) {
+        _ if destination.collecting.contains_key(&column) => {
+            ColumnMatchRule::CollectedFields { is_merged: destination.collecting[&column].is_merged }
+        }
+        Some(Class::Json) if !destination.collecting.is_empty() => ColumnMatchRule::Json,
         _ if !destination.sums.contains(&column) => ColumnMatchRule::Exact,
         Some(Class::Float) => {
             ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use super::model::decimal;
 use crate::plan::capability::Class;
-use oncesink_mapping::internal::text_version;
+use oncesink_mapping::internal::{collected, text_version};
 
 /// The values of a row. `None` is NULL.
 pub(super) type RowValues = Vec<Option<Vec<u8>>>;
@@ -19,6 +19,13 @@ pub(super) enum ColumnMatchRule {
     FloatSum {
         tolerance: f64,
     },
+    /// A database that merges or moves fields prints the JSON in its own way.
+    Json,
+    /// Like `Json`, for the column of unknown fields, in which NULL equals an empty object. If it is merged, the
+    /// nulls that remain in it depend on which columns the table had at the time.
+    CollectedFields {
+        is_merged: bool,
+    },
 }
 
 impl ColumnMatchRule {
@@ -26,6 +33,12 @@ impl ColumnMatchRule {
         expected == found
             || match self {
                 Self::Exact => false,
+                Self::Json => {
+                    expected.zip(found).is_some_and(|(expected, found)| is_same_json(expected, found, false))
+                }
+                Self::CollectedFields { is_merged } => {
+                    is_same_json(expected.unwrap_or(b"{}"), found.unwrap_or(b"{}"), is_merged)
+                }
                 Self::ExactSum => expected.map(without_trailing_zeros) == found.map(without_trailing_zeros),
                 Self::FloatSum { tolerance } => {
                     number::<f64>(expected).zip(number::<f64>(found)).is_some_and(|(expected, found)| {
@@ -34,6 +47,11 @@ impl ColumnMatchRule {
                 }
             }
     }
+}
+
+fn is_same_json(one: &[u8], other: &[u8], ignores_nulls: bool) -> bool {
+    let texts = std::str::from_utf8(one).ok().zip(std::str::from_utf8(other).ok());
+    texts.is_some_and(|(one, other)| collected::is_equivalent(one, other, ignores_nulls))
 }
 
 fn without_trailing_zeros(mut digits: &[u8]) -> &[u8] {

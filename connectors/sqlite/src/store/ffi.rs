@@ -11,11 +11,17 @@ use std::ptr::{NonNull, null_mut};
 
 use libsqlite3_sys as native;
 use oncesink_engine::Failure;
+use oncesink_sql::internal::collected;
 use sqlx::SqliteConnection;
 use sqlx::sqlite::LockedSqliteHandle;
 
 /// The SQL function that returns a 64-bit hash of the types and values of its arguments.
 pub(crate) const HASH_FUNCTION: &str = "oncesink_hash";
+
+/// The SQL function that merges its second argument, a JSON object, into its first.
+pub(crate) const MERGE_FUNCTION: &str = "oncesink_merge";
+
+type SqlFunction = unsafe extern "C" fn(*mut native::sqlite3_context, c_int, *mut *mut native::sqlite3_value);
 
 /// Exclusive access to a raw SQLite connection, while the driver's worker thread waits.
 pub(super) struct LockedConnection<'a>(LockedSqliteHandle<'a>);
@@ -71,18 +77,27 @@ impl<'a> LockedConnection<'a> {
 
     /// Defines [`HASH_FUNCTION`] on this connection. SQLite has no hash function of its own.
     pub(super) fn add_hash_function(&mut self) -> Result<(), Failure> {
-        let name = CString::new(HASH_FUNCTION).unwrap_or_default();
+        self.add_function(HASH_FUNCTION, -1, hash)
+    }
+
+    /// Defines [`MERGE_FUNCTION`] on this connection. SQLite's own `json_patch` would drop nulls.
+    pub(super) fn add_merge_function(&mut self) -> Result<(), Failure> {
+        self.add_function(MERGE_FUNCTION, 2, merge)
+    }
+
+    fn add_function(&mut self, name: &str, arguments: c_int, function: SqlFunction) -> Result<(), Failure> {
+        let c_name = CString::new(name).unwrap_or_default();
         let (handle, flags) = (self.raw().as_ptr(), native::SQLITE_UTF8 | native::SQLITE_DETERMINISTIC);
         // SAFETY: The handle is open and locked. SQLite copies the name, and the function uses no data of
         // ours.
         let status = unsafe {
             native::sqlite3_create_function_v2(
                 handle,
-                name.as_ptr(),
-                -1,
+                c_name.as_ptr(),
+                arguments,
                 flags,
                 null_mut(),
-                Some(hash),
+                Some(function),
                 None,
                 None,
                 None,
@@ -91,7 +106,7 @@ impl<'a> LockedConnection<'a> {
         if status == native::SQLITE_OK {
             Ok(())
         } else {
-            Err(Failure::fatal(format!("SQLite cannot define the function {HASH_FUNCTION} (code {status})")))
+            Err(Failure::fatal(format!("SQLite cannot define the function {name} (code {status})")))
         }
     }
 
@@ -145,5 +160,37 @@ unsafe extern "C" fn hash(
             }
         }
         native::sqlite3_result_int64(context, hasher.finish().cast_signed());
+    }
+}
+
+/// Implements [`MERGE_FUNCTION`].
+unsafe extern "C" fn merge(
+    context: *mut native::sqlite3_context,
+    _: c_int,
+    values: *mut *mut native::sqlite3_value,
+) {
+    // SAFETY: The function is defined with two arguments, which are valid during the call. The length of a text
+    // is requested after its pointer, and the pointer is null for NULL. SQLite copies the result.
+    unsafe {
+        let [stored, new] = [*values, *values.add(1)].map(|value| {
+            let start = native::sqlite3_value_text(value);
+            let length = usize::try_from(native::sqlite3_value_bytes(value)).unwrap_or(0);
+            String::from_utf8_lossy(if start.is_null() {
+                &[]
+            } else {
+                std::slice::from_raw_parts(start, length)
+            })
+        });
+
+        let merged = collected::merge(&stored, &new);
+        match c_int::try_from(merged.len()) {
+            Ok(length) => native::sqlite3_result_text(
+                context,
+                merged.as_ptr().cast(),
+                length,
+                native::SQLITE_TRANSIENT(),
+            ),
+            Err(_) => native::sqlite3_result_error_toobig(context),
+        }
     }
 }

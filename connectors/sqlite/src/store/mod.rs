@@ -9,7 +9,7 @@ mod config;
 pub use config::{SqliteConfig, check_url};
 
 mod ffi;
-pub(crate) use ffi::HASH_FUNCTION;
+pub(crate) use ffi::{HASH_FUNCTION, MERGE_FUNCTION};
 mod names;
 mod operable;
 mod sql_transaction;

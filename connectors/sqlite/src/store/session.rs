@@ -232,6 +232,7 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
     }
     let mut locked = LockedConnection::lock(&mut session.connection).await?;
     locked.refuse_attach();
+    locked.add_merge_function()?;
     let commits = Arc::clone(&gate);
     locked.handle().set_commit_hook(move || commits.open.load(Ordering::SeqCst));
     locked

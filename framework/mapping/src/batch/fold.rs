@@ -13,6 +13,7 @@ use oncesink_engine::Counts;
 use super::by_key::BytesMap;
 use super::changes::{Changes, RecordPosition, RowSet};
 use super::merge::RowVersion;
+use super::merged_fields::MergedFields;
 use super::order::{BatchPlace, OrderRules, WriteOrder};
 use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::map::mapping::Mapping;
@@ -93,6 +94,7 @@ struct NetChangeExtras {
     version: Option<RowVersion>,
     /// For each `add` column, the running total and, once there are several amounts, the encoded total.
     sums: Vec<(Option<DecimalSum>, Vec<u8>)>,
+    fields: Option<MergedFields>,
     /// The earlier rows that `put` does not overwrite completely. They are merged once at the end, because a
     /// large value would otherwise be copied for each small change after it.
     earlier_rows: Vec<RowPosition>,
@@ -171,7 +173,7 @@ impl KeyFolder {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
-                net.add(entry);
+                net.accumulate(entry);
                 net.place = entry.place;
                 net.can_move = entry.can_move;
                 net.set((row, op, entry.counted), version);
@@ -196,7 +198,9 @@ impl KeyFolder {
                         return FoldOutcome::EarlierRowStays;
                     }
                 }
-                if (earlier_op == MissingRowAction::UpdateIfExists && !covers) || !net.add(entry) {
+                if (earlier_op == MissingRowAction::UpdateIfExists && !covers)
+                    || !(is_older || net.accumulate(entry))
+                {
                     return FoldOutcome::NeedsNextPass;
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
@@ -299,6 +303,11 @@ impl KeyFolder {
                     Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
                 });
             }
+            if let Some(cell) = more.fields.as_ref().and_then(|fields| fields.cell.as_deref()) {
+                at = changes
+                    .groups
+                    .copy_row_with(at, |column| (mapping.merge.fields == Some(column)).then_some(cell));
+            }
             let set = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
                 RowSet::Groups
             } else {
@@ -359,6 +368,22 @@ impl NetChange {
         if version.is_some() {
             self.more().version.clone_from(version);
         }
+    }
+
+    /// Takes in a row's amounts and merged fields. Returns false and changes nothing if either cannot be combined
+    /// with the earlier ones.
+    fn accumulate<T: Table>(&mut self, entry: &FoldInput<'_, '_, T>) -> bool {
+        let Some(later) = MergedFields::of_row(entry.mapping, entry.row) else { return self.add(entry) };
+        let fields = match &self.more().fields {
+            Some(earlier) => earlier.followed_by(&later, entry.mapping),
+            None => Some(later),
+        };
+
+        let is_combined = fields.is_some() && self.add(entry);
+        if is_combined {
+            self.more().fields = fields;
+        }
+        is_combined
     }
 
     /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit

@@ -1,4 +1,5 @@
-//! Implements the options `add` and `newer`, with which a record does not simply overwrite the existing row.
+//! Implements the options `add`, `newer` and `unknown_fields = "merge:..."`, with which a record does not
+//! simply overwrite the existing row.
 //!
 //! Invariant: two versions compare in the same way within a batch and in the table, so batch boundaries do
 //! not affect the result.
@@ -28,6 +29,9 @@ pub struct MergeRules {
     /// The version column. A stored row whose version is greater than that of the change is not modified.
     /// Text versions are compared as in [`text_version`].
     pub version: Option<usize>,
+    /// The column whose JSON object is merged into the stored one.
+    #[doc(hidden)]
+    pub fields: Option<usize>,
     /// The unique indexes besides the key through which a write may match a row.
     #[doc(hidden)]
     pub accepted_indexes: Vec<String>,
@@ -38,7 +42,7 @@ pub struct MergeRules {
 impl MergeRules {
     pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
         let accepted_indexes = mapping.section.config.accept_unique_indexes.clone();
-        let mut merge = Self { accepted_indexes, ..Self::default() };
+        let mut merge = Self { accepted_indexes, fields: mapping.merged_column()?, ..Self::default() };
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
             let column = column_of(&*mapping.table, "columns", name)?;
             let why = if mapping.converters[column].is_number() {

@@ -6,6 +6,7 @@ pub(crate) mod encode;
 pub(crate) mod equal_keys;
 pub(crate) mod fold;
 pub(crate) mod merge;
+mod merged_fields;
 pub(crate) mod order;
 pub(crate) mod rows;
 pub(crate) mod stages;

@@ -29,6 +29,8 @@ pub struct TableMappingSection {
     pub(crate) write_mode: WriteMode,
     /// Whether `unknown_fields` is set explicitly, in which case it also applies to nested fields.
     pub(crate) unknown_fields_is_set: bool,
+    /// Whether `unknown_fields = "merge:..."` is set. `config` has the column.
+    pub(crate) merges_unknown_fields: bool,
     pub(crate) is_debezium: bool,
     pub(crate) text: Option<TextFormat>,
     /// The separator between the names of a flattened object and its fields.
@@ -135,6 +137,11 @@ impl TableMappingSection {
         }
     }
 
+    /// Returns whether a record's unknown fields are merged into those of an existing row.
+    pub(crate) fn merges_into_rows(&self) -> bool {
+        self.merges_unknown_fields && matches!(self.config.mode, Mode::Upsert | Mode::Update)
+    }
+
     /// Returns whether a column has the option `as = "json-text"`.
     pub(crate) fn stores_json_text(&self, column: &str) -> bool {
         let reading = self.columns.get(column).and_then(|options| options.value.reading);
@@ -221,6 +228,9 @@ impl TryFrom<TableMappingSection> for TableConfig {
         let columns = columns.collect::<Result<_, Self::Error>>()?;
         if section.rounds || section.removes_null_characters || section.convert_like.is_some() {
             return Err("this connector does not support null_characters, round or convert_like");
+        }
+        if section.merges_into_rows() {
+            return Err("this connector does not support unknown_fields = \"merge:...\"");
         }
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()

@@ -10,8 +10,10 @@ pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;
 pub(crate) mod needed;
+mod promote;
 mod sample;
 pub(crate) mod sql;
+pub(crate) mod survey;
 mod types;
 mod widen;
 

@@ -12,6 +12,7 @@ use oncesink_engine::{Record, SinkError};
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
 use super::sql::{NewColumn, TableLayout, comment};
+use super::survey::{ColumnSurvey, FieldSurvey};
 use super::{column_inputs, generated_key, limits};
 use crate::batch::encode::TopicMappings;
 use crate::config::template::TableName;
@@ -44,6 +45,15 @@ pub trait DdlPlan: Send + Sync {
 
     /// Returns the statements, each with its comments and its semicolon.
     fn statements(&self) -> Vec<String>;
+
+    /// Begins a survey of each column in which a topic's mappings collect unknown fields. `promoted` has the
+    /// fields that are to get their own columns.
+    fn field_surveys(
+        &self,
+        topic: &str,
+        records: &[Record<'_>],
+        promoted: &[String],
+    ) -> Result<Vec<Box<dyn FieldSurvey>>, String>;
 }
 
 /// Reads the tables of these topics, some of which may be missing, and returns a plan without statements.
@@ -123,6 +133,28 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             }
         }
         Ok(Box::new(plan))
+    }
+
+    fn field_surveys(
+        &self,
+        topic: &str,
+        records: &[Record<'_>],
+        promoted: &[String],
+    ) -> Result<Vec<Box<dyn FieldSurvey>>, String> {
+        if self
+            .config
+            .sections(topic)
+            .iter()
+            .all(|(_, section)| section.column_for_unknown_fields().is_none())
+        {
+            return Ok(Vec::new());
+        }
+
+        let mappings = self.compile(topic)?;
+        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let surveys =
+            routes.mappings().filter_map(|mapping| ColumnSurvey::new(routes, mapping, records, promoted));
+        Ok(surveys.map(|survey| Box::new(survey) as Box<dyn FieldSurvey>).collect())
     }
 
     fn statements(&self) -> Vec<String> {

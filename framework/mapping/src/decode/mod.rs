@@ -20,6 +20,7 @@ pub(crate) mod decoder;
 pub(crate) mod document;
 pub(crate) mod error;
 pub(crate) mod json;
+pub(crate) mod json_merge;
 mod json_schema;
 mod json_writer;
 pub(crate) mod key;

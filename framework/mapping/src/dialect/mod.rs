@@ -5,6 +5,7 @@
 pub mod capability;
 pub(crate) mod ddl;
 pub(crate) mod jdbc;
+pub(crate) mod json;
 pub(crate) mod mysql;
 pub(crate) mod names;
 pub(crate) mod postgres;
@@ -46,6 +47,8 @@ pub struct SqlDialect {
     pub expression_probe: fn(table: &str, column: &str, expression: &str) -> String,
     /// Whether `insert-ignore` skips a row that conflicts on any unique index, even if `key` is set.
     pub ignores_any_conflict: bool,
+    /// This is present if the connector can merge unknown fields, and move them to their own columns.
+    pub(crate) json: Option<json::JsonForms>,
     target: Option<Target>,
 }
 
@@ -78,6 +81,7 @@ impl SqlDialect {
             },
             expression_probe: |_, _, expression| format!("SELECT 1 WHERE ({expression}) IS NULL"),
             ignores_any_conflict: false,
+            json: None,
             target: None,
         }
     }

@@ -10,6 +10,7 @@ use super::{Capabilities, SqlDialect, TextFunctions};
 /// The dialect of MySQL and MariaDB.
 pub static MYSQL: SqlDialect = SqlDialect {
     target: Some(Target::Mysql),
+    json: Some(super::json::mysql::FORMS),
     lexical: LexicalRules {
         has_backslash_escapes: true,
         has_hash_comments: true,

@@ -10,6 +10,7 @@ use super::{Capabilities, SqlDialect, TextFunctions};
 /// The dialect of Postgres.
 pub static POSTGRES: SqlDialect = SqlDialect {
     target: Some(Target::Postgres),
+    json: Some(super::json::postgres::FORMS),
     lexical: LexicalRules {
         has_escape_strings: true,
         has_dollar_quotes: true,

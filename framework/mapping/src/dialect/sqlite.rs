@@ -10,6 +10,7 @@ use super::{Capabilities, SqlDialect};
 /// The dialect of SQLite.
 pub static SQLITE: SqlDialect = SqlDialect {
     target: Some(Target::Sqlite),
+    json: Some(super::json::sqlite::FORMS),
     lexical: LexicalRules {
         has_bracket_quotes: true,
         reads_unknown_names_as_strings: true,

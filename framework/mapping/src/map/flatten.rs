@@ -36,6 +36,8 @@ pub(crate) struct RowFlattener {
     key_slots: Vec<usize>,
     /// Whether a column stores the unmapped fields, so that a field whose slot is filled is not lost.
     keeps_unmapped: bool,
+    /// Whether an object that is null also stays unmapped, so that it clears the fields that were merged into it.
+    keeps_nulls: bool,
 }
 
 impl RowFlattener {
@@ -49,6 +51,7 @@ impl RowFlattener {
             matcher: mapping.matcher.clone(),
             projections: mapping.projections.iter().map(named).collect(),
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
+            keeps_nulls: mapping.section.merges_into_rows(),
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
     }
@@ -152,6 +155,9 @@ impl<'b> FlatteningPass<'_, 'b> {
             let before = self.nulls.len();
             self.nulls
                 .extend(flattener.slots_below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot));
+            if flattener.keeps_nulls && projection != Some(&Projection::All) {
+                return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
+            }
             if self.nulls.len() > before {
                 return Ok(None);
             }

@@ -433,23 +433,24 @@ pub(crate) fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<u
 }
 
 fn extra_column<T: Table>(target: &T, name: &str, section: &TableMappingSection) -> Result<usize, String> {
+    let prefix = if section.merges_unknown_fields { "merge" } else { "column" };
     let found = target.columns().iter().enumerate().find(|(_, column)| column.name == name);
     let Some((index, column)) = found else {
         let (table, names) = (target.display(), column_names(target));
         return Err(format!(
-            "unknown_fields = \"column:{name}\": table {table} has no such column (it has {names})"
+            "unknown_fields = \"{prefix}:{name}\": table {table} has no such column (it has {names})"
         ));
     };
     if column.takes != AcceptedValueKind::Json && !section.stores_json_text(name) {
         let (table, type_name) = (target.display(), &column.type_name);
         return Err(format!(
-            "unknown_fields = \"column:{name}\": column {table}.{name} is {type_name}; it must be {}",
+            "unknown_fields = \"{prefix}:{name}\": column {table}.{name} is {type_name}; it must be {}",
             target.json_types()
         ));
     }
     if !column.insertable {
         let grant = target.grant(name).unwrap_or_default();
-        return Err(format!("unknown_fields = \"column:{name}\": the role may not write it. {grant}"));
+        return Err(format!("unknown_fields = \"{prefix}:{name}\": the role may not write it. {grant}"));
     }
     Ok(index)
 }

@@ -3,6 +3,7 @@
 //! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
 //! [`row::RowBuilder`] follows it, and [`crate::convert::ColumnConverter`] converts each value.
 
+pub(crate) mod collected;
 mod declared_fields;
 pub(crate) mod flatten;
 mod flattened;

@@ -25,10 +25,10 @@ use crate::decode::arena::RecordArena;
 use crate::decode::debezium::is_unavailable;
 use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::error::RecordError;
-use crate::decode::json;
 use crate::decode::object::{FieldValue, Object, ObjectReader};
 use crate::decode::schema::Schema;
 use crate::decode::text::TextFormat;
+use crate::decode::{json, json_merge};
 use crate::dialect::capability;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::table::column::{AcceptedValueKind, Table};
@@ -323,6 +323,14 @@ impl<'b> RowBuilder<'b> {
         if let (UnknownFieldPolicy::Column(column), false) = (mapping.unknown, unmapped.is_empty()) {
             let mut json = String::new();
             projection::write_object(unmapped, &mut json);
+            if mapping.merge.fields.is_some() && json_merge::is_too_deep(&json) {
+                let message = format!(
+                    "a field without a column has more than {} levels of nesting, so it cannot be merged; give \
+                     it a column of its own",
+                    json_merge::DEPTH_MAX
+                );
+                return Err(RecordError::new(Reason::Rejected, message));
+            }
             let value = Value::Json(self.arena.keep(&json));
             // The row's schema applies, so that a decimal among these fields is stored as a number.
             self.cells[column] = Some(match step.row_schema() {
@@ -359,6 +367,11 @@ impl<'b> RowBuilder<'b> {
     /// Returns a cell as a connector without typed values receives it. See `ColumnConverter::untyped`.
     pub(crate) fn untyped_cell<T: Table>(&self, mapping: &Mapping<T>, column: usize) -> Option<Value<'b>> {
         Some(mapping.converters[column].untyped(self.cells[column]?, self.arena))
+    }
+
+    /// Returns the JSON text of a cell, unless it is null or absent.
+    pub(crate) fn json_cell<T: Table>(&self, mapping: &Mapping<T>, column: usize) -> Option<&'b str> {
+        Some(mapping.converters[column].json_and_form(self.cells[column]?, self.arena)?.0)
     }
 
     /// Appends the current row to the group of the rows that have the same columns.

@@ -121,11 +121,13 @@ impl<'b> RowFields<'b> {
                 .push((row.list.names[*nth].clone(), UnmappedFieldPart::Whole(arena.json(row.values[*nth]))));
         }
         for (slot, projection) in mapping.checked_projections() {
-            if let Some(field) = self.values[*slot].filter(|field| field.value != Value::Null)
-                && let Some(rest) = projection.unmapped(arena.json(field.value))?
-            {
-                self.unmapped.push((Cow::Owned(mapping.slots[*slot].clone()), rest));
-            }
+            let rest = match self.values[*slot].map(|field| field.value) {
+                None => None,
+                // An object that is null must clear the fields that were merged into it.
+                Some(Value::Null) => mapping.merge.fields.map(|_| UnmappedFieldPart::Whole("null")),
+                Some(value) => projection.unmapped(arena.json(value))?,
+            };
+            self.unmapped.extend(rest.map(|rest| (Cow::Owned(mapping.slots[*slot].clone()), rest)));
         }
         assignment.ambiguity.clone().map_or(Ok(()), Err)
     }

@@ -83,6 +83,7 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
         (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
         (mapping.merge.has_expressions(), "what the expressions in columns compute from their parameters"),
         (mapping.mode == Mode::Update, "whether the row to update exists"),
+        (mapping.merge.fields.is_some(), "the result of merging unknown fields"),
         (mapping.merge.version.is_some(), "which record is newer"),
     ];
     let unwritten =

@@ -52,6 +52,7 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
         .collect();
     let sums = mapping.merge.sums.iter().map(|column| format!(", adds to {}", columns[*column].name));
     let merge: String = sums
+        .chain(mapping.merge.fields.map(|column| format!(", merges into {}", columns[column].name)))
         .chain(mapping.merge.version.map(|column| format!(", newer by {}", columns[column].name)))
         .collect();
     let computed: String = mapping.computed_columns().map(|name| format!(", computes {name}")).collect();

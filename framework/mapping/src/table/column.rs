@@ -250,6 +250,13 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         None
     }
 
+    /// Returns the reason and the fix if the database cannot merge objects in a column exactly.
+    #[doc(hidden)]
+    fn refuses_merging(&self, column: usize) -> Option<&'static str> {
+        let _ = column;
+        None
+    }
+
     /// Returns the collation that a text column needs when it is widened, so that its values compare as before.
     #[doc(hidden)]
     fn widened_collation(&self, column: usize) -> Option<&str> {

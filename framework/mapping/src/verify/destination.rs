@@ -7,6 +7,7 @@ use oncesink_engine::internal::tables::TargetTable;
 
 use crate::batch::encode::{TopicMappings, append_key};
 use crate::config::template::TableName;
+use crate::map::collected::CollectingColumn;
 use crate::map::mapping::{Mapping, TombstonePolicy, check_key_column};
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
@@ -26,6 +27,8 @@ pub struct DestinationTable<T> {
     pub keys: BTreeSet<Vec<usize>>,
     /// The columns to which records add.
     pub sums: BTreeSet<usize>,
+    /// The columns for unknown fields, by their index.
+    pub collecting: BTreeMap<usize, CollectingColumn>,
     /// The columns that some mapping computes with an expression. They are not compared.
     pub computed: BTreeSet<usize>,
     /// The columns that a record can fill.
@@ -77,6 +80,9 @@ impl<T: Table> DestinationTable<T> {
             mappings.iter().map(|(_, mapping)| 1 + u64::from(mapping.deletes_by_before)).sum()
         };
         let most_rows = mappings.chunk_by(|one, next| one.0 == next.0).map(rows_of_topic).max();
+        // If mappings share a column, one that merges decides how it is compared.
+        let mut collecting = Vec::from_iter(each().filter_map(Mapping::collecting_column));
+        collecting.sort_by_key(|column| column.is_merged);
         Self {
             topics: mappings.iter().map(|(topic, _)| (*topic).to_owned()).collect(),
             keys: each()
@@ -84,6 +90,7 @@ impl<T: Table> DestinationTable<T> {
                 .map(|mapping| Vec::from_iter(BTreeSet::from_iter(mapping.key.iter().copied())))
                 .collect(),
             sums: each().flat_map(|mapping| mapping.merge.sums.clone()).collect(),
+            collecting: collecting.into_iter().map(|column| (column.index, column)).collect(),
             computed: each().flat_map(|mapping| &mapping.merge.expressions).map(|one| one.column).collect(),
             mapped: columns
                 .clone()

@@ -109,16 +109,18 @@ pub enum ChangeAction {
 #[derive(Clone, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
 pub struct ChangeVersion(RowVersion);
 
-/// The number that a change has for a column in which some mapping keeps a running total.
+/// The value that a change has for a column in which some mapping keeps a running total or merges fields.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Amount {
     /// The index of the column.
     pub column: usize,
-    /// Whether the number is added to the stored one. If not, it replaces it.
+    /// Whether the value is added to the stored one. If not, it replaces it.
     pub is_added: bool,
-    /// The decimal text, or `None` if the value is not a finite number.
-    pub number: Option<String>,
+    /// Whether the value is a JSON object, which is added by merging.
+    pub is_object: bool,
+    /// The JSON text, or `None` if the value is neither an object nor a finite number.
+    pub text: Option<String>,
 }
 
 /// One change of one table.
@@ -137,7 +139,7 @@ pub struct RowChange {
     pub clears_version: bool,
     /// Whether the Kafka key follows from the key of the row, so that all its records share a partition.
     pub stays_in_partition: bool,
-    /// The numbers for the columns with running totals.
+    /// The values for the columns with running totals or merged fields.
     pub amounts: Vec<Amount>,
 }
 
@@ -211,7 +213,7 @@ impl<T: Table> TopicMappings<T> {
                         version: row.version.clone().map(ChangeVersion),
                         clears_version: row.clears_version,
                         stays_in_partition: destination.follows_kafka_key || repeats_row_key(step, row),
-                        amounts: destination.sums.iter().filter_map(|sum| amount(step, row, *sum)).collect(),
+                        amounts: amounts(step, row, destination),
                     });
                 }
                 Ok(())
@@ -296,6 +298,22 @@ fn repeats_row_key<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) ->
             .is_ok_and(|fields| fields.values().all(|value| is_key_value(value.get())))
 }
 
+fn amounts<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    row: &RowBuilder<'_>,
+    destination: &DestinationTable<T>,
+) -> Vec<Amount> {
+    let merged =
+        destination.collecting.values().filter(|column| column.is_merged && row.carries(column.index));
+    let objects = merged.map(|column| Amount {
+        column: column.index,
+        is_added: step.mapping.merge.fields == Some(column.index),
+        is_object: true,
+        text: row.json_cell(step.mapping, column.index).map(str::to_owned),
+    });
+    destination.sums.iter().filter_map(|sum| amount(step, row, *sum)).chain(objects).collect()
+}
+
 fn amount<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, column: usize) -> Option<Amount> {
     let number = match row.untyped_cell(step.mapping, column)? {
         // A stored NULL counts as 0 when a later record adds to it.
@@ -303,5 +321,10 @@ fn amount<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, column: usi
         Value::Json(json) | Value::Formatted { json, .. } => value::number(json).ok().map(String::from),
         _ => None,
     };
-    Some(Amount { column, is_added: step.mapping.merge.sums.contains(&column), number })
+    Some(Amount {
+        column,
+        is_added: step.mapping.merge.sums.contains(&column),
+        is_object: false,
+        text: number,
+    })
 }

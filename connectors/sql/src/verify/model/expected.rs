@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::Failure;
 use oncesink_mapping::internal::{EncodedCell, EncodedRow};
-use oncesink_mapping::value::ColumnReadOptions;
+use oncesink_mapping::value::{ColumnReadOptions, ValueInterpretation};
 use serde::{Deserialize, Serialize};
 
 use super::TableModel;
@@ -304,7 +304,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         }
     }
 
-    /// Replaces the last amounts in a row with its running totals.
+    /// Replaces the last amounts in a row with its running totals and merged objects.
     fn insert_totals(&self, state: &mut KeyState) {
         if !state.totals.iter().any(|(.., replaces_value)| *replaces_value) {
             return;
@@ -323,8 +323,11 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
                 _ => None,
             };
             let (total, mut encoded) = (Cell::Json(rounded.as_ref().unwrap_or(total)), Vec::new());
+            // Only a merged object can be in a text column.
+            let reading = (table.class(column) == Some(Class::Text)).then_some(ValueInterpretation::JsonText);
+            let form = ColumnReadOptions { reading, zone: None };
             // A part of a total need not fit the column, for example if the column is unsigned.
-            let fits = table.encode(column, total, &ColumnReadOptions::default(), &mut encoded).is_ok();
+            let fits = table.encode(column, total, &form, &mut encoded).is_ok();
             state.cells[column].doubts |= Doubts::when(!fits, Cause::UnknownTotal);
             row.push(if fits { EncodedCell::Value(&encoded) } else { EncodedCell::Null });
         }

@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 
 use bigdecimal::BigDecimal;
-use oncesink_mapping::internal::{Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RowChange};
+use oncesink_mapping::internal::{
+    Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RowChange, collected,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::verify::doubts::{Cause, Doubts};
@@ -26,7 +28,7 @@ pub(super) struct ColumnRules {
     pub(super) fixed: BTreeSet<usize>,
     /// The columns that the database sets whenever a change omits them.
     pub(super) automatic: BTreeSet<usize>,
-    /// The columns that have a default other than NULL.
+    /// The columns that have a default other than NULL. An empty object does not count if fields are merged.
     pub(super) with_default: BTreeSet<usize>,
     /// Whether an insert that conflicts with an existing row is dropped without a trace.
     pub(super) skips_conflicts: bool,
@@ -77,7 +79,7 @@ pub(super) struct KeyState {
     /// The values. If the row does not exist, they are only the key and the version of its delete.
     pub(super) row: EncodedRow,
     pub(super) cells: Vec<CellState>,
-    /// The running totals by column, and whether each total replaces the value in `row`.
+    /// The running totals and merged objects by column, and whether each replaces the value in `row`.
     pub(super) totals: Vec<(usize, String, bool)>,
     /// The rows of a key in `mode = "replace"`.
     pub(super) members: Vec<EncodedRow>,
@@ -229,7 +231,11 @@ impl KeyState {
                     cell.flags |= CellState::SHARED;
                 }
                 let amount = change.amounts.iter().find(|amount| amount.column == column);
-                if amount.is_some_and(|amount| amount.is_added) {
+                if let Some(amount) = amount.filter(|amount| amount.is_added) {
+                    // Unlike a sum, a merged object depends on the order of its records.
+                    if amount.is_object && cell.has(CellState::SHARED) {
+                        cell.flags |= CellState::CONTESTED;
+                    }
                     let is_default =
                         existed && old == EncodedCell::Omitted && rules.with_default.contains(&column);
                     cell.doubts |= remaining | Doubts::when(is_default, Cause::UnknownTotal);
@@ -254,10 +260,13 @@ impl KeyState {
         }
     }
 
-    /// Updates a running total. Returns false if the amount cannot be added.
+    /// Updates a running total or a merged object. Returns false if the amount cannot be added.
     fn count(&mut self, amount: &Amount) -> bool {
-        let number = amount.number.clone().unwrap_or_default();
+        let number = amount.text.clone().unwrap_or_default();
         match self.totals.iter_mut().find(|(column, ..)| *column == amount.column) {
+            Some((_, object, replaces_value)) if amount.is_added && amount.is_object => {
+                (*object, *replaces_value) = (collected::merge(object, &number), true);
+            }
             Some((_, total, replaces_value)) if amount.is_added => {
                 let Some((one, other)) = decimal(total).zip(decimal(&number)) else { return false };
                 (*total, *replaces_value) = ((one + other).to_plain_string(), true);

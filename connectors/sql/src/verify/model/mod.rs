@@ -106,11 +106,23 @@ impl<T: Table> TableModel<T> {
         rules.has_other_unique_indexes =
             drops_conflicts && (rules.has_other_unique_indexes || indexes.len() < all);
         let is_fixed = |column: &usize| key.contains(column) || columns[*column].insert_only;
+        let starts_empty = |column: &usize| {
+            destination.collecting.contains_key(column)
+                && rules
+                    .definitions
+                    .get(*column)
+                    .is_some_and(|definition| definition.replace('\\', "").contains("'{}'"))
+        };
         let column_rules = key_state::ColumnRules {
             fixed: (0..columns.len()).filter(is_fixed).collect(),
             skips_conflicts: skips_bad_records,
             automatic: rules.set_on_update.clone(),
-            with_default: rules.constant_defaults.union(&rules.generated_defaults).copied().collect(),
+            with_default: rules
+                .constant_defaults
+                .union(&rules.generated_defaults)
+                .copied()
+                .filter(|column| !starts_empty(column))
+                .collect(),
         };
         let none = vec![false; columns.len()];
         let mut model = Self {

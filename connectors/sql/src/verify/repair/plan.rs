@@ -1,13 +1,16 @@
 //! Decides which differences a repair corrects.
 //!
 //! Invariant: the absence of a record or a field proves nothing. A row is deleted only if it is a duplicate or
-//! if a record deletes it, and a value is overwritten only with one that a record of its row contains.
+//! if a record deletes it, and a value is overwritten only with one that a record of its row contains. A field is
+//! also removed from the column for unknown fields if a record has a value for its own column.
 //!
 //! A repair therefore corrects less than `verify` reports. An import or a migration can explain the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::RangeInclusive;
+
+use oncesink_mapping::internal::collected::CollectingColumn;
 
 use super::options::RepairOptions;
 use super::restraint::{Restraint, refusal};
@@ -103,6 +106,7 @@ pub(crate) struct TablePlanner {
     can_insert: bool,
     /// The columns that the mappings fill with constants.
     constants: BTreeSet<usize>,
+    collecting: BTreeMap<usize, CollectingColumn>,
     /// Whether the table may have the rows of records that were not replayed.
     lacks_records: bool,
     /// Whether some stored row belongs to no record.
@@ -136,6 +140,7 @@ impl TablePlanner {
             refusal: refusal(model, &partitions, options),
             can_insert: model.destination.computed.is_empty() && !model.destination.only_updates,
             constants: model.destination.constants.clone(),
+            collecting: model.destination.collecting.clone(),
             lacks_records: model.seen.has_bad_records
                 || partitions.iter().any(|partition| {
                     partition.has_empty_offsets
@@ -203,10 +208,9 @@ impl TablePlanner {
                 self.plan_insert(layout, doubts, &mut correction)?
             }
             Some((doubts, _)) => {
-                let is_contained =
-                    |nth: &usize| !doubts.repair.inferred.contains(&layout.columns[*nth].index);
-                correction.action = Action::Update;
+                let is_contained = |nth: &usize| self.may_overwrite(layout, doubts, &correction, *nth);
                 correction.written = finding.columns.iter().copied().filter(is_contained).collect();
+                correction.action = Action::Update;
                 if correction.written.is_empty() {
                     return Err(if doubts.repair.has_pending_write {
                         Restraint::LaterRecord
@@ -219,6 +223,34 @@ impl TablePlanner {
         let mut hasher = DefaultHasher::new();
         (&self.name, correction.identity(layout), correction.action == Action::Delete).hash(&mut hasher);
         Ok(Correction { id: hasher.finish(), ..correction })
+    }
+
+    /// Returns whether the records justify overwriting the stored value at a position in a row.
+    fn may_overwrite(
+        &self,
+        layout: &ComparisonLayout,
+        doubts: &RowDoubts,
+        correction: &Correction,
+        nth: usize,
+    ) -> bool {
+        let limits = &doubts.repair;
+        let column = layout.columns[nth].index;
+        let is_contained = |column| !limits.inferred.contains(&column);
+        let Some(collecting) = self.collecting.get(&column) else { return is_contained(column) };
+        // Without a key, a row with other fields may belong to another record.
+        if layout.identity == Identity::Content || is_contained(column) {
+            return layout.identity != Identity::Content;
+        }
+
+        let is_written =
+            |column| is_contained(column) && layout.columns.iter().any(|compared| compared.index == column);
+        let [stored, expected] = [&correction.found, &correction.expected]
+            .map(|row| row[nth].as_deref().map(String::from_utf8_lossy));
+        let is_determined =
+            if limits.omitted.contains(&column) { stored.is_some() } else { collecting.is_merged };
+        is_determined
+            && !limits.has_pending_write
+            && stored.is_none_or(|stored| collecting.can_replace(&stored, expected.as_deref(), &is_written))
     }
 
     fn plan_insert(

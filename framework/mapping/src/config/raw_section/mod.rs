@@ -65,11 +65,12 @@ impl TryFrom<String> for DeleteOption {
     }
 }
 
-/// The value of the option `unknown_fields`, including `"add"`, which [`UnknownFields`] lacks.
+/// The value of the option `unknown_fields`, including `"add"` and `"merge:..."`, which [`UnknownFields`] lacks.
 #[derive(PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 enum UnknownFieldsOption {
     Add,
+    Merge(String),
     Other(UnknownFields),
 }
 
@@ -77,12 +78,15 @@ impl TryFrom<String> for UnknownFieldsOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
+        if let Some(column) = word.strip_prefix("merge:").filter(|column| !column.is_empty()) {
+            return Ok(Self::Merge(column.to_owned()));
+        }
         match UnknownFields::deserialize(StrDeserializer::<Error>::new(&word)) {
             Ok(other) => Ok(Self::Other(other)),
             Err(_) if word == "add" => Ok(Self::Add),
             Err(_) => Err(format!(
                 "unknown value {word:?}; expected one of: \"error\", \"ignore\", \"add\", \"column:<json \
-                 column>\""
+                 column>\", \"merge:<json column>\""
             )),
         }
     }
@@ -244,8 +248,10 @@ impl TryFrom<RawSection> for TableMappingSection {
             )),
         };
         let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
+        let merges_unknown_fields = matches!(written.unknown_fields, Some(UnknownFieldsOption::Merge(_)));
         let (unknown_fields, unknown_fields_is_set, adds_columns) = match written.unknown_fields {
             Some(UnknownFieldsOption::Other(word)) => (word, true, false),
+            Some(UnknownFieldsOption::Merge(column)) => (UnknownFields::Column(column), true, false),
             add => (UnknownFields::Error, false, add.is_some()),
         };
         let config = TableConfig {
@@ -270,6 +276,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             columns,
             write_mode,
             unknown_fields_is_set,
+            merges_unknown_fields,
             is_debezium,
             text,
             flatten: written.flatten,

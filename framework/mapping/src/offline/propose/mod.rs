@@ -329,7 +329,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         let of = ColumnType::exact_json(self.table_factory.dialect);
         let rest = self.add_extra_column(OTHER_FIELDS, of, None, false);
         self.add_option(
-            &format!("unknown_fields = \"column:{rest}\""),
+            &format!("unknown_fields = \"merge:{rest}\""),
             "keeps the fields that have no column",
         );
         if left > 0 {

@@ -1,0 +1,138 @@
+//! Finds out which fields a column for unknown fields has, from records and from stored rows.
+//!
+//! Invariant: the results contain the names of fields, but never their values.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink_engine::Record;
+use oncesink_engine::internal::names;
+
+use super::columns::is_worth_flattening;
+use super::promote::Promotion;
+use crate::decode::arena::RecordArena;
+use crate::decode::json_merge::object;
+use crate::map::mapping::Mapping;
+use crate::map::row::RowBuilder;
+use crate::route::step::RowAction;
+use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::table::column::Table;
+
+/// The number of rows that are read for a list of names. A promotion reads all rows.
+const LISTED_ROWS: usize = 10_000;
+const NAMES_MAX: usize = 100;
+
+/// What is known about the fields in one column for unknown fields.
+pub trait FieldSurvey: Send {
+    /// Returns the name of the column, qualified by its table.
+    fn column(&self) -> String;
+
+    /// Returns the query whose rows [`Self::add_row`] takes.
+    fn query(&self) -> String;
+
+    /// Takes one row of the query.
+    fn add_row(&mut self, row: &[Option<&[u8]>]);
+
+    /// Returns the names of the fields, with dots between nested names. A list that was cut ends with `...`.
+    fn names(&self) -> Vec<String>;
+
+    /// Returns the SQL that gives a field its own column, or why there is none. Returns `None` if no row and no
+    /// record has the field.
+    fn promotion(&self, field: &str) -> Option<Result<String, String>>;
+}
+
+pub(super) struct ColumnSurvey<T> {
+    table: Arc<T>,
+    column: usize,
+    names: BTreeSet<String>,
+    promotions: Vec<Promotion<T>>,
+}
+
+impl<T: Table> ColumnSurvey<T> {
+    /// Returns `None` if the mapping does not collect fields.
+    pub(super) fn new(
+        routes: &TopicRoutes<T>,
+        mapping: &Mapping<T>,
+        records: &[Record<'_>],
+        promoted: &[String],
+    ) -> Option<Self> {
+        let collecting = mapping.collecting_column()?;
+        // A dot either separates nested names, or is a part of one name.
+        let paths = promoted.iter().flat_map(|field| {
+            BTreeSet::from([field.split('.').map(str::to_owned).collect(), vec![field.clone()]])
+        });
+        let mut survey = Self {
+            table: Arc::clone(mapping.real_table()),
+            column: collecting.index,
+            names: BTreeSet::new(),
+            promotions: paths.filter_map(|path| Promotion::new(mapping, &collecting, path)).collect(),
+        };
+
+        let arena = RecordArena::default();
+        let mut router = RecordRouter::new(routes, &arena);
+        let mut row = RowBuilder::new(mapping, &arena);
+        for record in records {
+            // The check of the mapping reports the bad records.
+            let _ = router.route(record, &mut |step| {
+                if step.action != RowAction::Write || !std::ptr::eq(step.mapping, mapping) {
+                    return Ok(());
+                }
+                row.build(step)?;
+                if let Some((document, whole)) = row.json_cell(mapping, survey.column).zip(step.row()) {
+                    survey.add_names("", document, 0);
+                    survey.promotions.iter_mut().for_each(|promotion| promotion.add_record(document, whole));
+                }
+                Ok(())
+            });
+        }
+        Some(survey)
+    }
+
+    fn add_names(&mut self, path: &str, raw: &str, depth: usize) {
+        match object(raw).filter(|fields| depth == 0 || is_worth_flattening(depth, fields.len())) {
+            Some(fields) => {
+                let dot = if depth == 0 { "" } else { "." };
+                fields
+                    .iter()
+                    .for_each(|(name, raw)| self.add_names(&format!("{path}{dot}{name}"), raw, depth + 1));
+            }
+            None if depth == 0 || raw == "null" || self.names.len() > NAMES_MAX => {}
+            None => drop(self.names.insert(names::kept(path))),
+        }
+    }
+}
+
+impl<T: Table> FieldSurvey for ColumnSurvey<T> {
+    fn column(&self) -> String {
+        format!("{}.{}", self.table.display(), self.table.columns()[self.column].name)
+    }
+
+    fn query(&self) -> String {
+        let (table, column) = (self.table.sql(), self.table.quoted(&self.table.columns()[self.column].name));
+        if self.promotions.is_empty() {
+            return format!("SELECT {column} FROM {table} LIMIT {LISTED_ROWS}");
+        }
+
+        let targets = Vec::from_iter(self.promotions.iter().map(Promotion::present_value)).join(", ");
+        format!("SELECT {column}, {targets} FROM {table} WHERE {column} IS NOT NULL")
+    }
+
+    fn add_row(&mut self, row: &[Option<&[u8]>]) {
+        let [Some(document), targets @ ..] = row else { return };
+        let document = String::from_utf8_lossy(document);
+
+        self.add_names("", document.trim_ascii(), 0);
+        for (promotion, target) in self.promotions.iter_mut().zip(targets) {
+            promotion.add_stored(document.trim_ascii(), target.is_some());
+        }
+    }
+
+    fn names(&self) -> Vec<String> {
+        let more = (self.names.len() > NAMES_MAX).then(|| "...".to_owned());
+        self.names.iter().take(NAMES_MAX).cloned().chain(more).collect()
+    }
+
+    fn promotion(&self, field: &str) -> Option<Result<String, String>> {
+        self.promotions.iter().find(|promotion| promotion.has_found(field)).map(Promotion::sql)
+    }
+}
