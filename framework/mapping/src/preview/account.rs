@@ -95,6 +95,8 @@ impl<T: Table> TopicMappings<T> {
             misread.extend(seen.readings.warnings(mapping));
             misread.extend(seen.hides_snapshots.then(|| mapping.hidden_snapshot_warning()));
             misread.extend(seen.lost_cascades.clone());
+            let sampled_rows = seen.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
+            misread.extend(super::excluded::warnings(mapping, sampled_rows));
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
             places.extend(
                 rows.map(|path| {
@@ -124,6 +126,7 @@ impl<T: Table> TopicMappings<T> {
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
         account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
         account.has_ambiguous_columns |= topic.mappings().flat_map(disabled_actions).next().is_some();
+        account.has_ambiguous_columns |= topic.mappings().any(|mapping| !mapping.section.excluded.is_empty());
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.misread.extend(super::incomplete::warnings(topic, records));

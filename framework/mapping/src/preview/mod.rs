@@ -2,6 +2,7 @@
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;
+mod excluded;
 mod incomplete;
 pub(crate) mod rows;
 pub(crate) mod summary;

@@ -321,6 +321,26 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         matches!(self.location, Some(RowLocation::TopLevel))
     }
 
+    /// Returns whether a field needs no column, because a column stores the whole row. An explicit
+    /// `unknown_fields` still applies, and so does the error for a field that misses its column only by case.
+    fn is_in_stored_document(&self, field: &str) -> bool {
+        let mapping = self.mapping;
+        let stores_row = |(column, source): (usize, &Option<ColumnSource>)| {
+            !mapping.merge.is_parameter(column)
+                && match source {
+                    Some(ColumnSource::Row) => true,
+                    Some(ColumnSource::Value(path)) => path.is_empty() && !mapping.section.is_copy(),
+                    _ => false,
+                }
+        };
+        mapping.unknown == UnknownFieldPolicy::Error
+            && !(mapping.section.unknown_fields_is_set
+                || mapping.section.adds_columns
+                || mapping.is_statement())
+            && mapping.sources.iter().enumerate().any(stores_row)
+            && mapping.matcher.near_miss(field, &|_| false).is_none()
+    }
+
     /// Returns whether something else uses a field of the row for which this mapping has no column.
     pub(crate) fn is_taken(&self, field: &str) -> bool {
         let own = &self.mapping.section;
@@ -334,6 +354,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
                         && self.mapping.unknown == UnknownFieldPolicy::Error))
         };
         self.input.mappings().any(takes)
+            || self.is_in_stored_document(field)
             || (self.is_at_top() && (own.is_event_field(field) || self.input.reads_outside_rows(field)))
     }
 }
