@@ -3,6 +3,8 @@
 mod adopt;
 mod advertised_listeners;
 mod advice;
+mod collected_fields;
+mod column_changes;
 mod configuration;
 mod conversion_advice;
 mod demo;

@@ -22,19 +22,19 @@ on_all!(
     a_column_for_a_kept_field_is_filled_by_a_repair,
 );
 
-const RUN: &str = "oncesink run --until-end";
+pub(super) const RUN: &str = "oncesink run --until-end";
 
 /// A topic, a database, and the folder in which `init` writes its files.
-struct GeneratedPipeline<H> {
-    database: H,
-    folder: Folder,
-    topic: String,
+pub(super) struct GeneratedPipeline<H> {
+    pub(super) database: H,
+    pub(super) folder: Folder,
+    pub(super) topic: String,
     /// The command without `--create`.
-    init: String,
+    pub(super) init: String,
 }
 
 impl<H: TestDatabase> GeneratedPipeline<H> {
-    async fn with_sample(partitions: i32, sample: &[&str]) -> Self {
+    pub(super) async fn with_sample(partitions: i32, sample: &[&str]) -> Self {
         let kafka = Servers::shared().await.kafka();
         let database = H::make("day").await;
         let topic = kafka.topic("day", partitions).await;
@@ -45,18 +45,18 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
         pipeline
     }
 
-    async fn created(partitions: i32, sample: &[&str]) -> Self {
+    pub(super) async fn created(partitions: i32, sample: &[&str]) -> Self {
         let pipeline = Self::with_sample(partitions, sample).await;
         pipeline.folder.says(&format!("{} --create", pipeline.init), 0, "created").await;
         pipeline
     }
 
-    async fn produce(&self, values: &[&str]) {
+    pub(super) async fn produce(&self, values: &[&str]) {
         let records = values.iter().map(|value| Record::to(0).value(*value));
         Servers::shared().await.kafka().produce(&self.topic, records).await;
     }
 
-    fn edit(&self, from: &str, to: &str) {
+    pub(super) fn edit(&self, from: &str, to: &str) {
         let text = self.folder.read("oncesink.toml");
         assert!(text.contains(from), "{from} is not in {text}");
         self.folder.write("oncesink.toml", text.replace(from, to));
@@ -74,7 +74,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
         sql.to_owned()
     }
 
-    async fn rows_where(&self, condition: &str) -> i64 {
+    pub(super) async fn rows_where(&self, condition: &str) -> i64 {
         self.database.count(&format!("{} WHERE {condition}", self.topic)).await
     }
 

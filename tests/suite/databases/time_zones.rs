@@ -233,6 +233,9 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     let repeated = ["2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z"];
     let all = [&unique[..], &repeated].concat();
     produce(&pipeline, all.iter().enumerate().map(|(id, at)| json!({ "id": id, "at": at }))).await;
+    // A change to datetime would leave the old rows in local time, and the new ones in UTC.
+    let output = pipeline.cli("check").await.out;
+    assert!(output.contains("occurs twice") && !output.contains("ALTER TABLE"), "{output}");
     pipeline.run_until_end().await;
     assert_eq!(instants(&pipeline, "at").await, unique);
     pipeline.cli("verify").await.done();

@@ -125,17 +125,30 @@ impl<T: Table> Promotion<T> {
 
     /// Takes the unknown fields of a stored row.
     pub(super) fn add_stored(&mut self, document: &str, is_target_filled: bool) {
-        let Some(raw) = json::below(document, &self.path).filter(|raw| *raw != "null") else { return };
-        self.is_found = true;
+        if !self.add_value(document) {
+            return;
+        }
         self.has_conflict |= is_target_filled;
+
+        // MariaDB and older versions of SQLite do not find a name that is stored with escapes.
+        if !self.path.iter().all(|name| document.contains(&json::string(name))) {
+            self.candidates.clear();
+        }
+    }
+
+    /// Keeps the candidates that suit the field in a document. Returns whether it has a value there.
+    fn add_value(&mut self, document: &str) -> bool {
+        let Some(raw) = json::below(document, &self.path).filter(|raw| *raw != "null") else { return false };
+        self.is_found = true;
         self.candidates.retain(|one| {
             has_shape(raw, one.shape, self.dialect) && one.accepts(JsonNode { raw, schema: None })
         });
+        true
     }
 
     /// Takes the unknown fields of a record, and its whole row, whose schema can rule out further types.
     pub(super) fn add_record(&mut self, document: &str, row: JsonNode<'_>) {
-        self.add_stored(document, false);
+        self.add_value(document);
         if let Some(node) = row.below(&self.path) {
             self.candidates.retain(|one| one.accepts(node));
         }

@@ -49,6 +49,7 @@ macro_rules! cases {
 }
 
 mod absent;
+mod collected;
 mod csv;
 mod deletes;
 mod flattened;
@@ -66,6 +67,7 @@ mod shuffled;
 mod snapshots;
 mod statements;
 mod sums;
+mod time_formats;
 mod trips;
 mod unparsed;
 mod values;

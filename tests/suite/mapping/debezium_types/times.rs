@@ -102,14 +102,12 @@ mod checks {
 
 /// `create = true` makes such a column for a JSON Schema with `"format": "time"`.
 #[tokio::test]
-async fn a_time_without_an_offset_takes_a_fixed_zone_or_names_the_statement() {
+async fn a_time_without_an_offset_needs_a_fixed_zone() {
     let world: Postgres = world("at timetz").await;
     let value = r#"{"id":1,"at":"08:30:00"}"#;
     assert_eq!(put(&world, "zone = '+01:00'", value, "at").await.as_deref(), Ok("08:30:00+01"));
     let error = put(&world, "zone = 'Europe/Berlin'", value, "at").await.unwrap_err();
-    let (_, rest) = error.split_once("or run: ").expect(&error);
-    world.execute(rest.split_once(')').expect(&error).0).await;
-    assert_eq!(put(&world, "", value, "at").await.as_deref(), Ok("08:30:00"));
+    assert!(error.contains("a fixed offset") && !error.contains("ALTER"), "{error}");
 }
 
 #[tokio::test]
