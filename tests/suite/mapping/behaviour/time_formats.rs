@@ -1,16 +1,13 @@
 //! A time in another format is stored like its ISO 8601 form.
 
-use super::case::{Case, Database, v};
+use super::case::{Case, v};
 
 cases!(a_local_time_follows_the_zone_and_keeps_its_fraction, dates_and_times_of_day_are_read_from_csv);
 
 fn a_local_time_follows_the_zone_and_keeps_its_fraction() -> Case {
     let column = r#"{"from":"value.at","time_format":"dd/MM/yyyy HH:mm:ss[.SSSSSS][X]"}"#;
     let row = |id, at| v(&format!(r#"{{"id":{id},"at":"{at}"}}"#));
-    Case::new("CREATE TABLE t (id integer)", &format!(r#""zone":"Asia/Bangkok","columns":{{"wall":{column},"utc":{column}}}"#))
-        .then_on(Database::Postgres, "ALTER TABLE t ADD wall timestamp, ADD utc timestamptz")
-        .then_on(Database::Mysql, "ALTER TABLE t ADD wall datetime(6), ADD utc timestamp(6) NULL")
-        .then_on(Database::Sqlite, "ALTER TABLE t ADD wall timestamp; ALTER TABLE t ADD utc timestamptz")
+    Case::new("CREATE TABLE t (id integer, wall timestamp, utc timestamptz)", &format!(r#""zone":"Asia/Bangkok","columns":{{"wall":{column},"utc":{column}}}"#))
         .records([row(1, "30/11/2026 12:00:00"), row(2, "30/11/2026 12:00:00.844195"), row(3, "30/11/2026 06:00:00+01:00"), row(4, "30/11/2026 12:00:00 PM")])
         .rows("SELECT id FROM t WHERE concat(wall) LIKE '2026-11-30_12:00:00%' AND concat(utc) LIKE '2026-11-30_05:00:00%' ORDER BY id", ["1", "2", "3"])
         .rows("SELECT id FROM t WHERE concat(wall) LIKE '%.844195'", ["2"])
