@@ -58,7 +58,7 @@ async fn dead_letters<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String
 async fn every_write_mode_stores_the_result_and_not_the_field<P: TestDatabase>() {
     // This is more than Postgres would otherwise send with COPY.
     const ROWS: i64 = 1100;
-    let sql = if P::KIND == "sqlite" { "hex(lower(:email))" } else { "md5(lower(:email))" };
+    let sql = if P::KIND == "postgres" { "md5(lower(:email))" } else { "hex(lower(:email))" };
     let tables = ["inserted", "upserted", "ignored", "updated"]
         .map(|name| format!("CREATE TABLE {name} (id integer PRIMARY KEY, hash varchar(64))"));
     let more = "CREATE TABLE replaced (id integer, hash varchar(64))";

@@ -88,7 +88,7 @@ impl SqlTransaction for ControlTransaction {
     /// accepted, because the statements are safe to run concurrently.
     async fn lock_migrations(&mut self) -> Result<(), Failure> {
         let query = format!(
-            "SELECT GET_LOCK(CONCAT('oncesink_migrations/', MD5({})), @@innodb_lock_wait_timeout)",
+            "SELECT GET_LOCK(CONCAT('oncesink_migrations/', CRC32({})), @@innodb_lock_wait_timeout)",
             (DIALECT.text)(&Self::names(self).schema)
         );
         match self.sql().fetch_one(&*query).await {

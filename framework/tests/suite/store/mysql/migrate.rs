@@ -9,12 +9,30 @@ use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;
 use oncesink::store::operator_rules::OffsetMeaning;
 use oncesink_test_support::eventually_within;
+use sqlx::{Connection, Executor};
 
 use super::{StoreFixture, starts, wanted};
 
 const RECIPE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
     INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
+
+#[tokio::test]
+async fn a_migration_waits_for_the_lock_of_another() {
+    let fixture = StoreFixture::empty("migrate_lock").await;
+    let store = fixture.store();
+    let mut other = fixture.schema.connection().await;
+    other.execute("DO GET_LOCK(CONCAT('oncesink_migrations/', CRC32(DATABASE())), 0)").await.unwrap();
+
+    let release = async {
+        let waiting = "information_schema.PROCESSLIST WHERE DB = DATABASE() AND STATE = 'User lock'";
+        eventually_within(Duration::from_secs(10), || fixture.schema.count(waiting), |count| *count == 1)
+            .await;
+        other.close().await.unwrap();
+    };
+    let (applied, ()) = tokio::join!(store.apply(None), release);
+    assert_eq!(applied.unwrap().len(), 1);
+}
 
 #[tokio::test]
 async fn applied_once_and_again_does_nothing() {
