@@ -173,7 +173,7 @@ fn separate_fixes(affected: &[&PartitionStatus]) -> Vec<SuggestedCommand> {
     fixes
 }
 
-/// Names the partitions for `resume`. A topic stands for many of its partitions, unless resuming the topic
+/// Names the partitions for `resume`. A topic stands for several of its partitions, unless resuming the topic
 /// would also end another stop or pause.
 fn places(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Vec<String> {
     let mut topics: BTreeMap<&String, Vec<String>> = BTreeMap::new();
@@ -185,7 +185,7 @@ fn places(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Vec<String> {
         let halted = of_topic
             .filter(|partition| matches!(partition.state, PartitionState::Stopped | PartitionState::Paused));
         let is_all = halted.count() == names.len() && sink.pauses.is_empty();
-        if is_all && names.len() > LISTED { vec![topic.clone()] } else { names }
+        if is_all && names.len() > 1 { vec![topic.clone()] } else { names }
     });
     places.collect()
 }

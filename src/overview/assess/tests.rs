@@ -202,10 +202,10 @@ fn what_only_the_process_knows_is_shown_once() {
 
 #[test]
 fn partitions_that_stopped_for_one_reason_share_commands_that_leave_a_pause_alone() {
-    for (last_state, places) in [("running", "t"), ("paused", "t/0 t/1 t/2 t/3")] {
-        let mut seen = observation("s", 5, 15, 0);
+    for (last_state, places) in [("running", "t"), ("paused", "t/0 t/1 t/2")] {
+        let mut seen = observation("s", 4, 15, 0);
         rows(&mut seen).iter_mut().for_each(|row| row.state = Some("stopped".to_owned()));
-        rows(&mut seen)[4].state = Some(last_state.to_owned());
+        rows(&mut seen)[3].state = Some(last_state.to_owned());
         let snapshot = assessor().assess(seen);
         let fixes = snapshot.problems[0].fixes.iter().map(|fix| fix.command.split_once(' ').unwrap().1);
         let expected = [format!("resume s {places}"), format!("resume s {places} --dead-letter")];

@@ -65,7 +65,7 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     let process = pipeline.run();
     let found = agrees(&pipeline, &http, "2 partitions are stopped").await;
     let fix = found["problems"][0]["fixes"][1]["command"].as_str().unwrap();
-    assert_eq!(fix, format!("oncesink resume ledger {topic}/0 {topic}/1 --dead-letter"));
+    assert_eq!(fix, format!("oncesink resume ledger {topic} --dead-letter"));
     succeeds(&Vec::from_iter(fix.split(' ').skip(1))).await;
     status(&http, |status| status["dead_letters"][0]["count"] == 2).await;
     agrees(&pipeline, &http, "Everything is flowing").await;
