@@ -58,6 +58,10 @@ pub(crate) struct ResetArgs {
     #[arg(long, requires = "to")]
     pub(crate) delete_rows: bool,
 
+    /// Delete the rows without asking for a confirmation. The command asks only on a terminal
+    #[arg(long, requires = "delete_rows")]
+    pub(crate) yes: bool,
+
     /// Show what would happen, and change nothing
     #[arg(long)]
     pub(crate) dry_run: bool,

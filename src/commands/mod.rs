@@ -26,6 +26,7 @@ pub(crate) mod pause;
 pub(crate) mod preview;
 pub(crate) mod relay;
 pub(crate) mod reset;
+mod reset_prompt;
 pub(crate) mod reset_rows;
 pub(crate) mod resume;
 pub(crate) mod run;
@@ -157,6 +158,13 @@ pub(crate) fn moved_line(moved: &OffsetMove) -> String {
         (Some(old), None) => format!("{place}: was at offset {old} and no longer exists in the topic"),
         (None, None) => format!("{place}: nothing to do"),
     }
+}
+
+/// Asks a question on standard error, and returns whether the user types yes.
+async fn answers_yes(question: &str) -> bool {
+    crate::logging::print_line(question);
+    let answer = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
+    answer.ok().flatten().is_some_and(|answer| answer.trim() == "yes")
 }
 
 /// Returns `user@host`, which identifies the operator in the events that commands record.

@@ -14,6 +14,7 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::duplicates::{self, PlannedOffsetMove};
+use super::reset_prompt::{DeletionPrompt, REVERTS_CHANGES};
 use super::reset_rows::{self, PlannedDeletion};
 use super::{
     CommandContext, OffsetMoveJson, cluster, moved_line, operator_name, store_result, with_completed_steps,
@@ -55,6 +56,22 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         refuse_duplicates(context, sink, &resets, target).await?;
     }
     let reason = reset.reason.as_deref().unwrap_or_default();
+
+    // The answer can take long, so the deletion does not rely on these checks and repeats them.
+    let prompt = DeletionPrompt::new(context.output.json);
+    let asks = reset.delete_rows && prompt.is_interactive && !reset.yes && !reset.dry_run;
+    if asks {
+        let mut outcomes = Vec::new();
+        for (planned, deletion) in resets.iter().zip(&deletions) {
+            let to = planned.reset_to(reset.expect, policy(target, sink.start));
+            let moves = store_result(sink, planned.planned_moves(&*store, &sink.group, Some(&to)).await)?;
+            let request = ResetRequest { topic: &planned.topic, cluster_id: &cluster_id, to, reason };
+            let outcome = deletion.run(context, reset, &request, moves, &planned.ends, None).await;
+            outcomes.push(store_result(sink, outcome)?);
+        }
+        prompt.confirm(&outcomes).await?;
+    }
+
     let (mut lines, mut rows, mut deleted, mut warnings) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for (nth, planned) in resets.iter().enumerate() {
         let PlannedReset { place, topic, .. } = planned;
@@ -65,8 +82,9 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         let outcome = async {
             let moves = match (&request, deletions.get(nth)) {
                 (Some(request), Some(deletion)) => {
+                    let prompt = (!reset.dry_run).then_some(&prompt);
                     return deletion
-                        .run(context, reset, request, planned_moves().await?, &planned.ends)
+                        .run(context, reset, request, planned_moves().await?, &planned.ends, prompt)
                         .await;
                 }
                 _ if reset.dry_run => planned_moves().await?,
@@ -85,7 +103,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             lines.push(format!("{table}: {action} {}", counted(count, "row")));
             deleted.push(json!({ "topic": place.topic, "table": table, "rows": count }));
         }
-        lines.extend(found.iter().map(|warning| format!("Warning: {warning}.")));
+        lines.extend(found.iter().filter_map(|warning| prompt.result_line(warning)));
         warnings.extend(found);
         if !reset.dry_run {
             let paused = super::pause::still_paused(context, sink, &moves).await;
@@ -100,11 +118,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     if reset.delete_rows {
         result["deleted"] = deleted.into();
         result["warnings"] = warnings.into();
-        lines.push(
-            "The sink writes the rows again as Kafka has them. This reverts later changes, such as anonymised \
-             values."
-                .to_owned(),
-        );
+        lines.extend((!asks).then(|| REVERTS_CHANGES.to_owned()));
     }
     if reset.dry_run {
         result["dry_run"] = true.into();

@@ -14,6 +14,7 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
 use oncesink::{Failure, OperableStore, Sink, SinkError, SinkSettings};
 
+use super::reset_prompt::DeletionPrompt;
 use super::{CommandContext, operator_name, store_result};
 use crate::arguments::ResetArgs;
 use crate::exit::CliError;
@@ -114,8 +115,8 @@ impl<'p> PlannedDeletion<'p> {
         store_result(sink, Err(refusal(&topic.name, reason)))
     }
 
-    /// Checks the rows against their records, and deletes them unless this is a dry run. `ends` has the bounds
-    /// of the partition of each planned move.
+    /// Checks the rows against their records, shows the warnings with `prompt`, and deletes the rows. Without a
+    /// prompt, this is a dry run. `ends` has the bounds of the partition of each planned move.
     pub(super) async fn run(
         &self,
         context: &CommandContext,
@@ -123,6 +124,7 @@ impl<'p> PlannedDeletion<'p> {
         reset: &ResetRequest<'_>,
         planned: Vec<OffsetMove>,
         ends: &[PartitionBounds],
+        prompt: Option<&DeletionPrompt>,
     ) -> Result<ResetOutcome, CommandError> {
         let topic = &*reset.topic.name;
         let kafka = &TopicRangeReader::new(&SinkSettings::for_store(&context.config.kafka, self.sink))?;
@@ -130,13 +132,19 @@ impl<'p> PlannedDeletion<'p> {
         // The records show what Kafka has now. The settings can only add what it is about to remove.
         let is_compacted = kafka.monitor().is_compacted(topic).await.map_err(failed)?;
         let expiring = retention_warning(kafka.monitor(), topic, &planned, ends).await.map_err(failed)?;
+        let warn = |warnings: &[String]| {
+            if let Some(prompt) = prompt {
+                prompt.warn(warnings.iter().chain(&expiring));
+            }
+        };
         let deletion = RowDeletion {
             sink: &*self.traced.0,
             tables: &self.traced.1,
             schemas: &self.sink.schemas,
             kafka,
             write_again: arguments.write_again,
-            is_dry_run: arguments.dry_run || is_compacted != Some(false),
+            is_dry_run: prompt.is_none() || is_compacted != Some(false),
+            warn: &warn,
         };
         let mut outcome = self.deleter.reset(self.sink, reset, planned, deletion).await?;
         let rows = counted(outcome.deleted.iter().map(|(_, count)| count).sum::<u64>(), "row");

@@ -248,7 +248,5 @@ async fn confirm(report: &SinkReport, is_confirmed: bool, prints_json: bool) -> 
     if is_confirmed {
         return true;
     }
-    logging::print_line("Type yes to change these rows:");
-    let answer = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
-    answer.ok().flatten().is_some_and(|answer| answer.trim() == "yes")
+    super::answers_yes("Type yes to change these rows:").await
 }

@@ -43,6 +43,8 @@ pub struct RowDeletion<'a> {
     pub write_again: bool,
     /// Only checks and counts the rows, without taking any locks.
     pub is_dry_run: bool,
+    /// Receives the warnings before anything is locked or deleted. A dry run only returns them.
+    pub warn: &'a (dyn Fn(&[String]) + Sync),
 }
 
 /// What a reset has done, or would do.
@@ -91,6 +93,7 @@ pub async fn reset_and_delete<S: SqlStore>(
         range.to = stored.iter().find(|row| row.place == *place).map_or(range.to, |row| row.offset);
     }
     check.extend_to(unlocked, &ranges).await?;
+    (deletion.warn)(&[warnings.clone(), check.warnings()].concat());
 
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.forbid_hidden_rows().await?;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::undo_loss::{assert_refused, assert_undone};
 use super::{run, run_in};
-use crate::harness::{Sqlite, TestDatabase, TestPipeline, on_all};
+use crate::harness::{Folder, Sqlite, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -133,6 +133,50 @@ async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
             assert!(output.contains(words), "{output}");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_terminal_is_warned_and_asked_before_rows_are_deleted() {
+    const WARNING: &str = "in these columns: handled.";
+    let pipeline = orders::<Sqlite>().await;
+    pipeline.schema.execute("UPDATE t SET handled = 1").await;
+    let folder = Folder::new();
+    folder.write("oncesink.toml", pipeline.config());
+
+    for (answer, arguments, asks, code, rows) in [
+        ("no", "--to 10", true, 1, 20),
+        ("yes", "--to 10", true, 0, 10),
+        ("no", "--to 8 --dry-run", false, 0, 10),
+        ("no", "--to 8 --yes", false, 0, 8),
+        ("no", "--to 6 > result", false, 0, 6),
+    ] {
+        let reset = format!("oncesink reset {} --delete-rows --reason test {arguments}", pipeline.topic);
+        let output =
+            folder.says(&format!("echo {answer} | script -qec '{reset}' /dev/null"), code, WARNING).await;
+
+        let (before, after) = output.split_once(WARNING).unwrap();
+        assert!(!before.contains(": deleted") && !after.contains(WARNING), "{output}");
+        assert_eq!(after.contains("Type yes"), asks, "{output}");
+        assert_eq!(pipeline.schema.count("t").await, rows);
+        assert_eq!(pipeline.schema.number("SELECT max(last_offset) FROM kafka_offsets").await, rows);
+    }
+    assert!(folder.read("result").contains(WARNING));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_script_is_warned_before_the_deletion_begins() {
+    let pipeline = orders::<Sqlite>().await;
+    pipeline.schema.execute("UPDATE t SET handled = 1").await;
+    pipeline
+        .schema
+        .execute("CREATE TRIGGER keeps BEFORE DELETE ON t BEGIN SELECT RAISE(ABORT, 'kept'); END")
+        .await;
+
+    let log = run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.err;
+    assert!(
+        log.split_once("deleting from").is_some_and(|(before, _)| before.contains("columns: handled.")),
+        "{log}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
