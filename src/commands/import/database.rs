@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use oncesink::config::SinkKind;
 use oncesink::internal::config::address;
-use oncesink::internal::time_zone::SessionZone;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::draft::ConfigDraft;
@@ -42,8 +41,11 @@ const TUNING: [&str; 24] = [
     "zeroDateTimeBehavior",
 ];
 /// Parameters of MySQL's driver, which the Postgres driver ignores.
-const ONLY_MYSQL: [&str; 5] =
-    ["connectionTimeZone", "requireSSL", "serverTimezone", "useSSL", "verifyServerCertificate"];
+const ONLY_MYSQL: [&str; 6] =
+    [FORCE_ZONE, "connectionTimeZone", "requireSSL", "serverTimezone", "useSSL", "verifyServerCertificate"];
+const FORCE_ZONE: &str = "forceConnectionTimeZoneToSession";
+/// Parameters whose values are passed on unchanged, and can therefore refer to environment variables.
+const VERBATIM: [&str; 4] = ["currentSchema", "sslcert", "sslkey", "sslrootcert"];
 
 type JdbcParameters = BTreeMap<String, String>;
 
@@ -52,7 +54,6 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
     if let Err(why) = target(settings, draft, user, kinds) {
         settings.refuse(URL, why);
     }
-    settings.take(URL, format!("url of the target, kind = {:?}", draft.kind));
     settings.take(user, "in the url of the target");
     settings.take("connection.password", "password of the target");
 }
@@ -65,19 +66,22 @@ fn target(
 ) -> Result<(), String> {
     let url = settings.get(URL).ok_or("is missing")?;
     let (address, query) = url.split_once('?').unwrap_or((&url, ""));
-    let (kind, address) =
-        match address.strip_prefix("jdbc:").and_then(|rest| rest.split_once(':')) {
-            _ if address.contains("${") => {
-                return Err("refers to a config provider; replace the reference with its value".to_owned());
-            }
-            Some(("postgresql", address)) if address.starts_with("//") => ("postgres", address),
-            Some(("mysql" | "mariadb", address)) if address.starts_with("//") => ("mysql", address),
-            Some(("sqlite", path)) => ("sqlite", path),
-            _ => return Err(
+    let (kind, address) = match address.strip_prefix("jdbc:").and_then(|rest| rest.split_once(':')) {
+        Some(("postgresql", address)) if address.starts_with("//") => ("postgres", address),
+        Some(("mysql" | "mariadb", address)) if address.starts_with("//") => ("mysql", address),
+        Some(("sqlite", path)) => ("sqlite", path),
+        _ if address.trim_start_matches("jdbc:").starts_with("${") => {
+            return Err("refers to a config provider for the kind of database; write the beginning of the \
+                            URL out, as in jdbc:postgresql://${env:HOST}/shop"
+                .to_owned());
+        }
+        _ => {
+            return Err(
                 "the supported URLs are jdbc:postgresql://, jdbc:mysql://, jdbc:mariadb:// and jdbc:sqlite:"
                     .to_owned(),
-            ),
-        };
+            );
+        }
+    };
     let mut given = parameters(query)?;
     // The JDBC drivers disagree on whether the URL or the separate setting takes precedence.
     let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
@@ -87,31 +91,55 @@ fn target(
         (in_url, beside) => Ok(beside.map(|value| (key, value)).or(in_url.map(|value| (URL, value)))),
     };
     let (user, password) = (login("user", user_key)?, login("password", "connection.password")?);
+
+    draft.kind = kind;
+    let mut says = format!("url of the target, {}", draft.target.set("kind", kind));
+    if kind == "mysql" {
+        says += &translate_mysql_zone(&mut given, draft)?;
+    }
+    settings.take(URL, says);
+
     let mut url = match (user, address.strip_prefix("//")) {
         (Some((key, user)), Some(server)) if is_reference(&user) => {
             format!("{kind}://{}@{server}", settings.secret(key, &user, "DATABASE_USER"))
         }
-        (Some((_, user)), Some(server)) => {
-            format!("{kind}://{}@{server}", utf8_percent_encode(&user, ESCAPED))
+        (Some((key, user)), Some(server)) => {
+            settings.take(key, "in the url of the target");
+            settings.keep_references(key, &user, "name");
+            format!("{kind}://{}@{server}", escaped(&user))
         }
         _ => format!("{kind}:{address}"),
     };
-    let zone = if kind == "mysql" { mysql_time_zone(&mut given)? } else { None };
     let query = translated_query(kind, given)?;
     // The real address may refer to a variable, and is checked with the whole file.
     if let Some(known) = kinds.iter().find(|known| known.name == kind) {
         (known.check_url)(&format!("{}{query}", known.example))?;
     }
+    settings.keep_references(URL, &format!("{address}{query}"), "name");
     url += &query;
-    draft.kind = kind;
-    draft.target.set("kind", kind);
+
     draft.target.set("url", url);
-    if let Some(zone) = zone {
-        let line = draft.target.set("session_time_zone", zone.name());
-        settings.take(URL, format!("url of the target, kind = {kind:?}, {line}"));
-    }
     if let Some((key, password)) = password {
         draft.target.set("password", settings.secret(key, &password, "DATABASE_PASSWORD"));
+    }
+    Ok(())
+}
+
+/// Escapes a text for a URL, except for its references.
+fn escaped(text: &str) -> String {
+    let escape_part = |part: &str| {
+        let (literal, reference) = part.split_at(part.find("${").unwrap_or(part.len()));
+        format!("{}{reference}", utf8_percent_encode(literal, ESCAPED))
+    };
+    text.split_inclusive('}').map(escape_part).collect()
+}
+
+/// Refuses a parameter whose value has to be known for the import.
+fn refuse_reference(name: &str, value: &str) -> Result<(), String> {
+    if value.contains("${") {
+        return Err(format!(
+            "the parameter {name} refers to a config provider; replace the reference with its value"
+        ));
     }
     Ok(())
 }
@@ -132,16 +160,21 @@ fn translated_query(kind: &str, mut given: JdbcParameters) -> Result<String, Str
              write currentSchema"
         ));
     }
+
+    given.retain(|name, _| !TUNING.contains(&name.as_str()));
+    given.retain(|name, _| kind != "postgres" || !ONLY_MYSQL.contains(&name.as_str()));
+    for (name, value) in given.iter().filter(|(name, _)| !VERBATIM.contains(&name.as_str())) {
+        refuse_reference(name, value)?;
+    }
+
     let ours = match kind {
         "postgres" => postgres(&mut given),
         "mysql" => mysql(&mut given),
         _ => Vec::new(),
     };
-    given.retain(|name, _| !TUNING.contains(&name.as_str()));
     let others = given.iter().map(|(name, value)| (utf8_percent_encode(name, ESCAPED).to_string(), value));
     let all = others.chain(ours.iter().map(|(name, value)| ((*name).to_owned(), value)));
-    let pairs =
-        Vec::from_iter(all.map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED))));
+    let pairs = Vec::from_iter(all.map(|(name, value)| format!("{name}={}", escaped(value))));
     Ok(if pairs.is_empty() { String::new() } else { format!("?{}", pairs.join("&")) })
 }
 
@@ -150,21 +183,35 @@ fn flag(given: &mut JdbcParameters, name: &str) -> Option<bool> {
 }
 
 fn postgres(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
-    given.retain(|name, _| !ONLY_MYSQL.contains(&name.as_str()));
     if flag(given, "ssl") == Some(true) {
         given.entry("sslmode".to_owned()).or_insert_with(|| "verify-full".to_owned());
     }
     Vec::from_iter(given.remove("currentSchema").map(|schemas| ("options[search_path]", schemas)))
 }
 
-/// Returns the time zone that the URL declares for the server's sessions. URLs often declare UTC whatever the
-/// server has, so that zone is left out, and `check` compares it with the server's.
-fn mysql_time_zone(given: &mut JdbcParameters) -> Result<Option<SessionZone>, String> {
+/// Sets `session_time_zone` if the driver changes the zone of its sessions. Unless it is forced to, it uses the
+/// URL's zone only for its own conversions. Returns the text to append to the report.
+fn translate_mysql_zone(given: &mut JdbcParameters, draft: &mut ConfigDraft) -> Result<String, String> {
+    refuse_reference(FORCE_ZONE, given.get(FORCE_ZONE).map_or("", String::as_str))?;
+    let is_forced = flag(given, FORCE_ZONE) == Some(true);
     let alias = given.remove("serverTimezone");
-    let Some(name) = given.remove("connectionTimeZone").or(alias) else { return Ok(None) };
-    let zone = java_zone(&name)
-        .map_err(|error| format!("serverTimezone or connectionTimeZone is {name:?}: {error}"))?;
-    Ok(Some(zone).filter(|zone| !zone.is_utc()))
+
+    match given.remove("connectionTimeZone").or(alias) {
+        None if !is_forced => Ok(String::new()),
+        Some(name) if !is_forced || name.eq_ignore_ascii_case("SERVER") => {
+            Ok("; serverTimezone or connectionTimeZone is dropped, because it does not set the zone of the \
+                sessions. check warns if a table needs session_time_zone"
+                .to_owned())
+        }
+        Some(name) if !name.eq_ignore_ascii_case("LOCAL") => {
+            let zone = java_zone(&name)
+                .map_err(|error| format!("serverTimezone or connectionTimeZone is {name:?}: {error}"))?;
+            Ok(format!(", {}", draft.target.set("session_time_zone", zone.name())))
+        }
+        _ => Err(format!(
+            "{FORCE_ZONE} gives the sessions the worker's time zone; name it in connectionTimeZone"
+        )),
+    }
 }
 
 fn mysql(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {

@@ -29,7 +29,10 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
     group(settings, draft);
     let key = format!("{OVERRIDE}bootstrap.servers");
     match brokers.map(str::to_owned).or_else(|| settings.get(&key)) {
-        Some(brokers) => settings.take(&key, draft.kafka.set("brokers", brokers)),
+        Some(brokers) => {
+            settings.take(&key, draft.kafka.set("brokers", brokers.as_str()));
+            settings.keep_references(&key, &brokers, "localhost");
+        }
         None => settings.refuse(
             "bootstrap.servers",
             "is a setting of the worker: add --worker FILE or --brokers HOST:PORT",

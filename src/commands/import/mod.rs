@@ -97,7 +97,7 @@ fn translate(
     let text = draft.text();
     let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &registry.kinds() };
     // The secrets need not be available on the machine that runs the import.
-    let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
+    let environment = settings.variables().collect();
     let config = Config::parse(&text, "the new file", &environment, &known).map_err(CliError::from);
     config.and_then(|config| registry.check(&config)).map_err(|failed| {
         CliError::configuration(format!(

@@ -63,6 +63,11 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
     }
     let is_pem = settings.get(&key.replace(".location", ".type")).is_some_and(|kind| kind == "PEM");
     let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
+        ("url", url) if url.contains("${env:") => {
+            keys.insert("url".to_owned(), url.to_owned());
+            settings.take(key, "url in [schema_registry]");
+            return settings.keep_references(key, url, "https://localhost");
+        }
         ("url", url) => vec![("url", url)],
         ("bearer.auth.token", token) => vec![("token", token)],
         ("basic.auth.user.info", both) => match login(both) {

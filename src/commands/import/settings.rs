@@ -1,6 +1,6 @@
 //! The settings of a Kafka Connect connector, and what the import did with each of them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
@@ -34,7 +34,8 @@ pub(super) struct ConnectorSettings {
     given: BTreeMap<String, ImportedSetting>,
     /// The outcome for each setting, including missing settings and defaults that affect the result.
     outcomes: BTreeMap<String, SettingOutcome>,
-    variables: BTreeSet<String>,
+    /// The environment variables that the new file needs, each with a value that is used to validate the file.
+    variables: BTreeMap<String, &'static str>,
 }
 
 impl ConnectorSettings {
@@ -112,7 +113,7 @@ impl ConnectorSettings {
             return value.replace("${", "$${");
         }
         let variable = value.strip_prefix("${env:").map_or(variable, |name| name.trim_end_matches('}'));
-        self.variables.insert(variable.to_owned());
+        self.variables.insert(variable.to_owned(), "secret");
         if let Some(earlier) = self.outcomes.get_mut(key) {
             earlier.says += &format!("; set {variable} too");
         }
@@ -120,8 +121,37 @@ impl ConnectorSettings {
         format!("${{env:{variable}}}")
     }
 
-    pub(super) fn variables(&self) -> impl Iterator<Item = &str> {
-        self.variables.iter().map(String::as_str)
+    /// Accepts the `${env:NAME}` references in an address, which mean the same in the configuration file, and
+    /// refuses any others. `example` is a valid value for a variable with which the address begins.
+    ///
+    /// The setting's outcome must have been recorded, because the names of the variables are added to it.
+    pub(super) fn keep_references(&mut self, key: &str, address: &str, example: &'static str) {
+        let is_name =
+            |name: &&str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        for (start, _) in address.match_indices("${") {
+            let (before, reference) = address.split_at(start);
+            let name = reference.strip_prefix("${env:").and_then(|rest| Some(rest.split_once('}')?.0));
+            let Some(name) = name.filter(is_name) else {
+                return self.refuse(
+                    key,
+                    "refers to a config provider; replace the reference with its value, or with ${env:NAME}",
+                );
+            };
+
+            let value = match before.chars().next_back() {
+                None => example,
+                Some(':') => "1234",
+                Some(_) => "name",
+            };
+            self.variables.insert(name.to_owned(), value);
+            if let Some(outcome) = self.outcomes.get_mut(key).filter(|outcome| outcome.verdict != REFUSED) {
+                outcome.says += &format!("; set the environment variable {name}");
+            }
+        }
+    }
+
+    pub(super) fn variables(&self) -> impl Iterator<Item = (String, String)> {
+        self.variables.iter().map(|(name, value)| (name.clone(), (*value).to_owned()))
     }
 
     /// Records that a setting is carried over into the configuration file, if the setting is present.

@@ -99,6 +99,13 @@ fn what_has_no_like_is_refused_by_name() {
         ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "Remove sslpassword"),
         ("connection.url=jdbc:postgresql://db/shop?sslmod=hunter2", "unknown parameter \"sslmod\""),
         ("connection.url=jdbc:postgresql://db/shop?schema=other", "the JDBC driver ignores"),
+        ("connection.url=${env:URL}", "write the beginning of the URL out"),
+        ("connection.url=jdbc:postgresql://${file:/s:host}/shop", "or with ${env:NAME}"),
+        ("connection.url=jdbc:postgresql://db/shop?ssl=${env:TLS}", "the parameter ssl refers to"),
+        (
+            "connection.url=jdbc:mysql://u@db/shop?forceConnectionTimeZoneToSession=true",
+            "the worker's time zone",
+        ),
         ("connection.url=jdbc:sqlite:a?password2=hunter2", "connection.url: "),
         ("consumer.override.ssl.keystore.password=hunter2", "PEM"),
         ("insert.mode=merge", "\"merge\" is not supported"),
@@ -177,11 +184,11 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
             "format = \"text\"\nconnector_zone = \"UTC\"\nzone = \"UTC\"\ncolumns.line = \"value\"",
         ),
         (
-            "connection.url=jdbc:mysql://db/shop?user=u&serverTimezone=Asia/Shanghai",
+            "connection.url=jdbc:mysql://db/shop?user=u&serverTimezone=Asia/Shanghai&forceConnectionTimeZoneToSession=true",
             "session_time_zone = \"Asia/Shanghai\"",
         ),
         (
-            "connection.url=jdbc:mysql://db/shop?user=u&connectionTimeZone=GMT%2B8",
+            "connection.url=jdbc:mysql://db/shop?user=u&connectionTimeZone=GMT%2B8&forceConnectionTimeZoneToSession=true",
             "session_time_zone = \"+08:00\"",
         ),
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
@@ -206,6 +213,52 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
     assert!(
         imported("schema.evolution=basic\nfield.include.list=id").unwrap().1.contains("no column is added")
     );
+}
+
+#[test]
+fn a_zone_that_only_the_driver_uses_is_reported_and_dropped() {
+    for parameter in ["serverTimezone=Asia/Shanghai", "connectionTimeZone=LOCAL", "serverTimezone=${env:TZ}"]
+    {
+        let (text, outcomes) =
+            imported(&format!("connection.url=jdbc:mysql://u@db/shop?{parameter}")).unwrap();
+
+        assert!(text.contains("\"mysql://u@db/shop\"") && !text.contains("session_time_zone"), "{text}");
+        assert!(outcomes.contains("connectionTimeZone is dropped"), "{outcomes}");
+    }
+}
+
+#[test]
+fn references_to_environment_variables_are_kept_in_addresses() {
+    for (setting, expected) in [
+        ("connection.url=jdbc:postgresql://${env:X}/shop", "postgres://${env:X}/shop"),
+        (
+            "connection.url=jdbc:mysql://${env:HOST}:${env:X}/${env:DB}?user=u",
+            "mysql://u@${env:HOST}:${env:X}/${env:DB}",
+        ),
+        ("connection.url=jdbc:sqlite:${env:X}/shop.db", "sqlite:${env:X}/shop.db"),
+        ("connection.url=jdbc:postgresql://db/shop?currentSchema=${env:X},a", "[search_path]=${env:X}%2Ca"),
+        ("connection.username=app@${env:X}", "postgres://app%40${env:X}@db/shop"),
+        (
+            "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=${env:X}",
+            "url = \"${env:X}\"",
+        ),
+    ] {
+        let (text, outcomes) = imported(setting).expect(setting);
+
+        assert!(text.contains(expected), "{text}");
+        assert!(outcomes.contains("set the environment variable X"), "{outcomes}");
+    }
+}
+
+#[test]
+fn the_brokers_can_refer_to_environment_variables() {
+    for brokers in ["${env:BROKERS}", "${env:HOST}:${env:PORT}"] {
+        let file = format!("{BASE}consumer.override.bootstrap.servers={brokers}");
+        let mut settings = read::text(&file, "c.properties", ConnectFileRole::Connector).unwrap();
+
+        let text = translate(&mut settings, None, &crate::Command::bundled().registry).unwrap();
+        assert!(text.contains(&format!("brokers = {brokers:?}")), "{text}");
+    }
 }
 
 #[test]

@@ -136,9 +136,12 @@ pub(crate) fn run(
         target.set_replica_mode();
     }
     let creator = registry.table_creator(&config.sinks[0])?;
+    // If instants are sent as local times, a zone would reject those in the hour that repeats each autumn. It
+    // is then left to `check`, which warns only about the tables that compute times.
+    let is_zone_harmless = !registry.offline(&config.sinks[0])?.dialect().types.has_unzoned_instants;
     // A copy gets its times from the source. An earlier file may have been written without the database.
     let needs_zone = !topics.iter().all(SampledTopic::is_copy)
-        && earlier.as_ref().is_none_or(ExistingInitFiles::has_time_zone);
+        && earlier.as_ref().map_or(is_zone_harmless, ExistingInitFiles::has_time_zone);
     let zone_hint = if needs_zone {
         target.set_time_zone(runtime.block_on(creator.other_time_zone(&config.sinks[0])))
     } else {

@@ -168,8 +168,22 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
         "oncesink init {} --brokers {} --target '{}'",
         pipeline.topic, pipeline.brokers, pipeline.url
     );
-    folder.says(&init, 0, "session_time_zone").await;
-    assert!(folder.read("oncesink.toml").contains(&option));
+    let output = folder.says(&init, 0, "wrote").await;
+    // On MySQL, a zone would make the sink reject the instants of one hour each autumn.
+    for text in [output, folder.read("oncesink.toml")] {
+        assert_eq!(text.contains(&option), P::KIND == "postgres", "{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
+    let mut pipeline = with_table(TestPipeline::<Mysql>::of("zone", 1).await).await;
+    pipeline.url += "?serverTimezone=Asia/Shanghai";
+    produce(&pipeline, [json!({ "id": 1 })]).await;
+
+    pipeline.cli("check").await.failed(0, "have no effect: serverTimezone");
+    pipeline.cli("run --until-end").await.failed(0, "the sink's sessions use UTC");
+    assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

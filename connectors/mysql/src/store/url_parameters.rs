@@ -80,6 +80,16 @@ fn normalize(text: &str) -> String {
     text.replace(['-', '_', ' '], "").to_ascii_lowercase()
 }
 
+fn parse_zone(name: &str, value: &str) -> Result<SessionZone, String> {
+    // The driver for Go needs quotes, and an unescaped plus sign has been decoded as a space.
+    let zone = if normalize(value) == "00:00" {
+        "UTC".to_owned()
+    } else {
+        value.trim_matches('\'').replace(' ', "+")
+    };
+    SessionZone::parse(&zone).map_err(|why| format!("the url's parameter {name:?}: {why}"))
+}
+
 /// A URL whose parameters have been checked.
 #[derive(Default)]
 pub(super) struct ParsedUrl {
@@ -91,6 +101,10 @@ pub(super) struct ParsedUrl {
     implied_mode: Option<TlsMode>,
     pub(super) connect_timeout: Option<Duration>,
     pub(super) time_zone: Option<SessionZone>,
+    /// The name and value of `connectionTimeZone`, or of its alias `serverTimezone`.
+    jdbc_zone: Option<(String, String)>,
+    /// The value of `forceConnectionTimeZoneToSession`.
+    forces_jdbc_zone: bool,
     /// The names of the parameters that have no effect.
     pub(super) unused: Vec<String>,
 }
@@ -114,12 +128,35 @@ impl ParsedUrl {
                 ));
             }
         }
+        parsed.apply_jdbc_zone()?;
+
         // As in the mysql client, a CA file turns verification on unless the mode says otherwise.
         let has_ca = parsed.for_driver.iter().any(|(name, _)| name == "ssl-ca");
         if let Some(mode) = parsed.mode.or(has_ca.then_some(TlsMode::VerifyCa)).max(parsed.implied_mode) {
             parsed.pass("ssl-mode", mode.name());
         }
         Ok(parsed)
+    }
+
+    /// Java's drivers use their zone for their own conversions, and give it to the session only if forced.
+    fn apply_jdbc_zone(&mut self) -> Result<(), String> {
+        match (self.jdbc_zone.take(), self.forces_jdbc_zone) {
+            (Some((name, value)), true)
+                if self.time_zone.is_none() && !value.eq_ignore_ascii_case("SERVER") =>
+            {
+                self.time_zone = Some(parse_zone(&name, &value)?);
+            }
+            (Some((name, _)), _) => self.unused.push(name),
+            (None, true) => {
+                return Err(
+                    "the url has forceConnectionTimeZoneToSession without connectionTimeZone; remove \
+                            it, and name the zone in session_time_zone"
+                        .to_owned(),
+                );
+            }
+            (None, false) => {}
+        }
+        Ok(())
     }
 
     /// Returns the URL for the driver.
@@ -170,21 +207,13 @@ impl ParsedUrl {
                 let unit = Duration::from_millis(if name == "connectTimeout" { 1 } else { 1000 });
                 self.connect_timeout = Some(url_parameters::timeout(name, value, unit)?);
             }
-            // These values agree with our defaults. JDBC URLs often name UTC whatever the server has, so that
-            // does not count as the choice of a zone.
-            ("charset" | "characterencoding", "utf8" | "utf8mb4")
-            | ("servertimezone" | "connectiontimezone", "utc" | "z" | "+00:00" | "00:00") => {}
-            ("timezone" | "servertimezone" | "connectiontimezone", zone) => {
-                // The driver for Go needs quotes, and an unescaped plus sign has been decoded as a space.
-                let value = if zone == "00:00" {
-                    "UTC".to_owned()
-                } else {
-                    value.trim_matches('\'').replace(' ', "+")
-                };
-                let zone = SessionZone::parse(&value)
-                    .map_err(|why| format!("the url's parameter {name:?}: {why}"))?;
-                self.time_zone = Some(zone);
+            // These values agree with our defaults.
+            ("charset" | "characterencoding", "utf8" | "utf8mb4") => {}
+            ("timezone", _) => self.time_zone = Some(parse_zone(name, value)?),
+            ("servertimezone" | "connectiontimezone", _) => {
+                self.jdbc_zone = Some((name.to_owned(), value.to_owned()))
             }
+            ("forceconnectiontimezonetosession", _) => self.forces_jdbc_zone = boolean(name, value)?,
             (normalized, _) if UNUSED.contains(&normalized) => self.unused.push(name.to_owned()),
             _ => return Ok(false),
         }
@@ -214,6 +243,22 @@ mod tests {
             let mode = parse(query).unwrap().for_driver.pop();
             assert_eq!(mode, Some(("ssl-mode".to_owned(), expected.to_owned())), "{query}");
         }
+    }
+
+    #[test]
+    fn the_zone_of_a_jdbc_url_applies_to_the_session_only_if_it_is_forced() {
+        for (query, expected) in [
+            ("serverTimezone=Asia/Shanghai", None),
+            ("connectionTimeZone=LOCAL&forceConnectionTimeZoneToSession=false", None),
+            ("connectionTimeZone=SERVER&forceConnectionTimeZoneToSession=true", None),
+            ("forceConnectionTimeZoneToSession=true&serverTimezone=Asia/Shanghai", Some("Asia/Shanghai")),
+            ("time-zone=+02:00&serverTimezone=Asia/Shanghai", Some("+02:00")),
+        ] {
+            assert_eq!(parse(query).unwrap().time_zone.as_ref().map(SessionZone::name), expected, "{query}");
+        }
+
+        assert_eq!(parse("serverTimezone=Asia/Shanghai").unwrap().unused, ["serverTimezone"]);
+        assert!(parse("forceConnectionTimeZoneToSession=true").is_err());
     }
 
     #[test]
