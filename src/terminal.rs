@@ -113,11 +113,16 @@ fn fill<'w>(start: &str, words: impl IntoIterator<Item = &'w str>, indent: usize
 }
 
 /// Splits text after each space. A suggested command counts as one word, because a command that contains a
-/// line break cannot be pasted into a shell.
+/// line break cannot be pasted into a shell. So does SQL at the end, whose quoted names may contain spaces.
 fn words(text: &str) -> Vec<&str> {
     let program = format!("{} ", command_hints::program());
     let (mut words, mut rest) = (Vec::<&str>::new(), text);
     while !rest.is_empty() {
+        if words.last() == Some(&"run: ") && rest.ends_with(';') {
+            words.push(rest);
+            break;
+        }
+
         let is_command = words.last().is_none_or(|word| word.ends_with(": "))
             && [program.as_str(), "kafka-"].iter().any(|start| rest.starts_with(start));
         let ends: &[&str] = if is_command { &[". ", "; ", ", ", " ("] } else { &[" "] };
@@ -153,6 +158,12 @@ mod tests {
 
     fn rows<const N: usize>(rows: &[[&str; N]]) -> Vec<Vec<String>> {
         rows.iter().map(|row| row.map(ToOwned::to_owned).to_vec()).collect()
+    }
+
+    #[test]
+    fn suggested_sql_stays_on_one_line() {
+        let sql = "ALTER TABLE t DROP \"created at\";";
+        assert_eq!(terminal(20).wrap(&format!("then run: {sql}")), format!("then run:\n  {sql}"));
     }
 
     #[test]

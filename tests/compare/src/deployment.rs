@@ -227,6 +227,7 @@ mod tests {
 
         assert!(deployment.reason_for("oncesink 0.1.0 (fdbba10376c0)", "columns of orders").is_some());
         assert!(deployment.reason_for("oncesink 0.1.0 (fdbba10376c0)", "rows of orders").is_none());
-        assert!(deployment.reason_for("oncesink 0.1.0 (a2aa064e05c3)", "columns of orders").is_none());
+        assert!(deployment.reason_for("oncesink 0.1.0 (a2aa064e05c3)", "rows of orders").is_some());
+        assert!(deployment.reason_for("oncesink 0.1.0 (0123456789ab)", "columns of orders").is_none());
     }
 }

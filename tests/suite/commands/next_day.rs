@@ -1,5 +1,7 @@
 //! A pipeline from `init` survives ordinary changes, or needs one step for them.
 
+mod guesses;
+
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
@@ -91,7 +93,7 @@ pub(super) fn group(folder: &Folder) -> String {
 }
 
 async fn new_fields_are_kept<H: TestDatabase>() {
-    let sample = r#"{"id":1,"amount":19.90,"shipping":null,"customer":{"id":7}}"#;
+    let sample = r#"{"id":1,"amount":19.90,"customer":{"id":7}}"#;
     let pipeline = GeneratedPipeline::<H>::created(1, &[sample]).await;
     pipeline
         .produce(&[
@@ -101,7 +103,7 @@ async fn new_fields_are_kept<H: TestDatabase>() {
             r#"{"customer_id":9,"customer":{"id":10}}"#,
             r#"{"exact":[13.404954000000043,123456789012345678901234567890]}"#,
             r#"{"kafka_offset":"mine"}"#,
-            r#"{"amount":59.9700000000001,"shipping":{"city":"Ulm"}}"#,
+            r#"{"amount":59.9700000000001}"#,
         ])
         .await;
     pipeline.folder.says(RUN, 0, "").await;
@@ -116,7 +118,6 @@ async fn new_fields_are_kept<H: TestDatabase>() {
     for (offset, expected) in (1..).zip(kept) {
         assert_eq!(pipeline.json_at(offset, "other_fields").await, expected);
     }
-    assert_eq!(pipeline.json_at(7, "shipping").await, r#"{"city":"Ulm"}"#);
     assert_eq!(pipeline.rows_where("customer_id IN (7, 8, 9) OR amount = 59.9700000000001").await, 4);
 }
 

@@ -11,6 +11,7 @@ mod debezium;
 mod document;
 mod handover;
 pub(crate) mod jdbc;
+pub(crate) mod leading_zeros;
 pub(crate) mod options;
 mod parsed;
 mod round;
@@ -70,6 +71,7 @@ pub(crate) struct ColumnConverter {
     pub(crate) takes_typed: bool,
     /// Whether the target stores any bytes, so that binary data and documents fit as well as text.
     pub(crate) takes_any: bool,
+    pub(crate) leading_zeros: leading_zeros::LeadingZeros,
 }
 
 /// What kind of program wrote a value.
@@ -168,6 +170,7 @@ impl ColumnConverter {
             is_idle: true,
             takes_typed: false,
             takes_any: false,
+            leading_zeros: leading_zeros::LeadingZeros::default(),
         }
     }
 

@@ -3,6 +3,7 @@
 //! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
 //! the two, and they silently repair wrong quotes.
 
+mod null_markers;
 mod sample;
 
 use std::borrow::Cow;
@@ -31,16 +32,45 @@ pub(crate) enum CsvHeaderPolicy {
 }
 
 /// The options of `format = "csv"`.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub(crate) struct CsvFormat {
     pub(crate) fields: Vec<String>,
     pub(crate) delimiter: char,
     pub(crate) header: CsvHeaderPolicy,
     /// An additional text that stands for NULL.
     pub(crate) null: Option<String>,
+    /// The fields whose columns have `optional = true`.
+    pub(crate) optional: Vec<String>,
+}
+
+/// Formats are equal if they find the same values in a line. The table mappings of one topic must have equal
+/// formats, but each has its own optional fields.
+impl PartialEq for CsvFormat {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { fields, delimiter, header, null, optional: _ } = self;
+        (fields, delimiter, header, null) == (&other.fields, &other.delimiter, &other.header, &other.null)
+    }
 }
 
 impl CsvFormat {
+    fn with_delimiter(delimiter: char) -> Self {
+        Self {
+            fields: Vec::new(),
+            delimiter,
+            header: CsvHeaderPolicy::Error,
+            null: None,
+            optional: Vec::new(),
+        }
+    }
+
+    /// Returns how many of the last fields a line may lack, because one of these equal formats makes them
+    /// optional.
+    pub(crate) fn optional_values<'f>(formats: impl Iterator<Item = &'f Self>) -> usize {
+        let formats = Vec::from_iter(formats);
+        let is_optional = |field: &&String| formats.iter().any(|format| format.optional.contains(field));
+        formats.first().map_or(0, |first| first.fields.iter().rev().take_while(is_optional).count())
+    }
+
     /// Checks the options. The error is a message for the user.
     pub(crate) fn new(fields: Vec<String>, delimiter: Option<&str>) -> Result<Self, String> {
         if fields.is_empty() {
@@ -59,20 +89,26 @@ impl CsvFormat {
                      \"\\t\""
                     .to_owned())
             }
-            Ok(delimiter) => Ok(Self { fields, delimiter, header: CsvHeaderPolicy::Error, null: None }),
+            Ok(delimiter) => Ok(Self { fields, ..Self::with_delimiter(delimiter) }),
         }
     }
 
     /// Writes an object for one line, and an array for any other number of lines. If the configuration
     /// `skips` some records by their value, a header is written like any line; see
-    /// [`CsvFormat::refuse_header`].
-    pub(super) fn json(&self, text: &str, skips: bool, out: &mut JsonWriter<'_>) -> Result<(), RecordError> {
+    /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values.
+    pub(super) fn json(
+        &self,
+        text: &str,
+        skips: bool,
+        optional: usize,
+        out: &mut JsonWriter<'_>,
+    ) -> Result<(), RecordError> {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
         let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
         let mut separator = "[";
         for nth in 1_usize.. {
-            let line = self.line(&mut rest).and_then(|line| self.checked(line, skips));
+            let line = self.line(&mut rest).and_then(|line| self.checked(line, skips, optional));
             let line =
                 line.map_err(|why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}")))?;
             rest = self.skip_empty_lines(rest);
@@ -100,7 +136,7 @@ impl CsvFormat {
     pub(super) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, String> {
         let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
         let line = self.line(&mut rest)?;
-        match self.checked(line, true)? {
+        match self.checked(line, true, 0)? {
             _ if !self.skip_empty_lines(rest).is_empty() => Err("has more than one line".to_owned()),
             Some(line) if !self.is_header(&line)? => Ok(line),
             _ => Err("is a header".to_owned()),
@@ -143,7 +179,7 @@ impl CsvFormat {
         }
         Err(format!(
             "has more values than the {} listed in fields; a value that contains the delimiter must be \
-             quoted",
+             quoted, and a new last field must be added to fields and made optional",
             self.fields.len()
         ))
     }
@@ -170,22 +206,49 @@ impl CsvFormat {
     }
 
     /// Returns `None` for a header that is skipped.
-    fn checked<'t>(&self, line: CsvLine<'t>, skips: bool) -> Result<Option<CsvLine<'t>>, String> {
-        let (found, wanted) = (line.len(), self.fields.len());
-        if found < wanted {
-            let count =
-                |other: &str| line.iter().flatten().map(|value| value.matches(other).count()).sum::<usize>();
-            let other = [";", "\t", "|", ","]
-                .into_iter()
-                .find(|other| !other.starts_with(self.delimiter) && count(other) + 1 == wanted);
-            let advice = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
-            return Err(format!("has {found} of the {wanted} values listed in fields{advice}"));
+    fn checked<'t>(
+        &self,
+        line: CsvLine<'t>,
+        skips: bool,
+        optional: usize,
+    ) -> Result<Option<CsvLine<'t>>, String> {
+        if line.len() < self.fields.len() {
+            self.check_short_line(&line, optional)?;
         }
+
         match (self.is_header(&line)?, self.header) {
             (true, CsvHeaderPolicy::Skip) => Ok(None),
             (true, CsvHeaderPolicy::Error) if !skips => Err(IS_HEADER.to_owned()),
             _ => Ok(Some(line)),
         }
+    }
+
+    /// Rejects a line that lacks more than its last `optional` values.
+    fn check_short_line(&self, line: &CsvLine<'_>, optional: usize) -> Result<(), String> {
+        let (found, wanted) = (line.len(), self.fields.len());
+        let count =
+            |other: &str| line.iter().flatten().map(|value| value.matches(other).count()).sum::<usize>();
+        let other_delimiter = || {
+            [";", "\t", "|", ","]
+                .into_iter()
+                .find(|other| !other.starts_with(self.delimiter) && count(other) + 1 == wanted)
+        };
+
+        // An empty record and a line with another delimiter also look like a single value.
+        let is_misread = found == 1 && (line[0].is_none() || other_delimiter().is_some());
+        if found + optional >= wanted && !is_misread {
+            return Ok(());
+        }
+
+        let advice = match other_delimiter() {
+            Some(other) => format!("; delimiter = {other:?} would fit"),
+            None if is_misread => String::new(),
+            None => {
+                "; in a table mapping, the last fields may be absent if their columns have optional = true"
+                    .to_owned()
+            }
+        };
+        Err(format!("has {found} of the {wanted} values listed in fields{advice}"))
     }
 
     /// Returns whether a line is a header. Text columns would otherwise store it as a row. A header in
@@ -194,9 +257,11 @@ impl CsvFormat {
         let is = |value: &Option<Cow<'_, str>>, name: &String| {
             value.as_ref().is_some_and(|value| name.eq_ignore_ascii_case(value.trim()))
         };
+        // A header from before the optional fields were added lacks their names.
+        let mut absent_names = self.fields.iter().filter(|name| !line.iter().any(|value| is(value, name)));
         // A single value may be equal to the name of its field by chance.
         if (line.len() == 1 && self.header != CsvHeaderPolicy::Skip)
-            || !self.fields.iter().all(|name| line.iter().any(|value| is(value, name)))
+            || absent_names.nth(self.fields.len().saturating_sub(line.len())).is_some()
         {
             return Ok(false);
         }
@@ -230,7 +295,7 @@ mod tests {
         let arena = RecordArena::default();
         let (csv, mut out) =
             (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
-        csv.json(text, false, &mut out).map_err(|error| error.to_string())?;
+        csv.json(text, false, 0, &mut out).map_err(|error| error.to_string())?;
         Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
     }
 
@@ -260,6 +325,20 @@ mod tests {
             assert!(
                 message.starts_with("invalid_record: ") && message.contains(expected),
                 "{text:?}: {message}"
+            );
+        }
+    }
+
+    #[test]
+    fn an_optional_field_hides_neither_an_empty_record_nor_a_wrong_delimiter() {
+        let csv = CsvFormat::new(vec!["id".into(), "note".into()], None).unwrap();
+        let arena = RecordArena::default();
+
+        for (text, is_accepted) in [("1", true), ("", false), ("1;a", false)] {
+            assert_eq!(
+                csv.json(text, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
+                is_accepted,
+                "{text:?}"
             );
         }
     }

@@ -16,6 +16,15 @@ pub(crate) enum TextFormat {
     Csv(CsvFormat),
 }
 
+impl TextFormat {
+    pub(crate) fn csv(&self) -> Option<&CsvFormat> {
+        match self {
+            Self::Csv(csv) => Some(csv),
+            Self::Whole => None,
+        }
+    }
+}
+
 /// Decodes the record values of a topic as text or CSV.
 pub(crate) struct TextDecoder<'t> {
     pub(crate) format: &'t TextFormat,
@@ -23,6 +32,8 @@ pub(crate) struct TextDecoder<'t> {
     pub(crate) is_binary: bool,
     /// A table mapping skips records by their value, which may be how a CSV header is skipped.
     pub(crate) skips_by_value: bool,
+    /// The number of values that may be absent at the end of a CSV line.
+    pub(crate) optional_values: usize,
 }
 
 impl TextDecoder<'_> {
@@ -70,7 +81,9 @@ impl TextDecoder<'_> {
             .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
         let out = &mut decoder.registry.out;
         match self.format {
-            TextFormat::Csv(csv) => csv.json(text, self.skips_by_value, out).and_then(|()| out.keep_since(0)),
+            TextFormat::Csv(csv) => csv
+                .json(text, self.skips_by_value, self.optional_values, out)
+                .and_then(|()| out.keep_since(0)),
             TextFormat::Whole => Ok(out.arena.json(Value::Text(text))),
         }
     }

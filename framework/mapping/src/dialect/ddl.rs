@@ -1,6 +1,7 @@
 //! The forms and limits of the statements that create and alter tables.
 
 use super::capability::Class;
+use super::epoch_columns::EpochColumn;
 
 /// The caveat for SQL that replaces the definition of a column.
 pub(super) const LOSES_ATTRIBUTES: &str = "add its default and other attributes, or they are lost";
@@ -36,6 +37,8 @@ pub struct DdlForms {
     pub columns_max: usize,
     /// The maximum number of columns in a key.
     pub key_columns_max: usize,
+    /// Returns the SQL that converts a column of numbers since 1970 to instants.
+    pub(crate) epoch_conversion: Option<fn(&EpochColumn<'_>) -> String>,
 }
 
 impl DdlForms {
@@ -55,6 +58,7 @@ impl DdlForms {
         widens_floats: false,
         columns_max: usize::MAX,
         key_columns_max: usize::MAX,
+        epoch_conversion: None,
     };
 }
 

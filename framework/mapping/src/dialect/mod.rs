@@ -4,6 +4,7 @@
 
 pub mod capability;
 pub(crate) mod ddl;
+pub(crate) mod epoch_columns;
 pub(crate) mod jdbc;
 pub(crate) mod json;
 pub(crate) mod mysql;

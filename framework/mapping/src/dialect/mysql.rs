@@ -51,6 +51,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
         widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
         columns_max: 1017,
         key_columns_max: 16,
+        epoch_conversion: Some(super::epoch_columns::mysql),
         ..DdlForms::STANDARD
     },
     expression_probe: |_, _, expression| format!("SELECT 1 FROM DUAL WHERE ({expression}) IS NULL"),

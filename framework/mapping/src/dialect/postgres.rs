@@ -40,6 +40,7 @@ pub static POSTGRES: SqlDialect = SqlDialect {
         widens_floats: true,
         columns_max: 1600,
         key_columns_max: 32,
+        epoch_conversion: Some(super::epoch_columns::postgres),
         ..DdlForms::STANDARD
     },
     // This also checks that the result can be assigned to the column.

@@ -39,6 +39,7 @@ pub static SQLITE: SqlDialect = SqlDialect {
         widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
         converts_to_json: true,
         columns_max: 2000,
+        epoch_conversion: Some(super::epoch_columns::sqlite),
         ..DdlForms::STANDARD
     },
     capabilities: Capabilities {

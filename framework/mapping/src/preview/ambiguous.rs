@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::convert::options::EpochUnitOption;
-use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex, leading_zeros};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, is_unavailable};
 use crate::decode::document::JsonNode;
@@ -41,6 +41,8 @@ pub(crate) struct MisreadDetector {
     suspicions: BTreeMap<usize, Vec<Option<AlternativeReading>>>,
     /// The columns in which `convert_like` differs from the JDBC sink, each with the difference.
     differences: BTreeSet<(usize, &'static str)>,
+    /// The numeric columns that drop the leading zeros of a CSV value.
+    leading_zeros: BTreeSet<usize>,
 }
 
 /// Returns the columns of a table mapping whose sampled values can cause a warning.
@@ -92,6 +94,9 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
 impl MisreadDetector {
     /// Adds the values of one row.
     pub(crate) fn note<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
+        if step.action == RowAction::Write && step.mapping.section.text.is_some() {
+            self.note_leading_zeros(step, arena);
+        }
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
@@ -120,6 +125,17 @@ impl MisreadDetector {
                         .or_default()
                         .extend(check_reading(converter, &node, writer));
                 }
+            }
+        }
+    }
+
+    fn note_leading_zeros<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
+        let slots = slots(step, arena).unwrap_or_default();
+        for (column, converter) in step.mapping.converters.iter().enumerate() {
+            let mut sources = step.mapping.sources[column].iter().flat_map(ColumnSource::each);
+            let node = sources.find_map(|source| find(step, &slots, column, source));
+            if node.is_some_and(|node| converter.drops_leading_zeros(node.raw.trim_matches('"'))) {
+                self.leading_zeros.insert(column);
             }
         }
     }
@@ -188,7 +204,13 @@ impl MisreadDetector {
                 format!("column {table}.{name}: new rows can differ from those of Kafka Connect: {text}");
             (text.clone(), text)
         };
-        self.suspicions.iter().filter_map(warning).chain(self.differences.iter().map(difference)).collect()
+        let lost_zeros = self.leading_zeros.iter().map(|column| {
+            let text =
+                leading_zeros::warning(&mapping.table.display(), &mapping.table.columns()[*column].name);
+            (text.clone(), text)
+        });
+        let differences = self.differences.iter().map(difference);
+        self.suspicions.iter().filter_map(warning).chain(differences).chain(lost_zeros).collect()
     }
 }
 

@@ -10,6 +10,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 use super::step::{RecordResult, RoutedValue, RowStep};
 use crate::config::{FieldPath, RecordFilter};
 use crate::decode::arena::RecordArena;
+use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
@@ -116,7 +117,9 @@ impl<T: Table> TopicRoutes<T> {
         let format = if are_raw { &TextFormat::Whole } else { configured? };
         let is_binary =
             *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
-        Some(TextDecoder { format, is_binary, skips_by_value })
+        let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
+        let optional_values = CsvFormat::optional_values(csv_formats);
+        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
     }
 
     /// Returns the decoder for values that are not JSON, if nothing reads a field of the value.
@@ -125,6 +128,7 @@ impl<T: Table> TopicRoutes<T> {
             && self.mappings().all(Mapping::takes_any_value)
             && !self.sections.iter().any(|section| section.when().reads_value());
         reads_no_field.then(|| TextDecoder {
+            optional_values: 0,
             format: &TextFormat::Whole,
             is_binary: !self.mappings().any(needs_value_as_text),
             skips_by_value: false,

@@ -7,6 +7,7 @@
 mod changes;
 mod database;
 mod guards;
+mod leading_zeros;
 mod missing_rows;
 mod open;
 mod outcome;
@@ -123,6 +124,7 @@ impl<D: Database, C> TableSink<D, C> {
         if let Err(SinkError::Bad(bad)) = &mut written {
             self.mappings.explain_missing_rows(batch, bad);
         }
+        leading_zeros::warn(&self.mappings, batch);
         written.inspect(|_| self.mappings.warn_about_repeated_snapshots(batch))
     }
 }

@@ -162,6 +162,7 @@ impl RawSection {
                 let fields = self.fields.clone().unwrap_or_default();
                 let mut csv = CsvFormat::new(fields, self.delimiter.as_deref())?;
                 (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
+                csv.optional = csv.fields.iter().filter(|field| self.is_optional(field)).cloned().collect();
                 return Ok(Some(TextFormat::Csv(csv)));
             }
             _ if self.fields.is_some() || self.delimiter.is_some() => {
@@ -179,6 +180,16 @@ impl RawSection {
             Some(ValueFormat::Debezium) | None => return Ok(None),
         };
         Err(mistake.to_owned())
+    }
+
+    /// Returns whether a column with `optional = true` takes this top-level field.
+    fn is_optional(&self, field: &str) -> bool {
+        let is_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) if *names == [field]);
+        self.columns.iter().any(|(column, Located { value: options, .. })| {
+            let has_same_name = self.names.column_name(column) == self.names.column_name(field);
+            options.optional
+                && (options.from.iter().any(is_field) || (!options.has_source() && has_same_name))
+        })
     }
 
     fn adds(&self) -> bool {

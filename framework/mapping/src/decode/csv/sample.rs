@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use oncesink_engine::Record;
 
+use super::null_markers::MARKERS;
 use super::{CsvFormat, CsvHeaderPolicy, LINE_ENDS};
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
@@ -16,18 +17,18 @@ use crate::value;
 const DELIMITERS: [char; 4] = [',', '|', ';', '\t'];
 
 #[derive(PartialEq)]
-struct SampledValue<'t> {
+pub(super) struct SampledValue<'t> {
     text: Option<Cow<'t, str>>,
-    is_quoted: bool,
+    pub(super) is_quoted: bool,
 }
 
 impl SampledValue<'_> {
-    fn non_empty(&self) -> Option<&str> {
+    pub(super) fn non_empty(&self) -> Option<&str> {
         self.text.as_deref().filter(|text| !text.is_empty())
     }
 }
 
-type SampledLine<'t> = Vec<SampledValue<'t>>;
+pub(super) type SampledLine<'t> = Vec<SampledValue<'t>>;
 
 /// What all sampled values of a field have in common.
 #[derive(Clone, Copy)]
@@ -45,7 +46,7 @@ impl CsvFormat {
     /// the names are numbered.
     pub(crate) fn detect(records: &[Record<'_>], names: &[String]) -> Option<Self> {
         let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
-            let format = Self { fields: Vec::new(), delimiter, header: CsvHeaderPolicy::Error, null: None };
+            let format = Self::with_delimiter(delimiter);
             let width = format.usual_width(records)?;
             (width > 1 && (names.is_empty() || names.len() == width)).then_some((format, width))
         });
@@ -56,6 +57,7 @@ impl CsvFormat {
             format.fields = names;
             format.header = CsvHeaderPolicy::Skip;
         }
+        format.null = format.find_null_marker(records).map(str::to_owned);
         Some(format)
     }
 
@@ -76,7 +78,9 @@ impl CsvFormat {
     /// partition, consist of distinct words, and stand above a field that otherwise has only numbers or dates.
     fn find_header(&self, records: &[Record<'_>]) -> Option<Vec<String>> {
         let lines = self.complete_lines(records);
-        let is_word = |text: &str| text.starts_with(|first: char| first.is_alphabetic() || first == '_');
+        let is_word = |text: &str| {
+            text.starts_with(|first: char| first.is_alphabetic() || first == '_') && !MARKERS.contains(&text)
+        };
         let mut partitions = HashSet::new();
         records.iter().filter(|record| partitions.insert(record.partition())).find_map(|record| {
             let first = self.sampled_lines(record)?.into_iter().next()?;
@@ -114,10 +118,11 @@ impl CsvFormat {
         Some(lines)
     }
 
-    /// Returns the lines that have a value for each field, except for headers.
-    fn complete_lines<'t>(&self, records: &[Record<'t>]) -> Vec<SampledLine<'t>> {
+    /// Returns the lines that have a value for each required field, except for headers.
+    pub(super) fn complete_lines<'t>(&self, records: &[Record<'t>]) -> Vec<SampledLine<'t>> {
+        let required = self.fields.len() - Self::optional_values(std::iter::once(self));
         let is_data = |line: &SampledLine<'t>| {
-            line.len() == self.fields.len()
+            (required..=self.fields.len()).contains(&line.len())
                 && self.is_header(&line.iter().map(|value| value.text.clone()).collect()) == Ok(false)
         };
         records.iter().filter_map(|record| self.sampled_lines(record)).flatten().filter(is_data).collect()
@@ -154,7 +159,7 @@ impl CsvFormat {
 }
 
 fn kind_of(lines: &[SampledLine<'_>], nth: usize) -> FieldKind {
-    let values = || lines.iter().map(|line| &line[nth]).filter(|value| value.non_empty().is_some());
+    let values = || lines.iter().filter_map(|line| line.get(nth)).filter(|value| value.non_empty().is_some());
     let texts = || values().filter_map(SampledValue::non_empty);
     if values().next().is_none() {
         FieldKind::Empty
@@ -169,12 +174,12 @@ fn kind_of(lines: &[SampledLine<'_>], nth: usize) -> FieldKind {
     }
 }
 
-fn is_boolean(text: &str) -> bool {
+pub(super) fn is_boolean(text: &str) -> bool {
     text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false")
 }
 
 /// Returns a number as JSON. A postal code such as `007` and a telephone number such as `+49` are not numbers.
-fn json_number(text: &str) -> Option<String> {
+pub(super) fn json_number(text: &str) -> Option<String> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let number = match digits.bytes().next()? {
         b'.' => text.replacen('.', "0.", 1),

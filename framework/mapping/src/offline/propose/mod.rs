@@ -3,6 +3,7 @@
 //! Invariant: every sampled field is stored somewhere, and a note mentions each other part of a record that
 //! is not written. The proposal must never quote a value from a record.
 
+mod column_notes;
 mod hints;
 mod names;
 mod nested;
@@ -85,6 +86,10 @@ struct ProposedColumn {
     /// The field path, if the column is not filled from the field with the same name.
     from: Option<String>,
     optional: bool,
+    /// Whether neither a schema nor a sampled value shows the type.
+    is_type_unknown: bool,
+    /// See [`hints::epoch_unit`].
+    epoch_unit: Option<(i64, &'static str)>,
 }
 
 /// A proposal that is being built.
@@ -134,6 +139,10 @@ pub(super) fn propose<T: Table>(
     }
     let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
     let table = names::table(stem, request.taken, table_factory.dialect);
+
+    draft.notes.extend(sample.csv.iter().flat_map(|csv| csv.null_notes(records)));
+    draft.add_column_notes(request.existing_columns.is_none().then_some(&table));
+
     let mut names = draft.columns.iter().map(|column| &column.name);
     Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
@@ -207,6 +216,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         self.add_option("format = \"csv\"", "each line becomes a row");
         self.keys.push(format!("fields = [{}]\n", names.join(", ")));
         self.keys.push(format!("delimiter = {}\n", toml_string(&csv.delimiter.to_string())));
+        self.keys.extend(csv.null.iter().map(|marker| format!("null = {}\n", toml_string(marker))));
         let note = if csv.header == CsvHeaderPolicy::Skip {
             self.keys.push("header = \"skip\"\n".to_owned());
             "a line that consists of the names in fields is taken for a header, and is skipped"
@@ -288,27 +298,27 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 None => continue,
                 from => (self.names.reserve_similar(&wanted), from),
             };
-            let ProposedType { mut of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
             let has_schema = field.values.iter().any(|node| node.schema.is_some());
-            // An existing text column must not begin to receive its strings in quotes.
-            if !self.keeps_new_fields && !has_schema && field.present().next().is_none() {
-                of = ColumnType::Text;
-            }
+            let is_type_unknown =
+                !has_schema && field.present().all(|node| self.sample.csv.is_some() && node.raw == "\"\"");
             let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
-            if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
-                self.notes.push(format!(
-                    "column {} stores numbers that look like times. To store them as times, change its type \
-                     to {} and set as = \"{unit}\" for it in columns",
-                    names::toml_key(&name),
-                    ColumnType::Instant.name(self.table_factory.dialect)
-                ));
-            }
+            let epoch_unit = hints::epoch_unit(field).filter(|_| is_bare_number);
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let is_rare = from.is_some() && field.present().count() < rows.len();
             // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
             let is_whole_struct = has_schema && !is_debezium && !nested::inner_fields(field).is_empty();
             let optional = is_rare || is_whole_struct;
-            self.columns.push(ProposedColumn { name, of, is_array, remark, from, optional });
+            self.columns.push(ProposedColumn {
+                name,
+                of,
+                is_array,
+                remark,
+                from,
+                optional,
+                is_type_unknown,
+                epoch_unit,
+            });
             left -= 1;
         }
         if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
@@ -397,6 +407,8 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             remark: None,
             from: from.map(ToOwned::to_owned),
             optional,
+            is_type_unknown: false,
+            epoch_unit: None,
         });
         name
     }

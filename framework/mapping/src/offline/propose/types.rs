@@ -119,12 +119,8 @@ fn widen<T: Table>(
     let seen =
         field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
     let Some(wanted) = told.chain(seen).reduce(common_type) else {
-        // Only JSON accepts whatever comes later. A column of a source table is rarely a document.
-        let of = match writer {
-            ValueProducerKind::Debezium(_) => ColumnType::Text,
-            ValueProducerKind::Generic => ColumnType::exact_json(dialect),
-        };
-        return (of, Some("null in every record that was read".to_owned()));
+        // A JSON column would accept any later value, but would store strings with their quotes.
+        return (ColumnType::Text, Some("null in every record that was read".to_owned()));
     };
     let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(dialect), field, writer);
     let chosen = wanted.wider(dialect).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);

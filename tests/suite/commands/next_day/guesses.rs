@@ -1,0 +1,131 @@
+//! `init` reports what it had to guess, and the advice in its notes works.
+
+use serde_json::{Value, json};
+
+use super::{GeneratedPipeline, RUN};
+use crate::harness::{Sqlite, TestDatabase, on_all};
+
+on_all!(
+    #[slow_on(postgres, sqlite)]
+    a_field_that_was_null_stores_plain_text,
+    the_statement_for_epoch_numbers_converts_the_stored_rows,
+    #[slow_on(mysql, sqlite)]
+    a_null_marker_does_not_make_numbers_text,
+    #[slow_on(postgres, mysql)]
+    a_csv_field_is_added_without_a_stop,
+    #[slow_on(postgres, mysql)]
+    lost_leading_zeros_are_reported,
+);
+
+impl<H: TestDatabase> GeneratedPipeline<H> {
+    /// Runs `init --create`, and returns its notes.
+    async fn create_with_notes(&self) -> Vec<String> {
+        let output = self.folder.says(&format!("{} --create --json 2> log", self.init), 0, "").await;
+        let mut output: Value = serde_json::from_str(&output).unwrap();
+        serde_json::from_value(output["topics"][0]["notes"].take()).unwrap()
+    }
+
+    fn add_option(&self, line: &str) {
+        self.folder.write("oncesink.toml", format!("{}{line}\n", self.folder.read("oncesink.toml")));
+    }
+}
+
+async fn a_field_that_was_null_stores_plain_text<H: TestDatabase>() {
+    let sample = r#"{"id":1,"coupon":null,"customer":{"id":7,"tier":null}}"#;
+    let pipeline = GeneratedPipeline::<H>::with_sample(1, &[sample]).await;
+    let notes = pipeline.create_with_notes().await.concat();
+    assert!(notes.contains("null in every sampled record: coupon, customer_tier."), "{notes}");
+
+    pipeline.produce(&[r#"{"id":2,"coupon":"SAVE10","customer":{"tier":"gold"}}"#]).await;
+    pipeline.folder.says(RUN, 0, "").await;
+    assert_eq!(pipeline.rows_where("coupon = 'SAVE10' AND customer_tier = 'gold'").await, 1);
+
+    pipeline.produce(&[r#"{"id":3,"coupon":{"code":"X"}}"#]).await;
+    pipeline.folder.says("oncesink check", 3, "json").await;
+}
+
+async fn the_statement_for_epoch_numbers_converts_the_stored_rows<H: TestDatabase>() {
+    let record = |nanos: i64| {
+        let [s, ms, us] = [1_000_000_000, 1_000_000, 1_000].map(|unit| nanos / unit);
+        json!({ "s_at": s, "ms_at": ms, "us_at": us, "ns at time": nanos, "s_at_new": "kept" }).to_string()
+    };
+    let [recent, after_2038, before_1970] =
+        [1_700_000_000_123_456_789, 4_000_000_000_999_999_000, -86_400_250_000_000].map(record);
+    let pipeline = GeneratedPipeline::<H>::with_sample(1, &[&recent]).await;
+    let notes = pipeline.create_with_notes().await;
+    pipeline.produce(&[&after_2038, &before_1970, r#"{"s_at":null}"#]).await;
+    pipeline.folder.says(RUN, 0, "").await;
+
+    assert_eq!(notes.len(), 4, "{notes:?}");
+    for note in &notes {
+        let (option, sql) =
+            note.split_once(", add ").unwrap().1.split_once(" to the mapping, and run: ").unwrap();
+        pipeline.add_option(option);
+        pipeline.database.execute(sql).await;
+    }
+
+    pipeline.produce(&[&recent]).await;
+    pipeline.folder.says(&format!("{RUN} && oncesink verify"), 0, "").await;
+    let expected = "concat(us_at) LIKE '2023-11-14_22:13:20.123456%' AND s_at_new = 'kept'";
+    assert_eq!(pipeline.rows_where(expected).await, 2);
+}
+
+async fn a_null_marker_does_not_make_numbers_text<H: TestDatabase>() {
+    let lines = ["origin,pressure", "EWR,999.7", "JFK,NA", "LGA,1034.4"];
+    let pipeline = GeneratedPipeline::<H>::with_sample(1, &lines).await;
+    let notes = pipeline.create_with_notes().await.concat();
+    assert!(notes.contains("NA seems to mark missing values"), "{notes}");
+
+    pipeline.folder.says(RUN, 0, "").await;
+    let query = format!("SELECT origin FROM {} WHERE pressure IS NOT NULL ORDER BY pressure", pipeline.topic);
+    assert_eq!(pipeline.database.texts(&query).await, ["EWR", "LGA"]);
+    assert_eq!(pipeline.rows_where("pressure IS NULL").await, 1);
+}
+
+#[tokio::test]
+async fn a_null_marker_is_set_only_if_it_has_no_other_meaning() {
+    for (lines, marker, note) in [
+        ("1,a\n\\N,\\N", Some("\\N"), "\\N seems to mark"),
+        ("2026-11-30,a\nNULL,NULL", Some("NULL"), "NULL seems to mark"),
+        ("1,\"a\"\nNA,NA", Some("NA"), "NA seems to mark"),
+        ("1,DE\nNA,NA", None, "contain NA, and are stored as text: \"column_1\", \"column_2\""),
+        ("1,2,3\nNA,NA,?", Some("NA"), "contain ?, and are stored as text: \"column_3\""),
+        ("1,a\nunknown,b", None, "plain numbers without quotes: \"column_1\"."),
+        ("1,\n2,", None, "null in every sampled record: column_2."),
+        ("Oda,NA\nBen,3", Some("NA"), "no header was recognized"),
+    ] {
+        let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[lines]).await;
+        pipeline.folder.says(&pipeline.init, 0, note).await;
+
+        let file = pipeline.folder.read("oncesink.toml");
+        let option = file.lines().find_map(|line| line.strip_prefix("null = "));
+        assert_eq!(option, marker.map(|marker| format!("{marker:?}")).as_deref(), "{file}");
+    }
+}
+
+async fn a_csv_field_is_added_without_a_stop<H: TestDatabase>() {
+    let pipeline = GeneratedPipeline::<H>::created(1, &["id,total", "1,2.00"]).await;
+    pipeline.folder.says(RUN, 0, "").await;
+
+    pipeline.database.execute(&format!("ALTER TABLE {} ADD COLUMN coupon text", pipeline.topic)).await;
+    pipeline.edit("\"total\"]", "\"total\", \"coupon\"]");
+    pipeline.add_option("columns.coupon = { optional = true }");
+    pipeline.produce(&["2,3.00", "id,total,coupon", "3,4.00,X"]).await;
+
+    pipeline.folder.says(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
+    assert_eq!(pipeline.rows_where("(id < 3 AND coupon IS NULL) OR (id = 3 AND coupon = 'X')").await, 3);
+}
+
+async fn lost_leading_zeros_are_reported<H: TestDatabase>() {
+    const WARNING: &str = "is numeric, so some CSV values lose their leading zeros";
+    let pipeline = GeneratedPipeline::<H>::created(1, &["zip,phone,month,total", "10001,555,12,0.5"]).await;
+    pipeline.add_option("columns.month = { as = \"number\" }");
+    pipeline.produce(&["02134,+49555,01,0", "02135,1,,0.25"]).await;
+
+    for command in ["oncesink check", RUN] {
+        let output = pipeline.folder.says(command, 0, &format!(".zip {WARNING}")).await;
+        assert!(output.contains(&format!(".phone {WARNING}")), "{output}");
+        assert_eq!(output.matches(WARNING).count(), 2, "{output}");
+    }
+    assert_eq!(pipeline.rows_where("zip = 2134 AND month = 1").await, 1);
+}
