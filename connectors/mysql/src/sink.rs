@@ -48,7 +48,6 @@ impl Database for Mysql {
             tx.sql().keep_private();
         }
 
-        catalog::add_obstacles(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
     }
 
@@ -99,8 +98,8 @@ impl Database for Mysql {
     ) -> Result<Written, SinkError> {
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
-            return write::write(tx, batch, plan).await;
+            return write::write(tx, batch, mappings, plan).await;
         }
-        write::write(tx, batch, &BatchChanges::new(mappings, batch, &same)?).await
+        write::write(tx, batch, mappings, &BatchChanges::new(mappings, batch, &same)?).await
     }
 }

@@ -143,7 +143,7 @@ impl VerifiableDatabase for Mysql {
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
         let (batch, plan) = (Batch::new(Vec::new()), BatchChanges::inserting(table, rows));
-        write::write(tx, &batch, &plan).await.map(drop)
+        write::write(tx, &batch, &Default::default(), &plan).await.map(drop)
     }
 
     fn drop_statement(table: &str) -> Option<String> {

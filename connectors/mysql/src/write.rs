@@ -9,11 +9,15 @@ mod insert;
 mod preflight;
 mod replies;
 mod script;
+mod search;
 mod sql_builder;
 
-use oncesink_engine::{Batch, SinkError, Written};
+use oncesink_engine::{Batch, Class, SinkError, Written};
+use oncesink_sql::internal::sink::Search;
+use oncesink_sql::plan::TopicMappings;
 
 use self::script::Script;
+use crate::catalog::Table;
 use crate::sink::BatchChanges;
 use crate::store::Tx;
 
@@ -22,14 +26,37 @@ use crate::store::Tx;
 /// # Errors
 /// Returns the bad records or the classified database error, or `StaleCatalog` if a table was altered after
 /// the batch was encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &BatchChanges) -> Result<Written, SinkError> {
+pub(crate) async fn write(
+    tx: &mut Tx,
+    batch: &Batch,
+    mappings: &TopicMappings<Table>,
+    plan: &BatchChanges,
+) -> Result<Written, SinkError> {
     let steps = plan.steps();
     let indexed = preflight::check(tx, &steps).await?;
     let mut script = Script::new(tx.server(), indexed);
     for step in &steps {
         script.add_step(step)?;
     }
+
+    let may_search = batch.has_failed_before() && search::is_possible(plan);
+    if may_search {
+        search::prepare(tx).await?;
+    }
+
     let mut missing = Vec::new();
     let sent = script.run(tx, &mut missing).await;
-    plan.summary().result(batch, sent.map_err(SinkError::from), &missing)
+    let summary = plan.summary();
+    let merged = summary.result(batch, sent.map_err(SinkError::from), &missing);
+
+    // After a transient error, the server may have rolled the whole transaction back.
+    let is_rejected = matches!(&merged, Err(SinkError::Failed(failure)) if failure.class == Class::BadRecord);
+    if may_search
+        && is_rejected
+        && let Some(search) = Search::after(&merged, &summary, mappings, batch)
+    {
+        let findings = search::run(tx, search.steps()).await?;
+        return search.result(batch, findings).unwrap_or(merged);
+    }
+    merged
 }

@@ -3,13 +3,14 @@
 //!
 //! A statement for a whole run of rows costs the server least, but it costs round trips. So if a batch has many
 //! runs, only the long ones get their own statements, and all other rows go into a [`Block`]. The order of the
-//! rows is the same either way.
+//! rows is the same either way. A role that cannot run a block sends a statement for each run, or for each row.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
+use oncesink_engine::{Batch, SinkError};
 use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation};
-use oncesink_sql::plan::RecordPosition;
+use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;
@@ -35,8 +36,6 @@ pub struct EncodedBatch {
     pub(crate) truncates: Vec<(Arc<Table>, RecordPosition)>,
     /// Whether a statement can fail because the server cannot parse the text of a value.
     pub(crate) may_fail_to_parse: bool,
-    /// Whether some request uses [`Table::row_lock`].
-    pub(crate) locks_rows: bool,
     pub(crate) summary: BatchSummary<Table>,
 }
 
@@ -47,13 +46,35 @@ pub(crate) enum Request {
     Block(Block),
 }
 
+/// How often the records of a batch have been tried.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Attempt {
+    First,
+    /// Some of the records were rejected before.
+    Repeated,
+    /// The batch is a single record that becomes a bad record if the server rejects it.
+    Last,
+}
+
 impl EncodedBatch {
-    pub(crate) fn new(changes: &BatchChanges<Table>) -> Self {
+    pub(crate) fn of(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<Self, SinkError> {
+        let attempt = match batch.len() {
+            1 if batch.is_suspected() => Attempt::Last,
+            _ if batch.has_failed_before() => Attempt::Repeated,
+            _ => Attempt::First,
+        };
+        Ok(Self::new(&BatchChanges::new(mappings, batch, &EqualKeys::default())?, attempt))
+    }
+
+    pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt) -> Self {
         let mut steps = changes.steps();
+        // Locking in advance only makes deadlocks rarer, which is not worth a scan.
+        steps.retain(|step| step.operation != Operation::Lock || !step.work.table.scans_for(&step.work.key));
         steps.iter_mut().for_each(|step| step.gather_groups(LONG_RUN_ROWS));
         let runs = Vec::from_iter(
             steps.iter().flat_map(|step| step.runs(|column| step.work.table.defaults_to_null(column))),
         );
+
         let tables = changes.work.iter().map(|work| &work.table).filter(|table| table.statement.is_none());
         let truncates =
             changes.work.iter().filter_map(|work| Some((Arc::clone(&work.table), work.changes.truncate()?)));
@@ -62,31 +83,33 @@ impl EncodedBatch {
             tables: tables.map(|table| (table.oid.0, Arc::clone(table))).collect(),
             with_omissions: BTreeMap::new(),
             truncates: truncates.collect(),
-            may_fail_to_parse: !changes.is_last_attempt && runs.iter().any(parsing::has_parsed_values),
-            locks_rows: steps.iter().any(statement::locks_rows),
+            may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(parsing::has_parsed_values),
             summary: changes.summary(),
         };
-        if changes.is_last_attempt {
+
+        if attempt == Attempt::Last {
             runs.iter().for_each(|run| plan.add_statements(run.step, parsing::checks(run)));
         }
-        plan.add_runs(&runs);
+        plan.add_runs(&runs, attempt);
         plan
     }
 
-    fn add_runs(&mut self, runs: &[Run<'_>]) {
+    fn add_runs(&mut self, runs: &[Run<'_>], attempt: Attempt) {
         let mut block = BlockBuilder::default();
         for run in runs {
-            let is_worth_it =
-                run.rows.len() >= LONG_RUN_ROWS || (runs.len() <= FEW_RUNS && admit_columns(run));
-            if is_worth_it && let Some(statements) = statement::for_run(run) {
-                self.end_block(&mut block);
-                self.add_statements(run.step, statements);
-                if run.rows.iter().any(|row| row.group.columns.len() < run.columns.len()) {
-                    self.rely_on_omissions(&run.step.work.table);
-                }
+            let lacks_plpgsql = run.step.work.table.lacks_plpgsql;
+            let is_worth_it = lacks_plpgsql
+                || run.rows.len() >= LONG_RUN_ROWS
+                || (runs.len() <= FEW_RUNS && admit_columns(run))
+                || (attempt != Attempt::First && statement::is_self_referential(run));
+            if is_worth_it && self.add_whole_run(run, &mut block) {
                 continue;
             }
-            for row in run.rows {
+
+            for (nth, row) in run.rows.iter().enumerate() {
+                if lacks_plpgsql && self.add_whole_run(&run.only(nth), &mut block) {
+                    continue;
+                }
                 if block.is_full() {
                     self.end_block(&mut block);
                 }
@@ -94,6 +117,17 @@ impl EncodedBatch {
             }
         }
         self.end_block(&mut block);
+    }
+
+    /// Returns false if the run can only be written row by row.
+    fn add_whole_run(&mut self, run: &Run<'_>, block: &mut BlockBuilder<'_>) -> bool {
+        let Some(statements) = statement::for_run(run) else { return false };
+        self.end_block(block);
+        self.add_statements(run.step, statements);
+        if run.rows.iter().any(|row| row.group.columns.len() < run.columns.len()) {
+            self.rely_on_omissions(&run.step.work.table);
+        }
+        true
     }
 
     fn add_statements(&mut self, step: &Step<'_>, statements: Vec<WriteStatement>) {

@@ -26,6 +26,7 @@ mod parsing;
 mod statement;
 
 mod custom_sql;
+mod search;
 #[cfg(feature = "verify")]
 mod verify;
 mod write;

@@ -57,7 +57,7 @@ pub(crate) fn failed(table: &Table, column: usize, error: sqlx::Error) -> Failur
     Failure { data: Some(Box::new(data)), ..unparsable(&failure, &value) }
 }
 
-fn may_come_from_parsing(failure: &Failure) -> bool {
+pub(crate) fn may_come_from_parsing(failure: &Failure) -> bool {
     let Some(state) = failure.sql_state.as_deref().filter(|_| failure.session_alive) else { return false };
     state == "XX000"
         || (state != "42501" && ["22", "3F", "42", "54"].iter().any(|class| state.starts_with(class)))

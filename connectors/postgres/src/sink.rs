@@ -5,13 +5,13 @@ use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
-use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{Config, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::EncodedBatch;
 use crate::store::Tx;
-use crate::{custom_sql, write};
+use crate::{custom_sql, search, write};
 
 /// A sink that writes records to Postgres tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
@@ -85,15 +85,18 @@ impl Database for Postgres {
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {
-        Ok(EncodedBatch::new(&sink::BatchChanges::new(mappings, batch, &EqualKeys::default())?))
+        EncodedBatch::of(mappings, batch)
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        _: &TopicMappings<Table>,
+        mappings: &TopicMappings<Table>,
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
+        if batch.has_failed_before() {
+            return search::write_again(tx, batch, mappings, plan).await;
+        }
         write::write(tx, batch, plan).await
     }
 }

@@ -17,7 +17,7 @@ use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
 use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions, read_objects};
-use crate::encode::EncodedBatch;
+use crate::encode::{Attempt, EncodedBatch};
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
 use crate::{quote, write};
@@ -195,7 +195,8 @@ impl VerifiableDatabase for Postgres {
     }
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
-        write::send(tx, &EncodedBatch::new(&BatchChanges::inserting(table, rows)), &mut Vec::new()).await
+        let plan = EncodedBatch::new(&BatchChanges::inserting(table, rows), Attempt::First);
+        write::send(tx, &plan, &mut Default::default()).await
     }
 
     fn drop_statement(_: &str) -> Option<String> {

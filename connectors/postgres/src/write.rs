@@ -4,10 +4,12 @@
 //! while sending means that the connection is broken or out of sync. The failure then marks the session as
 //! dead, and the framework drops the connection. Cancelling a future during a COPY has the same effect.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::internal::sink::{MissingRow, Operation};
+use oncesink_sql::internal::sink::{Findings, MissingRow, Operation};
 use oncesink_sql::plan::Table as _;
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
@@ -38,29 +40,13 @@ const NOT_SUPPORTED: &str = "0A000";
 /// Returns the bad records, the classified database error, or `StaleCatalog` if a table was altered after the
 /// batch was encoded.
 pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Result<Written, SinkError> {
-    if batch.is_suspected() {
-        // Rows that are rejected now become bad records, so they must be encoded for the current definitions.
-        lock_unaltered(tx, plan).await?;
-    }
-    // Only an attempt shows whether a table rejects row locks, and opening the sink again would forget that.
-    let can_retry = batch.is_suspected() && plan.locks_rows;
-    if can_retry {
-        tx.sql().execute("SAVEPOINT oncesink_rows").await?;
-    }
-    let lockable = || plan.tables.values().filter(|table| !table.row_lock().is_empty()).count();
-    loop {
-        let lockable_before = lockable();
-        let mut missing = Vec::new();
-        let sent = send(tx, plan, &mut missing).await;
-        if !can_retry || lockable() == lockable_before {
-            return plan.summary.result(batch, sent, &missing);
-        }
-        tx.sql().execute("ROLLBACK TO SAVEPOINT oncesink_rows").await?;
-    }
+    let mut findings = Findings::default();
+    let sent = send(tx, plan, &mut findings).await;
+    plan.summary.result(batch, sent, &findings.missing)
 }
 
 /// Locks the tables of a batch, and checks that its rows were encoded for their current definitions.
-async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
+pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
     for table in plan.tables.values().filter(|table| table.may_lock) {
         let lock = format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql());
         tx.sql().execute(&*lock).await.map_err(|error| failed("LOCK TABLE", table, error))?;
@@ -69,19 +55,15 @@ async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkErro
 }
 
 /// Sends a batch's requests, and collects the rows that are missing.
-pub(crate) async fn send(
-    tx: &mut Tx,
-    plan: &EncodedBatch,
-    missing: &mut Vec<MissingRow>,
-) -> Result<(), SinkError> {
+pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch, findings: &mut Findings) -> Result<(), SinkError> {
     // A block may contain custom SQL.
     let needs_guard =
         tx.needs_guard || plan.requests.iter().any(|request| matches!(request, Request::Block(_)));
     for request in &plan.requests {
         let sent = match request {
-            Request::Block(block) => block.run(tx, missing).await,
+            Request::Block(block) => block.run(tx, false, findings).await,
             Request::Statement(table, operation, statement) => {
-                run(tx, table, *operation, statement, missing).await
+                run(tx, table, *operation, statement, &mut findings.missing).await
             }
         };
         sent.map_err(|error| if plan.may_fail_to_parse { parsing::suspect(error) } else { error })?;
@@ -90,7 +72,7 @@ pub(crate) async fn send(
         return Ok(());
     }
     let now = check_unaltered(tx, plan).await?;
-    check_omissions(tx, plan).await?;
+    check_omissions(tx, &plan.with_omissions).await?;
     tx.needs_guard = needs_guard || now.iter().any(|table| table.may_defer);
     Ok(())
 }
@@ -106,6 +88,15 @@ async fn run(
         WriteStatement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
         WriteStatement::Bound(bound) => {
             let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
+            done.map_err(|error| failed(operation.keywords(), table, error))?;
+        }
+        WriteStatement::WithLookup(bound) => {
+            // The planner charges each lookup for all partitions, and would spend longer compiling than running.
+            if !table.partitioning.columns.is_empty() {
+                tx.sql().execute("SET LOCAL jit = off").await?;
+            }
+            let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
+            let done = done.inspect_err(|error| note_rejected_lock(table, error));
             done.map_err(|error| failed(operation.keywords(), table, error))?;
         }
         WriteStatement::Parse { column, query: bound } => {
@@ -213,7 +204,10 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
 
 /// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these
 /// are the definitions by which the server has read our bytes.
-async fn check_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<Vec<TableFingerprint>, SinkError> {
+pub(crate) async fn check_unaltered(
+    tx: &mut Tx,
+    plan: &EncodedBatch,
+) -> Result<Vec<TableFingerprint>, SinkError> {
     let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
     let now = catalog::fingerprints(tx, &oids).await?;
     match plan.tables.values().find(|table| !now.iter().any(|present| present.is(table))) {
@@ -223,8 +217,10 @@ async fn check_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<Vec<TableFi
 }
 
 /// Fails if the defaults, triggers or privileges that a request has relied on are different now.
-async fn check_omissions(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
-    let tables = &plan.with_omissions;
+pub(crate) async fn check_omissions(
+    tx: &mut Tx,
+    tables: &BTreeMap<u32, Arc<Table>>,
+) -> Result<(), SinkError> {
     if tables.is_empty() {
         return Ok(());
     }
@@ -251,7 +247,7 @@ impl Type<Postgres> for BinaryParameter {
 impl<'q> Encode<'q, Postgres> for BinaryParameter {
     fn encode_by_ref(&self, buffer: &mut PgArgumentBuffer) -> Result<IsNull, BoxDynError> {
         buffer.extend_from_slice(&self.bytes);
-        Ok(IsNull::No)
+        Ok(if self.is_null { IsNull::Yes } else { IsNull::No })
     }
 
     fn produces(&self) -> Option<PgTypeInfo> {

@@ -78,9 +78,9 @@ impl Database for Sqlite {
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        _: &TopicMappings<Table>,
+        mappings: &TopicMappings<Table>,
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
-        write::write(tx, batch, plan).await
+        write::write(tx, batch, mappings, plan).await
     }
 }

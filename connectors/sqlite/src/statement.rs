@@ -11,6 +11,7 @@ use std::fmt::Write;
 use oncesink_sql::plan::{MergeRules, Mode, quote};
 
 use crate::catalog::{ColumnType, DecimalBounds, Table};
+use crate::sink::TableChanges;
 use crate::store::MERGE_FUNCTION;
 
 /// The maximum number of rows in one statement. Larger statements were measured to be slower.
@@ -212,6 +213,29 @@ pub(crate) fn update(
             .map(|version| format!(" AND {}", not_older(table, version, "t", &place(version)))),
     );
     Some(sql)
+}
+
+/// Proposes one row with the stored values of the columns that it omits, if it would change an existing row.
+pub(crate) fn trial(work: &TableChanges, columns: &[usize]) -> String {
+    let TableChanges { table, key, changes, .. } = work;
+    let merge = changes.merge();
+    let stored = merge.stored_columns(columns);
+    let copied = work.omitted_columns(&stored);
+    let parameter = |column: usize| format!("?{}", columns.partition_point(|other| *other < column) + 1);
+
+    let mut selected = Vec::from_iter(stored.iter().map(|column| merge.value_sql(*column, parameter)));
+    selected.extend(copied.iter().map(|column| format!("t.{}", name(table, *column))));
+    let mut condition = same_key(table, key, |nth| parameter(key[nth]));
+    if let Some(version) = merge.version_among(columns) {
+        condition += &format!(" AND {}", not_older(table, version, "t", &parameter(version)));
+    }
+
+    format!(
+        "INSERT INTO {0} ({1}) SELECT {2} FROM {0} AS t WHERE {condition} ON CONFLICT DO NOTHING",
+        table.sql(),
+        quote::list(table.names(&stored).chain(table.names(&copied))),
+        selected.join(", ")
+    )
 }
 
 /// Appends placeholders in the form `(?, ?), (?, ?)`. If `first` is given, each row starts with its number,

@@ -127,7 +127,9 @@ impl VerifiableDatabase for Sqlite {
     }
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
-        write::write(tx, &Batch::new(Vec::new()), &BatchChanges::inserting(table, rows)).await.map(drop)
+        write::write(tx, &Batch::new(Vec::new()), &Default::default(), &BatchChanges::inserting(table, rows))
+            .await
+            .map(drop)
     }
 
     fn drop_statement(table: &str) -> Option<String> {

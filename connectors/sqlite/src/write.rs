@@ -5,10 +5,10 @@
 //! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::internal::sink::{MissingRow, Operation, Run, Step, StepRow};
-use oncesink_sql::plan::{Mode, Table as _};
+use oncesink_sql::internal::sink::{Findings, MissingRow, Operation, Run, Search, Step, StepRow};
+use oncesink_sql::plan::{Mode, Table as _, TopicMappings};
 use sqlx::sqlite::SqliteArguments;
-use sqlx::{Arguments, Row};
+use sqlx::{Arguments, Executor, Row};
 
 use crate::catalog::{self, Table};
 use crate::custom_sql;
@@ -17,15 +17,67 @@ use crate::statement;
 use crate::store::Tx;
 use crate::value::EncodedParameter;
 
+const SAVEPOINT: &str = "SAVEPOINT oncesink_rows";
+const ROLL_BACK: &str = "ROLLBACK TO SAVEPOINT oncesink_rows";
+
 /// Writes a batch.
 ///
 /// # Errors
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &BatchChanges) -> Result<Written, SinkError> {
+pub(crate) async fn write(
+    tx: &mut Tx,
+    batch: &Batch,
+    mappings: &TopicMappings<Table>,
+    plan: &BatchChanges,
+) -> Result<Written, SinkError> {
+    // Splitting a batch costs no round trips, so only a record that is alone needs a search, for its fallback.
+    let may_search =
+        batch.is_suspected() && batch.len() == 1 && plan.work.iter().any(TableChanges::may_meet_own_row);
+    if may_search {
+        tx.sql().execute(SAVEPOINT).await?;
+    }
+
     let mut missing = Vec::new();
     let sent = send(tx, plan, &mut missing).await;
-    plan.summary().result(batch, sent, &missing)
+    let summary = plan.summary();
+    let merged = summary.result(batch, sent, &missing);
+
+    // The savepoint is gone if a trigger has rolled the transaction back.
+    if may_search
+        && let Some(search) = Search::after(&merged, &summary, mappings, batch)
+        && tx.sql().execute(ROLL_BACK).await.is_ok()
+    {
+        let mut findings = Findings::default();
+        for step in search.steps() {
+            write_or_fall_back(tx, step, &mut findings).await?;
+        }
+        return search.result(batch, findings).unwrap_or(merged);
+    }
+    merged
+}
+
+/// Writes one step of a search.
+async fn write_or_fall_back(
+    tx: &mut Tx,
+    mut step: Step<'_, Table>,
+    findings: &mut Findings,
+) -> Result<(), SinkError> {
+    let limit = tx.variable_limit().await?;
+    let missing = &mut findings.missing;
+    tx.sql().execute(SAVEPOINT).await?;
+    let written = StepWriter { tx, step: &step, missing, limit }.write_all().await;
+    if written.is_ok() || !step.has_fallback || tx.sql().execute(ROLL_BACK).await.is_err() {
+        return written;
+    }
+
+    if step.needs_trial() {
+        StepWriter { tx, step: &step, missing, limit }.trial().await?;
+        tx.sql().execute(ROLL_BACK).await?;
+    }
+    step.operation = Operation::UpdateOrInsert;
+    findings.fallbacks.push(step.work_index);
+    StepWriter { tx, step: &step, missing, limit }.write_all().await
 }
 
 async fn send(tx: &mut Tx, plan: &BatchChanges, missing: &mut Vec<MissingRow>) -> Result<(), SinkError> {
@@ -36,9 +88,7 @@ async fn send(tx: &mut Tx, plan: &BatchChanges, missing: &mut Vec<MissingRow>) -
     let limit = tx.variable_limit().await?;
     for mut step in plan.steps() {
         step.gather_groups(1);
-        for run in step.runs(|column| step.work.table.defaults.get(column) == Some(&None)) {
-            StepWriter { tx, step: &step, missing, limit }.write(&run).await?;
-        }
+        StepWriter { tx, step: &step, missing, limit }.write_all().await?;
     }
     Ok(())
 }
@@ -71,6 +121,20 @@ struct StepWriter<'w> {
 }
 
 impl StepWriter<'_> {
+    async fn write_all(&mut self) -> Result<(), SinkError> {
+        let step = self.step;
+        for run in step.runs(|column| step.work.table.defaults.get(column) == Some(&None)) {
+            self.write(&run).await?;
+        }
+        Ok(())
+    }
+
+    async fn trial(&mut self) -> Result<(), SinkError> {
+        let Step { work, rows, .. } = self.step;
+        let columns = &rows[0].group.columns;
+        self.execute(rows, columns, |_| Some(statement::trial(work, columns))).await.map(drop)
+    }
+
     async fn write(&mut self, run: &Run<'_, Table>) -> Result<(), SinkError> {
         let Step { operation, is_ordered, .. } = *self.step;
         // Only an INSERT writes its rows in the order in which they are listed.

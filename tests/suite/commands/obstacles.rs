@@ -7,7 +7,7 @@ use crate::harness::{Account, TestDatabase, TestPipeline, on_both, schema_in_new
 
 on_both!(
     #[slow_on(mysql)]
-    check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire
+    check_warns_about_a_trigger_that_partial_upserts_do_not_fire
 );
 
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
@@ -91,7 +91,6 @@ async fn check_finds_a_missing_privilege_on_plpgsql() {
     pipeline.produce(3).await;
     pipeline.cli("check").await.failed(0, "GRANT USAGE ON LANGUAGE plpgsql");
 
-    // Records that all have the same fields do not need the language.
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 
@@ -122,25 +121,30 @@ async fn check_finds_a_type_in_a_schema_that_the_role_may_not_use() {
     assert_eq!(pipeline.schema.count("t").await, 2);
 }
 
-async fn check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire<P: TestDatabase>() {
-    const WARNING: &str = "BEFORE INSERT trigger on_insert does not run";
-    let trigger = |event: &str| {
+async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDatabase>() {
+    const WARNING: &str =
+        "BEFORE INSERT trigger on_insert does not run if the row exists and the record omits name.";
+    let trigger = |name: &str, event: &str, n: i32| {
         match P::KIND {
         "postgres" => format!(
-            "CREATE FUNCTION on_{event}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = 1; RETURN NEW; END';
-             CREATE TRIGGER on_{event} BEFORE {event} ON t FOR EACH ROW EXECUTE FUNCTION on_{event}()"
+            "CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = {n}; RETURN NEW; END';
+             CREATE TRIGGER {name} BEFORE {event} ON t FOR EACH ROW EXECUTE FUNCTION {name}()"
         ),
-        _ => format!("CREATE TRIGGER on_{event} BEFORE {event} ON t FOR EACH ROW SET NEW.n = 1"),
+        _ => format!("CREATE TRIGGER {name} BEFORE {event} ON t FOR EACH ROW SET NEW.n = {n}"),
     }
     };
     let mut pipeline = TestPipeline::<P>::of("insert_trigger", 1).await;
-    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer)").await;
-    pipeline.schema.execute(&trigger("insert")).await;
+    pipeline
+        .schema
+        .execute("CREATE TABLE t (id integer PRIMARY KEY, n integer NOT NULL, name text NOT NULL)")
+        .await;
+    pipeline.schema.execute(&trigger("touch", "update", 2)).await;
+    pipeline.schema.execute(&trigger("on_insert", "insert", 1)).await;
     pipeline.sink_lines = "table.table = 't'".into();
     assert!(!pipeline.cli("check").await.done().contains(WARNING));
     pipeline.sink_lines = UPSERT.into();
     pipeline.cli("check").await.failed(0, WARNING);
     pipeline.cli("run --until-end").await.failed(0, WARNING);
-    pipeline.schema.execute(&trigger("update")).await;
+    pipeline.schema.execute(&trigger("on_update", "update", 1)).await;
     assert!(!pipeline.cli("check").await.done().contains(WARNING));
 }

@@ -5,6 +5,7 @@ pub(crate) mod behaviour;
 pub(crate) mod capabilities;
 mod debezium_types;
 mod expressions;
+mod ordinary_tables;
 mod partial_upserts;
 pub(crate) mod payloads;
 pub(crate) mod random;

@@ -20,7 +20,7 @@ const FULL_BATCH: usize = 10_000;
 /// The most round trips for 1,000 records.
 const LIMIT: u64 = 20;
 /// The most round trips that the search for one rejected record adds.
-const LIMIT_PER_REJECTION: u64 = 200;
+const LIMIT_PER_REJECTION: u64 = 2;
 
 async fn count(name: &str, database: &str, url: &str, is_pooled: bool) {
     let workload = workloads::ALL.iter().find(|workload| workload.name == name).unwrap();
@@ -174,13 +174,13 @@ tests! {
     upsert_or_statement,
     #[slow_on(postgres_pooled)]
     orders_with_lines,
-    #[ignore = "slow"]
+    #[slow_on(postgres_pooled)]
     inserts_that_violate_a_check,
-    #[ignore = "slow"]
+    #[slow_on(postgres_pooled)]
     inserts_that_repeat_keys,
-    #[ignore = "slow"]
+    #[slow_on(postgres_pooled)]
     upserts_that_violate_a_check,
-    #[ignore = "slow"]
+    #[slow_on(postgres_pooled)]
     upserts_that_repeat_an_email,
     #[slow_on(postgres_pooled)]
     updates_of_missing_rows,

@@ -6,7 +6,7 @@
 use oncesink_sql::internal::bookkeeping::DEAD_LETTERS;
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::MYSQL;
-use oncesink_sql::internal::sink::TableBehaviour;
+use oncesink_sql::internal::sink::{BeforeTrigger, NewRowRules, TableBehaviour};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
@@ -65,12 +65,17 @@ pub(crate) async fn runs_user_code(tx: &mut Tx, table: &Table) -> Result<bool, s
     Ok(!tx.sql().fetch_all(&*TriggerKinds::query(&dead_letters)).await?.is_empty())
 }
 
-/// The table must already have its definition, its columns and its triggers.
-pub(super) fn of(table: &Table, is_replica: bool) -> TableBehaviour {
+/// The table must already have its definition, its columns and its triggers. `rules` describes the columns.
+pub(super) async fn read(
+    tx: &mut Tx,
+    table: &Table,
+    mut rules: NewRowRules,
+) -> Result<TableBehaviour, sqlx::Error> {
+    let is_replica = tx.is_replica();
     let mut behaviour = TableBehaviour::default();
     behaviour.has_triggers = table.triggers.is_none_or(|triggers| triggers.any);
-    behaviour.judges_every_insert = table.triggers.is_some_and(|triggers| triggers.before_insert);
     behaviour.conflicts_fire_triggers = table.triggers.is_some_and(|triggers| triggers.update);
+
     for words in definition::items(&table.definition, &MYSQL) {
         let text = words.join(" ");
         let parent = referenced_table(&text).filter(|_| !is_replica);
@@ -81,12 +86,40 @@ pub(super) fn of(table: &Table, is_replica: bool) -> TableBehaviour {
             behaviour.related_columns.extend(MYSQL.columns_named_in(&text, &table.columns));
         }
         // MariaDB marks a JSON column with a check, which its default always passes.
-        let expressions = MYSQL.row_expressions(&text);
+        let expressions = MYSQL.row_expressions(&text).concat();
         if words.first().is_some_and(|name| expressions != format!("json_valid {name} ")) {
             behaviour.checked_columns.extend(MYSQL.columns_named_in(&expressions, &table.columns));
+            rules.checks.push(expressions);
         }
     }
-    behaviour
+
+    rules.has_hidden_triggers = table.triggers.is_none();
+    if table.triggers.is_some_and(|triggers| triggers.before_insert) {
+        rules.triggers = before_triggers(tx, table).await?;
+    }
+    behaviour.insert_triggers = rules.insert_triggers(&MYSQL, &table.columns);
+    Ok(behaviour)
+}
+
+async fn before_triggers(tx: &mut Tx, table: &Table) -> Result<Vec<BeforeTrigger>, sqlx::Error> {
+    const QUERY: &str = "
+        SELECT TRIGGER_NAME, ACTION_STATEMENT, EVENT_MANIPULATION
+          FROM information_schema.TRIGGERS
+         WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? AND ACTION_TIMING = 'BEFORE'
+         ORDER BY 1";
+
+    let mut triggers = Vec::new();
+    for row in sqlx::query(QUERY).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await? {
+        let mut trigger = BeforeTrigger::default();
+        trigger.name = row.try_get_unchecked(0)?;
+        // MariaDB may list a trigger without its code, and one trigger can have several events.
+        trigger.body = row.try_get_unchecked::<Option<String>, _>(1)?.unwrap_or_default();
+        let events: &str = row.try_get_unchecked(2)?;
+        trigger.on_insert = events.contains("INSERT");
+        trigger.on_update = events.contains("UPDATE") && !trigger.body.is_empty();
+        triggers.push(trigger);
+    }
+    Ok(triggers)
 }
 
 /// Returns the name of the table that the definition of a foreign key refers to, without its database.

@@ -5,6 +5,7 @@
 //! because the two servers use different types for them.
 
 use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
@@ -37,7 +38,8 @@ const COLUMNS: &str = "
            CAST(CHARACTER_MAXIMUM_LENGTH AS SIGNED) AS characters, CAST(CHARACTER_OCTET_LENGTH AS SIGNED) AS bytes,
            CAST(NUMERIC_PRECISION AS SIGNED) AS whole, CAST(NUMERIC_SCALE AS SIGNED) AS scale, CAST(DATETIME_PRECISION AS SIGNED) AS digits,
            CHARACTER_SET_NAME AS charset, COLLATION_NAME AS collation,
-           CAST(COLUMN_DEFAULT IS NOT NULL AS SIGNED) AS filled, CAST(COALESCE(GENERATION_EXPRESSION, '') <> '' AS SIGNED) AS computed
+           CAST(COLUMN_DEFAULT IS NOT NULL AS SIGNED) AS filled, CAST(COALESCE(GENERATION_EXPRESSION, '') <> '' AS SIGNED) AS computed,
+           CAST(COALESCE(COLUMN_DEFAULT, 'NULL') = 'NULL' AS SIGNED) AS defaults_to_null
       FROM information_schema.COLUMNS
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?
      ORDER BY ORDINAL_POSITION";
@@ -145,11 +147,12 @@ pub(crate) async fn read(
     refuse_shadow(&table)?;
     table.triggers = TriggerKinds::read(tx, &table).await?;
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
+    let mut rules = NewRowRules::default();
     for row in &rows {
-        add_column(&mut table, row, &session)?;
+        add_column(&mut table, &mut rules, row, &session)?;
     }
     table.omissions = Omissions::of(&table);
-    table.behaviour = behaviour::of(&table, tx.is_replica());
+    table.behaviour = behaviour::read(tx, &table, rules).await?;
     read_unique(tx, &mut table).await?;
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
@@ -451,7 +454,12 @@ async fn cascades(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
     Ok(false)
 }
 
-fn add_column(table: &mut Table, row: &MySqlRow, session: &SessionFacts) -> Result<(), sqlx::Error> {
+fn add_column(
+    table: &mut Table,
+    rules: &mut NewRowRules,
+    row: &MySqlRow,
+    session: &SessionFacts,
+) -> Result<(), sqlx::Error> {
     let name = text(row, "name")?.unwrap_or_default();
     let (sort, declared) =
         (text(row, "type")?.unwrap_or_default(), text(row, "declared")?.unwrap_or_default());
@@ -481,6 +489,14 @@ fn add_column(table: &mut Table, row: &MySqlRow, session: &SessionFacts) -> Resu
         table.auto_increment = Some(table.columns.len());
     }
     let not_null = text(row, "nullable")?.as_deref() == Some("NO");
+    // MariaDB reports the default NULL as a word.
+    if generated || auto_increment || !flag("defaults_to_null")? {
+        rules.with_default.push(table.columns.len());
+    }
+    if not_null {
+        rules.not_null.push(table.columns.len());
+    }
+
     let triggers = table.triggers.unwrap_or_default();
     let is_filled = generated || auto_increment || flag("filled")? || triggers.before_insert;
     let may = |word: &str| granted.split(',').any(|granted| granted == word);

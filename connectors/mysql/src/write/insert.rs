@@ -66,6 +66,27 @@ impl<'p> SqlBuilder<'p> {
         });
     }
 
+    /// Proposes one row with the stored values of the columns that it omits, if it would change an existing row.
+    pub(super) fn trial(&mut self, rows: &[StepRow<'p>]) {
+        let work = self.work;
+        let table = &*work.table;
+        let stored = work.all_columns(rows);
+        let mut copied = work.omitted_columns(&stored);
+        copied.retain(|column| table.columns[*column].insertable);
+
+        let names = quote::list(table.names(&stored).chain(table.names(&copied)));
+        write!(self, "INSERT INTO {} ({names}) SELECT ", table.sql());
+        self.list(",", &stored, |sql, column| sql.value(rows[0], *column));
+        for column in copied {
+            write!(self, ",{}", name(table, column));
+        }
+        write!(self, " FROM {}", table.sql());
+        self.filter(rows, work.changes.merge().version_among(&stored));
+
+        let key = name(table, work.key[0]);
+        write!(self, " ON DUPLICATE KEY UPDATE {key} = VALUES({key})");
+    }
+
     fn insert_from(&mut self, rows: &[StepRow<'p>], source: impl FnOnce(&mut Self, &[usize])) {
         let work = self.work;
         let columns = work.all_columns(rows);

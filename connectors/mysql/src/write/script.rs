@@ -7,6 +7,8 @@
 //! statements with large values, use bound parameters instead. A row that must be looked up first gets a
 //! `SELECT ... FOR UPDATE`, an UPDATE and an INSERT.
 
+use std::ops::Range;
+
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use oncesink_sql::internal::sink::{MissingRow, Operation, StepRow};
 use oncesink_sql::plan::{Mode, Table as _};
@@ -79,13 +81,38 @@ impl<'p> Script<'p> {
         }
     }
 
+    /// Adds the statements that follow if the server rejects a step of a search.
+    pub(super) fn add_fallback(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        if step.needs_trial() {
+            self.add(step, Command::new("SAVEPOINT oncesink_trial"), Check::Nothing);
+            self.write(step, &step.rows, 1, &SqlBuilder::trial)?;
+            self.add(step, Command::new("ROLLBACK TO SAVEPOINT oncesink_trial"), Check::Nothing);
+        }
+        self.update_or_insert(step)
+    }
+
+    /// Returns the number of statements.
+    pub(super) fn len(&self) -> usize {
+        self.commands.len()
+    }
+
     /// Runs the script until a statement fails, and collects the rows that are missing.
     pub(super) async fn run(self, tx: &mut Tx, missing: &mut Vec<MissingRow>) -> Result<(), Failure> {
         if self.checks.iter().any(|(_, check)| matches!(check, Check::NothingHidden)) {
             tx.sql().keep_warnings().await?;
         }
-        let replies = tx.run(&self.commands).await;
-        replies::check(tx, &self.checks, replies, missing)
+        self.run_part(tx, 0..self.len(), missing).await.1
+    }
+
+    /// Runs some of the statements. Also returns the position of the first one that has not succeeded.
+    pub(super) async fn run_part(
+        &self,
+        tx: &mut Tx,
+        part: Range<usize>,
+        missing: &mut Vec<MissingRow>,
+    ) -> (usize, Result<(), Failure>) {
+        let replies = tx.run(&self.commands[part.clone()]).await;
+        (part.start + replies.succeeded.len(), replies::check(tx, &self.checks[part], replies, missing))
     }
 
     fn find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {

@@ -6,16 +6,14 @@ use std::sync::Arc;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::values::{NULL, OMITTED, Values};
-use super::{Block, Input, StepStatement};
+use super::{Block, Input, ProgramStep, StepStatement};
 use crate::sink::Step;
-use crate::statement::locks_rows;
-use crate::statement::single_row::{self, Shape};
+use crate::statement::PARAMETERS_MAX;
+use crate::statement::single_row::{RowStatements, Shape};
 
 /// The number of steps after which a block is full. The server plans the statements again for each block, so
 /// a plan for a small table is not used for long while the table grows.
 const STEPS_MAX: usize = 5000;
-/// The number of arrays after which a block is full. The protocol counts their parameters in 16 bits.
-const ARRAYS_MAX: usize = 32_000;
 
 #[derive(Default)]
 pub(crate) struct BlockBuilder<'c> {
@@ -43,7 +41,7 @@ struct RowStep<'c> {
 
 impl<'c> BlockBuilder<'c> {
     pub(crate) fn is_full(&self) -> bool {
-        self.steps.len() >= STEPS_MAX || self.arrays >= ARRAYS_MAX
+        self.steps.len() >= STEPS_MAX || self.arrays >= PARAMETERS_MAX
     }
 
     /// Adds one row of a step.
@@ -73,15 +71,16 @@ impl<'c> BlockBuilder<'c> {
             statements.push(kind.statement(shape, &mut values));
         }
         let mut program = Vec::new();
-        let mut sources = Vec::new();
+        let mut steps = Vec::with_capacity(self.steps.len());
         for step in &self.steps {
             let statement = numbers[step.kind];
             program.push(statement as i32);
             let subscript = program.len() as i32;
-            sources.extend(step.row.sources.iter().map(|record| (subscript, (step.work_index, *record))));
+            let sources = step.row.sources.to_vec();
+            steps.push(ProgramStep { subscript, statement, work_index: step.work_index, sources });
             step.encode(&statements[statement].inputs, &mut values, &mut program);
         }
-        Some(Block { cursors: values.cursors(&program), pools: values.pool_types(), statements, sources })
+        Some(Block { cursors: values.cursors(&program), pools: values.pool_types(), statements, steps })
     }
 }
 
@@ -98,9 +97,9 @@ impl<'c> StepKind<'c> {
         StepStatement {
             table: Arc::clone(&work.table),
             operation: self.first.operation,
-            locks_row: locks_rows(self.first),
             inputs: columns.iter().filter_map(input).collect(),
-            commands: single_row::commands(work, shape, &columns, &optional),
+            attempts: RowStatements { step: self.first, shape, columns: &columns, optional: &optional }
+                .attempts(),
         }
     }
 }

@@ -15,7 +15,8 @@ mod values;
 
 use std::sync::Arc;
 
-use oncesink_sql::internal::sink::{MissingRow, Operation};
+use oncesink_sql::internal::sink::Operation;
+use oncesink_sql::plan::RecordPosition;
 
 pub(crate) use build::BlockBuilder;
 pub(crate) use text::without_wrapper;
@@ -32,8 +33,18 @@ pub(crate) struct Block {
     /// The element type of each array of values.
     pools: Vec<String>,
     statements: Vec<StepStatement>,
-    /// The records that need their rows, each with the subscript at which its step begins in the program.
-    sources: Vec<(i32, MissingRow)>,
+    steps: Vec<ProgramStep>,
+}
+
+/// What is needed to understand the block's report about a step.
+#[derive(Debug)]
+struct ProgramStep {
+    /// The subscript at which the step begins in the program.
+    subscript: i32,
+    statement: usize,
+    work_index: usize,
+    /// The records that are bad if the row is missing.
+    sources: Vec<RecordPosition>,
 }
 
 /// The statement for one kind of step.
@@ -41,11 +52,10 @@ pub(crate) struct Block {
 struct StepStatement {
     table: Arc<Table>,
     operation: Operation,
-    /// Whether the first command is a lookup that locks its row.
-    locks_row: bool,
     /// The columns whose values follow the number of the statement in the program.
     inputs: Vec<Input>,
-    commands: RowCommands,
+    /// The commands, and those of the fallback if there is one.
+    attempts: Vec<RowCommands>,
 }
 
 /// A column that a statement reads from the program.

@@ -1,7 +1,9 @@
 //! Writes the PL/pgSQL text of a block.
 //!
-//! The block returns the subscripts of the steps whose rows are missing. It catches no errors, because that
-//! would cost a subtransaction for each row.
+//! The block returns the subscripts of the steps whose rows are missing. Only a search catches errors, and returns
+//! them too. One handler surrounds its loop, because a handler for each row would cost a transaction ID for each.
+//! Variables survive the rollback, so the search knows the failed step. It repeats the steps since the previous
+//! error, and continues in a new subtransaction.
 
 use std::ops::Range;
 
@@ -13,7 +15,30 @@ use crate::statement::single_row::{self, RowCommands};
 const VARIABLES: &str = "#variable_conflict use_column
 DECLARE oncesink_values refcursor := 'oncesink_values'; oncesink_arrays refcursor := 'oncesink_arrays';
 oncesink_report refcursor := 'oncesink_report'; oncesink_missing int[] := '{}'; oncesink_array record;
-oncesink_program int[]; oncesink_at int := 1;";
+oncesink_program int[]; oncesink_at int := 1; oncesink_end int;";
+
+const SEARCH_VARIABLES: &str = "oncesink_start int; oncesink_failures int[];
+oncesink_failed int[] := '{}'; oncesink_errors text[] := '{}'; oncesink_raised text[] := '{}';";
+
+const SEARCH_BEGINNING: &str = "oncesink_failures := array_fill(0, ARRAY[oncesink_end]);
+WHILE oncesink_at <= cardinality(oncesink_program) LOOP oncesink_start := oncesink_at; BEGIN";
+
+/// Errors of the connection, the transaction, locks and the server end the search. The server does not log a
+/// caught error, so this logs the messages that a dead letter withholds.
+const SEARCH_END: &str = "oncesink_end := cardinality(oncesink_program);
+EXCEPTION WHEN OTHERS OR assert_failure THEN DECLARE s text; t text; c text; k text; context text; raised boolean; BEGIN
+IF left(SQLSTATE, 2) IN ('08', '0A', '25', '40', '53', '55', '57', '58') THEN RAISE; END IF;
+GET STACKED DIAGNOSTICS s = SCHEMA_NAME, t = TABLE_NAME, c = COLUMN_NAME, k = CONSTRAINT_NAME, context = PG_EXCEPTION_CONTEXT;
+raised := split_part(context, chr(10), 1) LIKE '%PL/pgSQL%RAISE%';
+IF raised OR SQLSTATE LIKE 'P0%' THEN oncesink_raised := array_append(oncesink_raised, SQLERRM); END IF;
+oncesink_failed := array_append(oncesink_failed, oncesink_at);
+oncesink_errors := array_append(oncesink_errors,
+json_build_array(SQLSTATE, SQLERRM, raised, NULLIF(s, ''), NULLIF(t, ''), NULLIF(c, ''), NULLIF(k, ''))::text);
+oncesink_failures[oncesink_at] := oncesink_failures[oncesink_at] + 1;
+oncesink_end := oncesink_at - 1; oncesink_at := oncesink_start;
+END; END; END LOOP;
+IF oncesink_raised <> '{}' THEN RAISE LOG 'oncesink: rows were rejected with these messages: %', oncesink_raised; END IF;
+OPEN oncesink_report FOR SELECT * FROM unnest(oncesink_failed || oncesink_missing, oncesink_errors);";
 
 /// Returns the context of an error without the lines about the constant DO that runs a block.
 pub(crate) fn without_wrapper(context: &str) -> &str {
@@ -26,27 +51,41 @@ pub(crate) fn without_wrapper(context: &str) -> &str {
 /// The text of a block.
 pub(super) struct BlockText {
     body: String,
+    is_search: bool,
     /// The range of each statement in the body.
     statements: Vec<Range<usize>>,
 }
 
 impl BlockText {
-    pub(super) fn new(block: &Block) -> Self {
-        let mut text = Self { body: VARIABLES.to_owned(), statements: Vec::new() };
+    pub(super) fn new(block: &Block, is_search: bool) -> Self {
+        let mut text = Self { body: VARIABLES.to_owned(), is_search, statements: Vec::new() };
+        if is_search {
+            text.line(SEARCH_VARIABLES);
+        }
         let mut pools = String::new();
         for (pool, element) in block.pools.iter().enumerate() {
             text.line(&format!("oncesink_pool_{pool} {element}[];"));
             pools += &format!(", oncesink_pool_{pool}");
         }
         text.line(&format!("BEGIN FETCH oncesink_values INTO oncesink_program{pools};"));
-        text.line("CLOSE oncesink_values;");
-        text.line("WHILE oncesink_at <= cardinality(oncesink_program) LOOP");
+        text.line("CLOSE oncesink_values; oncesink_end := cardinality(oncesink_program);");
+
+        if is_search {
+            text.line(SEARCH_BEGINNING);
+        }
+        text.line("WHILE oncesink_at <= oncesink_end LOOP");
         text.choose(block, 0..block.statements.len());
         text.line("END LOOP;");
+        text.line(if is_search {
+            SEARCH_END
+        } else {
+            "OPEN oncesink_report FOR SELECT unnest(oncesink_missing), NULL::text;"
+        });
+
         if block.cursors.len() > 1 {
             text.line("CLOSE oncesink_arrays;");
         }
-        text.line("OPEN oncesink_report FOR SELECT unnest(oncesink_missing); END");
+        text.line("END");
         text
     }
 
@@ -90,22 +129,36 @@ impl BlockText {
     }
 
     fn statement(&mut self, statement: &StepStatement) {
-        let StepStatement { table, inputs, commands, .. } = statement;
-        let RowCommands { first, if_found, if_missing } = commands;
-        let lock = if statement.locks_row { table.row_lock() } else { "" };
+        let start = self.body.len();
+        if self.is_search {
+            for (failures, commands) in statement.attempts.iter().enumerate() {
+                self.line(&format!("IF oncesink_failures[oncesink_at] = {failures} THEN"));
+                self.commands(statement, commands);
+                self.line("END IF;");
+            }
+        } else {
+            self.commands(statement, &statement.attempts[0]);
+        }
+
+        self.line(&format!("oncesink_at := oncesink_at + {};", statement.inputs.len() + 1));
+        self.statements.push(start..self.body.len());
+    }
+
+    fn commands(&mut self, statement: &StepStatement, commands: &RowCommands) {
+        let StepStatement { table, inputs, .. } = statement;
+        let RowCommands { first, locks_row, if_found, if_missing } = commands;
+        let lock = if *locks_row { table.row_lock() } else { "" };
         // A custom statement may end with a comment.
         let mut sql = format!("{first}{lock}\n;");
         if if_found.is_some() || if_missing.is_some() {
             let [found, missing] = [if_found, if_missing].map(|command| command.as_deref().unwrap_or("NULL"));
             sql += &format!(" IF FOUND THEN {found}; ELSE {missing}; END IF;");
         }
-        let start = self.body.len();
+
         self.line("DECLARE");
         let loads: String =
             inputs.iter().zip(1..).filter_map(|(input, nth)| self.declare(table, &sql, input, nth)).collect();
         self.line(&format!("BEGIN {loads}\n{sql} END;"));
-        self.line(&format!("oncesink_at := oncesink_at + {};", inputs.len() + 1));
-        self.statements.push(start..self.body.len());
     }
 
     /// Declares the variables of the `nth` input, and returns the commands that load its value.

@@ -116,12 +116,12 @@ impl<'c> Values<'c> {
         let mut rows = Vec::new();
         let mut parameters = Vec::new();
         for (column, value) in &self.arrays {
-            parameters.push(BinaryParameter { oid: self.array_types[*column], bytes: value.to_vec() });
+            parameters.push(BinaryParameter::value(self.array_types[*column], Some(value)));
             let (before, after) =
                 ("NULL, ".repeat(*column), ", NULL".repeat(self.array_types.len() - column - 1));
             rows.push(format!("({before}${}{after})", parameters.len()));
         }
-        let sql = format!("DECLARE oncesink_arrays NO SCROLL CURSOR FOR VALUES {}", rows.join(", "));
+        let sql = format!("DECLARE oncesink_arrays SCROLL CURSOR FOR VALUES {}", rows.join(", "));
         BoundStatement { sql, parameters, prepared: StatementReuse::Once }
     }
 }

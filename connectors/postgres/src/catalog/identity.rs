@@ -51,7 +51,7 @@ pub(crate) async fn check_identity(
         return Ok(());
     }
     let without = sqlx::query(TABLES_WITHOUT_IDENTITY)
-        .persistent(false)
+        .persistent(!tx.is_pooled())
         .bind(table.oid)
         .bind(key)
         .fetch_all(tx.sql())
@@ -59,8 +59,11 @@ pub(crate) async fn check_identity(
     let mut fixes = Vec::new();
     for row in without {
         let (oid, name): (Oid, String) = (row.try_get("oid")?, row.try_get("name")?);
-        let published =
-            sqlx::query(PUBLISHED_OPERATIONS).persistent(false).bind(oid).fetch_one(tx.sql()).await?;
+        let published = sqlx::query(PUBLISHED_OPERATIONS)
+            .persistent(!tx.is_pooled())
+            .bind(oid)
+            .fetch_one(tx.sql())
+            .await?;
         let (updates, deletes) = (published.try_get("updates")?, published.try_get("deletes")?);
         if !needs.is_refused(updates, deletes) {
             continue;

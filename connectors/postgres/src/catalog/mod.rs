@@ -12,6 +12,7 @@ mod objects;
 mod obstacles;
 mod omission;
 mod read;
+mod sequence;
 mod syntax;
 mod time_zone;
 mod types;
@@ -36,6 +37,7 @@ pub(crate) use objects::read_objects;
 pub(crate) use obstacles::add_obstacles;
 pub(crate) use omission::omissions;
 pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
+pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
@@ -83,6 +85,11 @@ pub struct Table {
     pub(crate) objects: Vec<TableObject>,
     pub(crate) behaviour: TableBehaviour,
     pub(crate) triggers: behaviour::TriggerTypes,
+    pub(crate) sequences: Vec<SequenceColumn>,
+    /// The columns that our role may both read and insert.
+    pub(crate) copyable: Vec<usize>,
+    /// Whether our role cannot run a block.
+    pub(crate) lacks_plpgsql: bool,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,
     /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
@@ -117,6 +124,16 @@ impl Table {
     /// the table as if the UPDATE had come first.
     pub(crate) fn row_lock(&self) -> &'static str {
         if self.rejects_row_locks.load(Ordering::Relaxed) { "" } else { " FOR NO KEY UPDATE OF t" }
+    }
+
+    /// Returns whether looking up a key scans the table. Under row-level security, the server uses an index only
+    /// for operators that are leakproof. ON CONFLICT is not affected.
+    pub(crate) fn scans_for(&self, key: &[usize]) -> bool {
+        use ScalarType::{Citext, Jsonb, Label, Numeric, Parsed};
+        let may_leak = |of: &ColumnType| {
+            of.element.is_some() || matches!(of.kind, Citext | Jsonb | Label | Numeric(_) | Parsed(_))
+        };
+        self.row_security && self.column_types(key).any(may_leak)
     }
 
     /// Returns whether NULL in a new row is the same as omitting the column.

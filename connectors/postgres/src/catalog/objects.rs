@@ -6,8 +6,10 @@ use super::Table;
 use crate::store::Tx;
 
 pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
-    let query =
-        sqlx::query_as(include_str!("objects.sql")).persistent(false).bind(table.oid).bind(tx.is_replica());
+    let query = sqlx::query_as(include_str!("objects.sql"))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .bind(tx.is_replica());
     let rows: Vec<(String, String, String, Vec<String>)> = query.fetch_all(tx.sql()).await?;
     let objects = rows.into_iter().map(|(kind, name, detail, columns)| match kind.as_str() {
         "foreign key" => TableObject::ForeignKey { name, parent: detail },

@@ -1,5 +1,5 @@
-//! Finds the policies and the types that our role lacks, and the triggers that see only new rows. The result does
-//! not depend on the mapping, because the mappings of a table share its description.
+//! Finds the policies and the privileges that our role lacks. The result does not depend on the mapping, because
+//! the mappings of a table share its description.
 
 use oncesink_sql::internal::replica::{SqlCommand, TableObject};
 
@@ -26,18 +26,6 @@ const COMMANDS: [(SqlCommand, &str, &str); 4] = [
     (SqlCommand::Delete, "d", "USING"),
 ];
 
-/// Lists the BEFORE INSERT row triggers of the table and its partitions, unless there is one for UPDATE too. `$2`
-/// says whether the store is in replica mode. In `tgtype`, 3 stands for BEFORE and FOR EACH ROW, 4 for INSERT,
-/// and 16 for UPDATE. TimescaleDB puts its own trigger on every hypertable.
-const INSERT_ONLY_TRIGGERS: &str = "
-    SELECT DISTINCT UNNEST(array_agg(t.tgname::text) FILTER (WHERE t.tgtype & 4 <> 0))
-      FROM pg_catalog.pg_trigger t
-     WHERE t.tgrelid = ANY ($1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) p))
-       AND t.tgtype & 3 = 3 AND t.tgname <> 'ts_insert_blocker'
-       AND t.tgenabled::text IN ('A', CASE WHEN $2 OR current_setting('session_replication_role') = 'replica' THEN 'R' ELSE 'O' END)
-     GROUP BY t.tgrelid
-    HAVING bool_and(t.tgtype & 16 = 0)";
-
 /// Lists the schemas that our role may not use, each with the statement that allows it.
 const UNUSABLE_SCHEMAS: &str = "
     SELECT nspname::text, format('GRANT USAGE ON SCHEMA %I TO %I;', nspname, current_user)
@@ -50,7 +38,7 @@ async fn add_unusable_types(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::
         return Ok(());
     }
     let schemas: Vec<(String, String)> =
-        sqlx::query_as(UNUSABLE_SCHEMAS).persistent(false).fetch_all(tx.sql()).await?;
+        sqlx::query_as(UNUSABLE_SCHEMAS).persistent(!tx.is_pooled()).fetch_all(tx.sql()).await?;
     for (schema, fix) in schemas {
         let prefix = format!("{}.", quote::identifier(&schema));
         for (column, _) in named.iter().filter(|(_, sql)| sql.starts_with(&prefix)) {
@@ -61,17 +49,32 @@ async fn add_unusable_types(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::
     Ok(())
 }
 
+/// An upsert must propose a row for the insert triggers, and saves a number only by proposing the stored one.
+fn add_wasted_sequences(table: &mut Table) {
+    if table.behaviour.insert_triggers.is_none() {
+        return;
+    }
+
+    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && !sequence.may_copy) {
+        let column = table.columns[sequence.column].name.clone();
+        let name = quote::identifier(&column);
+        let role = quote::identifier(&sequence.role);
+        let fix = format!("GRANT SELECT ({name}), INSERT ({name}) ON {} TO {role};", table.sql());
+        table.objects.push(TableObject::WastedSequence { column, fix });
+    }
+}
+
 pub(crate) async fn add_obstacles(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
-    let query =
-        sqlx::query_scalar(INSERT_ONLY_TRIGGERS).persistent(false).bind(table.oid).bind(tx.is_replica());
-    let triggers: Vec<String> = query.fetch_all(tx.sql()).await?;
-    table.objects.extend(triggers.into_iter().map(|name| TableObject::InsertOnlyTrigger { name }));
+    add_wasted_sequences(table);
     add_unusable_types(tx, table).await?;
     if !table.row_security {
         return Ok(());
     }
-    let (role, allowed): (String, Vec<String>) =
-        sqlx::query_as(ALLOWED_COMMANDS).persistent(false).bind(table.oid).fetch_one(tx.sql()).await?;
+    let (role, allowed): (String, Vec<String>) = sqlx::query_as(ALLOWED_COMMANDS)
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .fetch_one(tx.sql())
+        .await?;
     for (command, code, clause) in COMMANDS {
         if allowed.iter().any(|allowed| allowed == code || allowed == "*") {
             continue;

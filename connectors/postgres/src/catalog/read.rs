@@ -5,6 +5,7 @@
 //! rows, and would scan a whole catalog table to join them.
 
 use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
 use sqlx::Row;
 use sqlx::postgres::PgRow;
@@ -24,6 +25,7 @@ const RELATION: &str = "
            has_any_column_privilege(c.oid, 'SELECT') AS may_select, has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
            has_any_column_privilege(c.oid, 'UPDATE') AS may_update, has_table_privilege(c.oid, 'DELETE') AS may_delete,
            has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
+           (SELECT has_language_privilege(l.oid, 'USAGE') FROM pg_catalog.pg_language l WHERE l.lanname = 'plpgsql') IS NOT TRUE AS lacks_plpgsql,
            row_security_active(c.oid) AS row_security, c.relkind = 'r' AND c.relhassubclass AS has_children,
            (WITH RECURSIVE reached (oid) AS (
                 SELECT k.confrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
@@ -48,7 +50,7 @@ const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
            a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS filled,
-           a.attnotnull OR t.typnotnull AS needs_value,
+           a.attnotnull OR t.typnotnull AS needs_value, has_column_privilege(a.attrelid, a.attnum, 'SELECT') AS readable,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
            EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
            @omission
@@ -171,7 +173,7 @@ pub(crate) async fn read(
     needs: RequiredOperations,
 ) -> Result<Table, SinkError> {
     let relation = sqlx::query(RELATION)
-        .persistent(false)
+        .persistent(!tx.is_pooled())
         .bind(&name.schema)
         .bind(&name.table)
         .bind(tx.is_replica())
@@ -188,30 +190,42 @@ pub(crate) async fn read(
         cascades: relation.try_get("cascades")? && !tx.is_replica(),
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
+        lacks_plpgsql: relation.try_get("lacks_plpgsql")?,
         ..Table::default()
     };
     refuse_unfit(&table, &relation, needs)?;
+
     let filled_by_trigger: bool = relation.try_get("filled")?;
     let columns = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
-    let columns = sqlx::query(&columns).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
+    let columns =
+        sqlx::query(&columns).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?;
     let oids = columns.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
     let types = TypeCatalog::read(tx, &oids).await?;
-    for row in columns {
-        add_column(&mut table, &row, &types, filled_by_trigger)?;
+    let mut rules = NewRowRules::default();
+    for (column, row) in columns.iter().enumerate() {
+        add_column(&mut table, row, &types, filled_by_trigger)?;
+        if row.try_get("filled")? {
+            rules.with_default.push(column);
+        }
+        if row.try_get("needs_value")? {
+            rules.not_null.push(column);
+        }
     }
-    super::behaviour::read(tx, &mut table).await?;
-    for row in sqlx::query(UNIQUE).persistent(false).bind(table.oid).fetch_all(tx.sql()).await? {
+    super::behaviour::read(tx, &mut table, rules).await?;
+
+    for row in sqlx::query(UNIQUE).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await? {
         if row.try_get("is_primary")? {
             table.primary = row.try_get("columns")?;
         }
         table.unique.push(row.try_get("columns")?);
     }
     if relation.try_get::<String, _>("kind")? == "p" {
-        let names = sqlx::query_scalar(PARTITION_COLUMNS).persistent(false).bind(table.oid);
+        let names = sqlx::query_scalar(PARTITION_COLUMNS).persistent(!tx.is_pooled()).bind(table.oid);
         let names: Vec<Option<String>> = names.fetch_all(tx.sql()).await?;
         table.partitioning.forbids_unique_index = names.contains(&None);
         table.partitioning.columns = names.into_iter().flatten().collect();
     }
+
     let read = fingerprints(tx, &[table.oid]).await?;
     table.fingerprint = read.into_iter().next().map(|now| now.fingerprint).unwrap_or_default();
     if table.fingerprint.is_empty() {
@@ -380,6 +394,9 @@ fn add_column(
     let name: String = row.try_get("name")?;
     if row.try_get("loose")? {
         table.nondeterministic.push(name.clone());
+    }
+    if row.try_get("readable")? && row.try_get("insertable")? {
+        table.copyable.push(table.columns.len());
     }
     table.overriding |= identity == "a";
     table.omissions.push(Omission::from_row(row)?);

@@ -37,7 +37,7 @@ pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Tabl
     let rows: Vec<(String, String, String)> = if table.statement.is_some() || tx.is_replica() {
         Vec::new()
     } else {
-        sqlx::query_as(COMPUTATIONS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?
+        sqlx::query_as(COMPUTATIONS).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?
     };
     let computations = rows.into_iter().map(|(kind, name, sql)| match kind.as_str() {
         "check" => Computation::Check { name, sql },

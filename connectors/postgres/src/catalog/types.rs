@@ -129,7 +129,7 @@ pub(crate) struct TypeCatalog(HashMap<u32, TypeEntry>);
 impl TypeCatalog {
     /// Reads these types from the catalog, with their base types and element types.
     pub(crate) async fn read(tx: &mut Tx, oids: &[Oid]) -> Result<Self, sqlx::Error> {
-        let rows = sqlx::query(TYPES).persistent(false).bind(oids).fetch_all(tx.sql()).await?;
+        let rows = sqlx::query(TYPES).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
         rows.iter().map(entry).collect::<Result<_, _>>().map(Self)
     }
 

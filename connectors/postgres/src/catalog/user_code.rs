@@ -42,7 +42,7 @@ pub(crate) async fn runs_user_code(tx: &mut Tx, table: &Table) -> Result<bool, s
 
     let schema = tx.names().schema.clone();
     sqlx::query_scalar(RUNS_USER_CODE)
-        .persistent(false)
+        .persistent(!tx.is_pooled())
         .bind(table.oid)
         .bind(schema)
         .fetch_one(tx.sql())

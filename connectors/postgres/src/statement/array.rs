@@ -1,58 +1,111 @@
-//! Passes rows to a statement as one binary array for each column.
+//! Passes rows to a statement as binary parameters.
 
 use oncesink_sql::internal::sink::StepRow;
 
-use super::{BinaryParameter, BoundStatement, StatementReuse};
-use crate::catalog::Table;
+use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse};
+use crate::catalog::{ColumnType, Table};
+
+/// The maximum number of rows whose values are in the arrays of one statement.
+const ARRAY_ROWS_MAX: usize = 10_000;
 
 /// A FROM item that provides some columns of some rows, together with its parameters.
 ///
-/// UNNEST is in a select list, where the server streams the rows instead of storing them first. It flattens
-/// nested arrays completely, so none of the columns may be an array.
+/// Each column is one array. UNNEST is in a select list, where the server streams the rows instead of storing
+/// them first. It flattens nested arrays completely, so rows with an array column are a VALUES list instead.
 #[derive(Debug)]
 pub(crate) struct RowSource {
-    select_list: String,
+    /// The select list for the arrays, or else the list of values of each row.
+    lists: Vec<String>,
+    has_arrays: bool,
     parameters: Vec<BinaryParameter>,
 }
 
 impl RowSource {
+    /// Returns whether each of these columns is passed as one array.
+    pub(super) fn uses_arrays(table: &Table, columns: &[usize]) -> bool {
+        table.column_types(columns).all(|column_type| column_type.array_oid != 0)
+    }
+
+    /// Returns the maximum number of rows in one source.
+    pub(super) fn rows_max(table: &Table, columns: &[usize]) -> usize {
+        if Self::uses_arrays(table, columns) { ARRAY_ROWS_MAX } else { PARAMETERS_MAX / columns.len() }
+    }
+
     pub(crate) fn new(table: &Table, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+        if !Self::uses_arrays(table, columns) {
+            return Self::values(table, rows, columns);
+        }
+
         let mut selected = Vec::new();
         let mut parameters = Vec::new();
         for column_type in table.column_types(columns) {
             parameters.push(BinaryParameter::array(column_type.array_oid, column_type.oid, rows.len()));
-            let cast = column_type.cast.as_ref().map(|cast| format!("::{}", cast.sql)).unwrap_or_default();
-            selected.push(format!("UNNEST(${}::{}[]){cast}", parameters.len(), column_type.sql));
+            selected.push(format!(
+                "UNNEST(${}::{}[]){}",
+                parameters.len(),
+                column_type.sql,
+                cast(column_type)
+            ));
         }
         for row in rows {
             for (cell, array) in row.cells(columns).zip(&mut parameters) {
                 append_cell(cell, &mut array.bytes);
             }
         }
-        Self { select_list: selected.join(", "), parameters }
+        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters }
+    }
+
+    fn values(table: &Table, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+        let mut lists = Vec::new();
+        let mut parameters = Vec::new();
+        for row in rows {
+            let values = row.cells(columns).zip(table.column_types(columns)).map(|(cell, column_type)| {
+                parameters.push(BinaryParameter::value(column_type.oid, cell));
+                format!("${}{}", parameters.len(), cast(column_type))
+            });
+            lists.push(Vec::from_iter(values).join(", "));
+        }
+        Self { lists, has_arrays: false, parameters }
     }
 
     /// Returns the SQL of the FROM item, without an alias.
     pub(crate) fn from(&self) -> String {
-        format!("(SELECT {})", self.select_list)
+        if self.has_arrays {
+            return format!("(SELECT {})", self.lists[0]);
+        }
+        format!("(VALUES ({}))", self.lists.join("), ("))
     }
 
     /// Returns [`Self::from`] with one more column, which numbers the rows from 1.
     pub(super) fn numbered(&self) -> String {
-        format!("(SELECT {}, generate_series(1, cardinality($1)))", self.select_list)
+        if self.has_arrays {
+            return format!("(SELECT {}, generate_series(1, cardinality($1)))", self.lists[0]);
+        }
+        let rows = self.lists.iter().zip(1..).map(|(list, number)| format!("({list}, {number})"));
+        format!("(VALUES {})", Vec::from_iter(rows).join(", "))
     }
 
     /// Combines this SQL with the source's parameters.
     pub(crate) fn bound(self, sql: String) -> BoundStatement {
-        BoundStatement { sql, parameters: self.parameters, prepared: StatementReuse::Named }
+        let prepared = if self.has_arrays { StatementReuse::Named } else { StatementReuse::Once };
+        BoundStatement { sql, parameters: self.parameters, prepared }
     }
 }
 
+/// Returns the cast of a value that the server parses.
+fn cast(column_type: &ColumnType) -> String {
+    column_type.cast.as_ref().map(|cast| format!("::{}", cast.sql)).unwrap_or_default()
+}
+
 impl BinaryParameter {
+    pub(crate) fn value(oid: u32, cell: Option<&[u8]>) -> Self {
+        Self { oid, bytes: cell.unwrap_or_default().to_vec(), is_null: cell.is_none() }
+    }
+
     /// Begins a one-dimensional array in the format of `array_send`: the number of dimensions, a flag that
     /// allows NULL, the element type, the length and the lower bound. The caller appends the elements.
     pub(crate) fn array(oid: u32, element: u32, length: usize) -> Self {
-        Self { oid, bytes: [1, 1, element, length as u32, 1].map(u32::to_be_bytes).concat() }
+        Self { oid, bytes: [1, 1, element, length as u32, 1].map(u32::to_be_bytes).concat(), is_null: false }
     }
 }
 

@@ -5,10 +5,11 @@
 
 use oncesink_sql::internal::collected::merge_in_postgres;
 use oncesink_sql::internal::dialect::POSTGRES_TEXT_FUNCTIONS;
+use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
-use super::{ARRAY_ROWS_MAX, RowSource, WriteStatement, expression, single_row};
+use super::{RowSource, WriteStatement, expression, single_row};
 use crate::catalog::Table;
 use crate::quote;
 use crate::sink::{Run, TableChanges};
@@ -55,12 +56,16 @@ fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
         );
         WriteStatement::Bound(source.bound(sql))
     };
-    run.rows.chunks(joined_rows_max(run.step.work)).map(statement).collect()
+    run.rows.chunks(joined_rows_max(run)).map(statement).collect()
 }
 
 /// Returns the condition that a column of `t` has one of the values in its array, unless the server parses them.
 fn is_listed(run: &Run<'_>, column: usize) -> Option<String> {
     let table = &*run.step.work.table;
+    if !RowSource::uses_arrays(table, &run.columns) {
+        return None;
+    }
+
     let column_type = table.column_type(column).filter(|column_type| column_type.cast.is_none())?;
     let parameter = run.columns.iter().position(|other| *other == column)? + 1;
     Some(format!("{} = ANY (${parameter}::{}[])", column_of(table, "t")(column), column_type.sql))
@@ -81,13 +86,15 @@ fn key_filter(run: &Run<'_>) -> String {
 
 /// Returns how many rows one statement may join with the table. With a [`key_filter`], an index scan may try
 /// every combination of the listed values for each row.
-fn joined_rows_max(work: &TableChanges) -> usize {
+fn joined_rows_max(run: &Run<'_>) -> usize {
+    let work = run.step.work;
+    let rows_max = RowSource::rows_max(&work.table, &run.columns);
     if !work.table.has_children {
-        return ARRAY_ROWS_MAX;
+        return rows_max;
     }
     let exponent = u32::try_from(work.key.len() + 1).unwrap_or(u32::MAX);
     let fits = |rows: &usize| rows.checked_pow(exponent).is_some_and(|steps| steps <= FILTER_STEPS_MAX);
-    (1..=ARRAY_ROWS_MAX).take_while(fits).count()
+    (1..=rows_max).take_while(fits).count()
 }
 
 /// Returns the ON CONFLICT clause, if the mode has one. See [`assignments`] for `optional`.
@@ -114,9 +121,14 @@ pub(super) fn on_conflict(work: &TableChanges, columns: &[usize], optional: &[us
 }
 
 /// Selects the positions of the keys that have a row in the table `t`.
-pub(super) fn probe(run: &Run<'_>) -> WriteStatement {
+pub(super) fn probes(run: &Run<'_>) -> Vec<WriteStatement> {
     let TableChanges { table, key, .. } = run.step.work;
-    let source = RowSource::new(table, run.rows, key);
+    run.rows.chunks(RowSource::rows_max(table, key)).map(|rows| probe(run, rows)).collect()
+}
+
+fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
+    let TableChanges { table, key, .. } = run.step.work;
+    let source = RowSource::new(table, rows, key);
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.numbered(),
@@ -125,7 +137,7 @@ pub(super) fn probe(run: &Run<'_>) -> WriteStatement {
         same_key(table, key, column_of(table, "k"))
     );
     let mut sources = Vec::new();
-    for (row, position) in run.rows.iter().zip(1..) {
+    for (row, position) in rows.iter().zip(1..) {
         sources.extend(row.sources.iter().map(|record| (position, (run.step.work_index, *record))));
     }
     WriteStatement::Probe { query: source.bound(sql), sources }
@@ -164,7 +176,7 @@ pub(super) fn is_assigned(table: &Table, key: &[usize], column: usize) -> bool {
 }
 
 /// Returns a function that qualifies the names of columns with `from`.
-fn column_of(table: &Table, from: &str) -> impl Fn(usize) -> String {
+pub(super) fn column_of(table: &Table, from: &str) -> impl Fn(usize) -> String {
     move |column| format!("{from}.{}", quote::identifier(&table.columns[column].name))
 }
 

@@ -2,7 +2,7 @@
 
 use oncesink_sql::plan::Mode;
 
-use super::{ARRAY_ROWS_MAX, RowSource, WriteStatement, append_cell, by_key, expression};
+use super::{RowSource, WriteStatement, append_cell, by_key, expression};
 use crate::catalog::Table;
 use crate::sink::Run;
 use crate::{parsing, quote};
@@ -44,7 +44,7 @@ pub(super) fn copy(run: &Run<'_>) -> WriteStatement {
 }
 
 /// Returns the statements that insert the rows, and handle conflicts as the mode says.
-pub(super) fn from_arrays(run: &Run<'_>) -> Vec<WriteStatement> {
+pub(super) fn from_parameters(run: &Run<'_>) -> Vec<WriteStatement> {
     let work = run.step.work;
     let stored = work.changes.merge().stored_columns(&run.columns);
     let into = into(&work.table, &stored);
@@ -54,7 +54,7 @@ pub(super) fn from_arrays(run: &Run<'_>) -> Vec<WriteStatement> {
         let select = expression::select(&work.table, work.changes.merge(), &run.columns, &source.from());
         WriteStatement::Bound(source.bound(format!("INSERT INTO {into} {select}{conflict}")))
     };
-    run.rows.chunks(ARRAY_ROWS_MAX).map(insert).collect()
+    run.rows.chunks(RowSource::rows_max(&work.table, &run.columns)).map(insert).collect()
 }
 
 /// Returns the target of an INSERT: the table, the columns and, if needed, `OVERRIDING SYSTEM VALUE`.

@@ -1,5 +1,5 @@
 //! Turns a run of rows into statements. Many plain inserts use binary COPY, and all other rows are passed as
-//! arrays. [`single_row`] has the statements for the steps of a block.
+//! parameters. [`single_row`] has the statements for the steps of a block.
 //!
 //! Invariants: SQL text contains only quoted table, column and type names, parameter numbers, OIDs and the
 //! expressions from the configuration and the catalog. Existing rows are updated in place and never deleted
@@ -9,6 +9,7 @@ mod array;
 mod by_key;
 mod expression;
 mod insert;
+mod lookup;
 pub(crate) mod single_row;
 
 pub(crate) use array::{RowSource, append_cell};
@@ -18,8 +19,8 @@ use oncesink_sql::plan::Mode;
 
 use crate::sink::{Run, Step};
 
-/// The maximum number of rows whose values are in the arrays of one statement.
-const ARRAY_ROWS_MAX: usize = 10_000;
+/// The maximum number of parameters in one statement. The protocol counts them in 16 bits.
+pub(crate) const PARAMETERS_MAX: usize = 32_000;
 
 /// One write operation on a table, ready to be sent.
 #[derive(Debug)]
@@ -28,6 +29,8 @@ pub(crate) enum WriteStatement {
     Copy { sql: String, bytes: Vec<u8> },
     /// A statement with parameters in binary form.
     Bound(BoundStatement),
+    /// An upsert that looks its rows up, which not every table supports.
+    WithLookup(BoundStatement),
     /// A query for the positions of the keys that have a row. `sources` has the records that need each position.
     Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)> },
     /// A query that only parses the values of a column.
@@ -54,38 +57,69 @@ pub(crate) enum StatementReuse {
 pub(crate) struct BinaryParameter {
     pub(crate) oid: u32,
     pub(crate) bytes: Vec<u8>,
+    pub(crate) is_null: bool,
 }
 
-/// Returns whether a step locks the rows that it looks up. `insert-ignore` lacks the privilege for that.
-pub(crate) fn locks_rows(step: &Step<'_>) -> bool {
-    use Operation::{Find, Lock, Update, UpdateOrInsert};
-    step.work.mode.folds() && matches!(step.operation, Lock | Find | Update | UpdateOrInsert)
+/// Returns whether the rows of a run may refer to each other. They may then be valid only in one statement,
+/// because the server checks foreign keys at its end.
+pub(crate) fn is_self_referential(run: &Run<'_>) -> bool {
+    let table = &*run.step.work.table;
+    run.rows.len() > 1 && table.behaviour.may_refer_to(table)
 }
 
 /// Returns the statements for a whole run, or `None` if it can only be written row by row.
 pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    let Step { work, operation, is_ordered, .. } = *run.step;
+    let Step { work, operation, .. } = *run.step;
     let table = &*work.table;
-    let fits_arrays =
-        run.columns.iter().all(|column| table.column_type(*column).is_some_and(|of| of.array_oid != 0));
-    // Rows that refer to each other may be valid only in one statement.
-    let needs_single_rows = is_ordered
-        && table.triggers.need_single_rows(work.mode == Mode::Upsert)
-        && !table.behaviour.may_refer_to(table);
+    let has_types = run.columns.iter().all(|column| table.column_type(*column).is_some());
+    let is_ordered = run.step.is_ordered && run.rows.len() > 1;
+    let needs_single_rows =
+        is_ordered && table.triggers.need_single_rows(work.mode == Mode::Upsert) && !is_self_referential(run);
+    let lacks_key_filter =
+        table.has_children && !RowSource::uses_arrays(table, &run.columns) && !table.lacks_plpgsql;
+
     match operation {
-        Operation::Truncate | Operation::UpdateOrInsert | Operation::Custom => None,
-        Operation::Insert
+        Operation::Truncate | Operation::Custom => None,
+        Operation::Insert | Operation::UpdateOrInsert
             if needs_single_rows || work.changes.merge().stored_columns(&run.columns).is_empty() =>
         {
             None
         }
         Operation::Insert if insert::is_worth_a_copy(run) => Some(vec![insert::copy(run)]),
-        _ if !fits_arrays => None,
-        Operation::Insert => Some(insert::from_arrays(run)),
-        Operation::Lock | Operation::Find => Some(vec![by_key::probe(run)]),
+        _ if !has_types => None,
+        Operation::Insert => inserts(run),
+        Operation::UpdateOrInsert => lookup::update_and_insert(run),
+        Operation::Lock | Operation::Find => Some(by_key::probes(run)),
+        Operation::Delete if is_self_referential(run) && !table.triggers.see_deleted_rows() => {
+            Some(by_key::deletes(run))
+        }
         // The planner chooses the order in which a join changes its rows.
-        Operation::Delete | Operation::Update if is_ordered => None,
+        Operation::Delete | Operation::Update if is_ordered || lacks_key_filter => None,
         Operation::Delete => Some(by_key::deletes(run)),
-        Operation::Update => Some([by_key::probe(run)].into_iter().chain(by_key::updates(run)).collect()),
+        Operation::Update => Some(by_key::probes(run).into_iter().chain(by_key::updates(run)).collect()),
     }
+}
+
+/// Returns statements with the effect of the server's own insert or upsert. An existing row draws no number from
+/// a sequence, unless the sequence is large and only single rows could avoid that.
+fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+    let work = run.step.work;
+    let table = &*work.table;
+    let sequences = lookup::sequences_to_spare(work, &work.changes.merge().stored_columns(&run.columns));
+    if sequences.is_empty() {
+        return Some(insert::from_parameters(run));
+    }
+
+    let may_update = table.behaviour.insert_triggers.is_none();
+    if let Some(statements) = lookup::with_stored_ids(run, &sequences) {
+        return Some(statements);
+    }
+    if may_update && let Some(statements) = lookup::update_and_insert(run) {
+        return Some(statements);
+    }
+
+    let single_rows_help = sequences
+        .iter()
+        .any(|sequence| sequence.can_run_out && (may_update || (sequence.may_copy && !table.lacks_plpgsql)));
+    (!single_rows_help).then(|| insert::from_parameters(run))
 }

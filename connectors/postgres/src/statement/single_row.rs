@@ -6,8 +6,9 @@
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
-use super::{by_key, insert};
+use super::{by_key, insert, lookup};
 use crate::catalog::Table;
+use crate::quote;
 use crate::sink::{Step, TableChanges};
 
 /// Returns the variable that holds the value of a column. A value of an unsupported type can only be NULL.
@@ -32,6 +33,7 @@ pub(crate) struct Shape {
     fixed: Vec<usize>,
     /// Whether an existing row is updated. A row that has only its key must not fire update triggers.
     updates: bool,
+    has_fallback: bool,
 }
 
 impl Shape {
@@ -54,7 +56,13 @@ impl Shape {
                 })
         };
         let fixed = columns.iter().copied().filter(|column| !may_be_optional(*column)).collect();
-        Self { operation, version: merge.version_among(columns), fixed, updates }
+        Self {
+            operation,
+            version: merge.version_among(columns),
+            fixed,
+            updates,
+            has_fallback: step.has_fallback,
+        }
     }
 }
 
@@ -62,6 +70,8 @@ impl Shape {
 #[derive(Debug)]
 pub(crate) struct RowCommands {
     pub(crate) first: String,
+    /// Whether the first command is a lookup that locks its row. `insert-ignore` lacks the privilege for that.
+    pub(crate) locks_row: bool,
     /// The command that follows if the first one has found a row.
     pub(crate) if_found: Option<String>,
     /// The command that follows if it has not.
@@ -71,57 +81,156 @@ pub(crate) struct RowCommands {
 /// The command with which a block reports that the row of its current step is missing.
 const REPORT_MISSING: &str = "oncesink_missing := array_append(oncesink_missing, oncesink_at)";
 
-/// Returns the commands for rows that have these columns, of which each may omit the `optional` ones.
-///
-/// A row is looked up before it is updated. An UPDATE alone would not find it if its version is newer, or if a
-/// trigger suppresses the change.
-pub(crate) fn commands(
-    work: &TableChanges,
-    shape: &Shape,
-    columns: &[usize],
-    optional: &[usize],
-) -> RowCommands {
-    let table = &*work.table;
-    let merge = work.changes.merge();
-    let name = table.sql();
-    let stored = merge.stored_columns(columns);
-    let new = |column| merge.value_sql(column, |column| value(table, column));
-    let same_key = by_key::same_key(table, &work.key, new);
-    let unless_older = by_key::unless_older(table, merge, columns, "AND", new);
-    let lookup = format!("PERFORM 1 FROM {name} AS t WHERE {same_key}");
-    let update = (shape.updates && shape.operation != Operation::Insert).then(|| {
-        let set = by_key::assignments(table, &work.key, merge, &stored, optional, new);
-        format!("UPDATE {name} AS t SET {} WHERE {same_key}{unless_older}", set.join(", "))
-    });
-    let report = Some(REPORT_MISSING.to_owned());
-    let (first, if_missing) = match (shape.operation, &table.statement) {
-        (_, Some(custom)) => (custom.sql.clone(), report.filter(|_| custom.needs_row)),
-        // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
-        (Operation::Truncate, _) => (format!("DELETE FROM {name}"), None),
-        (Operation::Delete, _) => (format!("DELETE FROM {name} AS t WHERE {same_key}{unless_older}"), None),
-        (Operation::Lock, _) => (lookup, None),
-        (Operation::Find | Operation::Update, _) => (lookup, report),
-        (Operation::UpdateOrInsert, _) => (lookup, Some(insert_row(work, &stored, optional))),
-        (Operation::Insert | Operation::Custom, _) => (insert_row(work, &stored, optional), None),
-    };
-    RowCommands { first, if_found: update, if_missing }
+/// Writes the commands for rows that have some columns, of which each may omit the `optional` ones.
+pub(crate) struct RowStatements<'s> {
+    /// One of the steps with this shape.
+    pub(crate) step: &'s Step<'s>,
+    pub(crate) shape: &'s Shape,
+    pub(crate) columns: &'s [usize],
+    pub(crate) optional: &'s [usize],
 }
 
-fn insert_row(work: &TableChanges, stored: &[usize], optional: &[usize]) -> String {
-    let table = &*work.table;
-    let conflict = by_key::on_conflict(work, stored, optional);
-    if stored.is_empty() {
-        return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
-    }
-    let inserted = |column: &usize| {
-        let new = work.changes.merge().value_sql(*column, |column| value(table, column));
-        match default(table, *column).filter(|_| optional.contains(column)) {
-            Some(default) => format!("CASE WHEN {} THEN {new} ELSE {default} END", is_present(*column)),
-            None => new,
+impl RowStatements<'_> {
+    /// Returns the commands of the step, followed by those of its fallback if it has one.
+    pub(crate) fn attempts(&self) -> Vec<RowCommands> {
+        let mut attempts = vec![self.commands()];
+        if self.shape.has_fallback {
+            let trial = if self.step.needs_trial() { self.trial() } else { String::new() };
+            attempts.push(self.look_up(self.update().map(|update| trial + &update), Some(self.insert(&[]))));
         }
-    };
-    let values: Vec<String> = stored.iter().map(inserted).collect();
-    format!("INSERT INTO {} VALUES ({}){conflict}", insert::into(table, stored), values.join(", "))
+        attempts
+    }
+
+    fn commands(&self) -> RowCommands {
+        let table = &*self.step.work.table;
+        let report = Some(REPORT_MISSING.to_owned());
+        match (self.shape.operation, &table.statement) {
+            (_, Some(custom)) if custom.needs_row => {
+                RowCommands { if_missing: report, ..only(custom.sql.clone()) }
+            }
+            (_, Some(custom)) => only(custom.sql.clone()),
+            // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
+            (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.sql())),
+            (Operation::Delete, _) => only(format!("DELETE {}{}", self.own_row(), self.unless_older())),
+            (Operation::Lock, _) => self.look_up(None, None),
+            (Operation::Find | Operation::Update, _) => self.look_up(self.update(), report),
+            (Operation::UpdateOrInsert, _) => self.look_up(self.update(), Some(self.insert(&[]))),
+            (Operation::Insert | Operation::Custom, _) => self.upsert(),
+        }
+    }
+
+    /// Has the effect of the server's own insert or upsert, but an existing row draws no number from a sequence.
+    fn upsert(&self) -> RowCommands {
+        let work = self.step.work;
+        let sequences = lookup::sequences_to_spare(work, &self.stored());
+        if !sequences.is_empty() && work.table.behaviour.insert_triggers.is_none() {
+            return self.look_up(self.update(), Some(self.insert(&[])));
+        }
+
+        let copied = sequences.iter().filter(|sequence| sequence.may_copy).map(|sequence| sequence.column);
+        match &Vec::from_iter(copied)[..] {
+            [] => only(self.insert(&[])),
+            copied => self.look_up(Some(self.insert(copied)), Some(self.insert(&[]))),
+        }
+    }
+
+    /// An UPDATE alone would not find a row if its version is newer, or if a trigger suppresses the change.
+    fn look_up(&self, if_found: Option<String>, if_missing: Option<String>) -> RowCommands {
+        let first = format!("PERFORM 1 {}", self.own_row());
+        RowCommands { first, locks_row: self.step.work.mode.folds(), if_found, if_missing }
+    }
+
+    fn update(&self) -> Option<String> {
+        let TableChanges { table, key, changes, .. } = self.step.work;
+        self.shape.updates.then(|| {
+            let new = |column| self.new_value(column);
+            let set = by_key::assignments(table, key, changes.merge(), &self.stored(), self.optional, new);
+            format!(
+                "UPDATE {} AS t SET {} WHERE {}{}",
+                table.sql(),
+                set.join(", "),
+                self.same_key(),
+                self.unless_older()
+            )
+        })
+    }
+
+    /// Returns an INSERT that proposes the stored values of the `copied` columns.
+    fn insert(&self, copied: &[usize]) -> String {
+        let work = self.step.work;
+        let table = &*work.table;
+        let stored = self.stored();
+        let conflict = by_key::on_conflict(work, &stored, self.optional);
+        if stored.is_empty() {
+            return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
+        }
+
+        let old = by_key::column_of(table, "t");
+        let mut values =
+            Vec::from_iter(stored.iter().map(|column| self.value_or(*column, default(table, *column))));
+        values.extend(copied.iter().map(|column| format!("(SELECT {} {})", old(*column), self.own_row())));
+        let into = insert::into(table, &[&stored[..], copied].concat());
+        format!("INSERT INTO {into} VALUES ({}){conflict}", values.join(", "))
+    }
+
+    /// Proposes the row with the stored values of the omitted columns, and undoes what the triggers have done.
+    fn trial(&self) -> String {
+        let work = self.step.work;
+        let table = &*work.table;
+        let stored = self.stored();
+        let mut copied = work.omitted_columns(&stored);
+        copied.retain(|column| table.copyable.contains(column));
+
+        let old = by_key::column_of(table, "t");
+        let mut values =
+            Vec::from_iter(stored.iter().map(|column| self.value_or(*column, Some(old(*column)))));
+        values.extend(copied.iter().map(|column| old(*column)));
+        format!(
+            "BEGIN INSERT INTO {} SELECT {} {}{} ON CONFLICT ({}) DO NOTHING; \
+             RAISE SQLSTATE 'OSINK'; EXCEPTION WHEN SQLSTATE 'OSINK' THEN END; ",
+            insert::into(table, &[stored, copied].concat()),
+            values.join(", "),
+            self.own_row(),
+            self.unless_older(),
+            quote::list(table.names(&work.key))
+        )
+    }
+
+    fn stored(&self) -> Vec<usize> {
+        self.step.work.changes.merge().stored_columns(self.columns).into_owned()
+    }
+
+    fn new_value(&self, column: usize) -> String {
+        self.step.work.changes.merge().value_sql(column, |column| value(&self.step.work.table, column))
+    }
+
+    /// Returns the new value of a column, or `other` for a row that omits it.
+    fn value_or(&self, column: usize, other: Option<String>) -> String {
+        let new = self.new_value(column);
+        match other {
+            Some(other) if self.optional.contains(&column) => {
+                format!("CASE WHEN {} THEN {new} ELSE {other} END", is_present(column))
+            }
+            _ => new,
+        }
+    }
+
+    fn same_key(&self) -> String {
+        by_key::same_key(&self.step.work.table, &self.step.work.key, |column| self.new_value(column))
+    }
+
+    fn own_row(&self) -> String {
+        format!("FROM {} AS t WHERE {}", self.step.work.table.sql(), self.same_key())
+    }
+
+    fn unless_older(&self) -> String {
+        let TableChanges { table, changes, .. } = self.step.work;
+        by_key::unless_older(table, changes.merge(), self.columns, "AND", |column| self.new_value(column))
+    }
+}
+
+fn only(command: String) -> RowCommands {
+    RowCommands { first: command, locks_row: false, if_found: None, if_missing: None }
 }
 
 /// Returns the default of a column, unless it is NULL like the variable of an omitted column. It is cast to

@@ -66,7 +66,7 @@ async fn exposed_tables(control: &mut ControlTransaction) -> Result<Option<Strin
     }))
 }
 
-/// This is only a warning, because a relay, a custom sink and uniform records do not need the language.
+/// This is only a warning, because most sinks can do without the language.
 async fn missing_language(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
     let (role, is_granted): (String, Option<bool>) =
         unnamed::query_as(LANGUAGE).fetch_one(control.sql()).await?;
@@ -76,8 +76,8 @@ async fn missing_language(control: &mut ControlTransaction) -> Result<Option<Str
         None => "CREATE EXTENSION plpgsql".to_owned(),
     };
     Ok(Some(format!(
-        "role {role} cannot use the language plpgsql. A table mapping needs it, for example for records with \
-         different fields, and its partition is then blocked. Run: {fix}"
+        "role {role} cannot use the language plpgsql. Without it, some tables are written much more slowly, and \
+         a truncate or the option sql blocks its partition. Run: {fix}"
     )))
 }
 

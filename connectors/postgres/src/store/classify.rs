@@ -47,6 +47,36 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
     })
 }
 
+/// An error that a block has caught. It arrives as a JSON array.
+#[derive(serde::Deserialize)]
+pub(crate) struct CaughtError {
+    state: String,
+    message: String,
+    is_raised: bool,
+    schema: Option<String>,
+    table: Option<String>,
+    column: Option<String>,
+    constraint: Option<String>,
+}
+
+impl CaughtError {
+    /// Returns the failure if it certainly makes a record bad.
+    pub(crate) fn rejection(&self) -> Option<Failure> {
+        let may_lack_partition = self.state == "23514" && self.constraint.is_none() && !self.is_raised;
+        let table = qualified(self.schema.as_deref(), self.table.as_deref());
+        let failure = classify(ServerError {
+            state: &self.state,
+            message: &self.message,
+            routine: self.is_raised.then_some(RAISE_ROUTINE),
+            constraint: self.constraint.as_deref(),
+            location: ErrorLocation { table, column: self.column.clone() },
+            context: ErrorContext::Nested,
+            session_alive: true,
+        });
+        (failure.is_rejection() && !may_lack_partition).then_some(failure)
+    }
+}
+
 fn classify(error: ServerError<'_>) -> Failure {
     let ServerError { state, location, .. } = error;
     // The author of a RAISE chooses its text, and often includes the row.

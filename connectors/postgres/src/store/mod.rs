@@ -54,6 +54,7 @@ mod advice;
 mod check;
 
 mod classify;
+pub(crate) use classify::CaughtError;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};

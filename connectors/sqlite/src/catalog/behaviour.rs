@@ -1,7 +1,7 @@
 //! Reads what a table can observe of the statements that write it.
 
 use oncesink_sql::internal::dialect::SQLITE;
-use oncesink_sql::internal::sink::TableBehaviour;
+use oncesink_sql::internal::sink::{BeforeTrigger, NewRowRules, TableBehaviour};
 
 use super::Table;
 use crate::store::Tx;
@@ -21,33 +21,53 @@ pub(super) async fn read(
     table: &Table,
     definition: &str,
 ) -> Result<TableBehaviour, sqlx::Error> {
+    let mut rules = new_row_rules(table, definition);
     let mut behaviour = TableBehaviour::default();
-    behaviour.checked_columns = SQLITE.columns_named_in(&SQLITE.row_expressions(definition), &table.columns);
+    behaviour.checked_columns = SQLITE.columns_named_in(&rules.checks.concat(), &table.columns);
     let is_unique = |column: &usize| {
         table.unique.iter().any(|index| index.columns.contains(&table.columns[*column].name))
     };
     behaviour.related_columns = (0..table.columns.len()).filter(is_unique).collect();
+
     let objects: Vec<(String, String)> =
         sqlx::query_as(OBJECTS).bind(&table.name).fetch_all(tx.sql()).await?;
     for (kind, sql) in objects {
         if kind == "trigger" {
             behaviour.has_triggers = true;
-            behaviour.judges_every_insert |= runs_before_insert(&sql);
+            rules.triggers.push(before_trigger(&sql));
         } else {
             behaviour.related_columns.extend(SQLITE.columns_named_in(&sql, &table.columns));
         }
     }
+    behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns);
+
     if !tx.is_replica() {
         behaviour.parents = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
     }
     Ok(behaviour)
 }
 
-/// A trigger runs before its event unless it says otherwise.
-fn runs_before_insert(trigger: &str) -> bool {
-    let tokens = SQLITE.tokens(trigger).filter(|token| !token.is_space_or_comment());
+fn new_row_rules(table: &Table, definition: &str) -> NewRowRules {
+    let columns = 0..table.columns.len();
+
+    let mut rules = NewRowRules::default();
+    rules.checks = SQLITE.row_expressions(definition);
+    rules.not_null = columns.clone().filter(|column| table.columns[*column].required).collect();
+    rules.with_default = columns.filter(|column| table.defaults[*column].is_some()).collect();
+    rules
+}
+
+/// A trigger runs before its event unless it says otherwise. Any other trigger gets no event.
+fn before_trigger(sql: &str) -> BeforeTrigger {
+    let tokens = SQLITE.tokens(sql).filter(|token| !token.is_space_or_comment());
     // The stored text begins with CREATE TRIGGER and the name.
-    let mut words =
-        tokens.skip(3).map(|token| token.text).filter(|word| !word.eq_ignore_ascii_case("BEFORE"));
-    words.next().is_some_and(|word| word.eq_ignore_ascii_case("INSERT"))
+    let mut words = tokens.skip(2).map(|token| token.text);
+
+    let mut trigger = BeforeTrigger::default();
+    trigger.name = words.next().unwrap_or_default().to_owned();
+    let event = words.find(|word| !word.eq_ignore_ascii_case("BEFORE")).unwrap_or_default();
+    trigger.on_insert = event.eq_ignore_ascii_case("INSERT");
+    trigger.on_update = event.eq_ignore_ascii_case("UPDATE");
+    trigger.body = Vec::from_iter(words).join(" ");
+    trigger
 }

@@ -361,6 +361,12 @@ impl Batch {
         self.suspected && self.parts.len() == 1
     }
 
+    /// Like [`Self::is_suspected`], but for any number of partitions.
+    #[doc(hidden)]
+    pub fn has_failed_before(&self) -> bool {
+        self.suspected
+    }
+
     /// Replaces the set of records that are left out as duplicates. If the set changes, the encoded form of
     /// the batch is discarded.
     pub(crate) fn leave_out(&mut self, duplicates: &BTreeMap<TopicPartition, Vec<i64>>) {

@@ -111,6 +111,18 @@ impl Failure {
         self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.record.clone()
     }
 
+    /// Returns whether the server has rejected a row for its data, so that no examination is needed.
+    #[doc(hidden)]
+    pub fn is_rejection(&self) -> bool {
+        self.class == crate::Class::BadRecord && self.session_alive && self.suspected_cause().is_none()
+    }
+
+    /// Returns what a record may have to do with this failure, if it came from writing records.
+    #[doc(hidden)]
+    pub fn suspected_cause(&self) -> Option<SuspectedCause> {
+        Some(self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.suspicion)
+    }
+
     /// Returns the suspicion and the error's code if a record may have caused this failure.
     pub(crate) fn suspicion(&self) -> Option<(SuspectedCause, &str)> {
         let mark = self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?;

@@ -81,6 +81,8 @@ pub struct Changes {
     pub(crate) stage: usize,
     /// Whether these changes are the first of their keys in the stage.
     pub(crate) is_first_pass: bool,
+    /// The record that makes these changes, if the batch was encoded record by record.
+    pub(crate) record: Option<RecordPosition>,
 }
 
 /// The rows of a group that are to be written.
@@ -130,6 +132,7 @@ impl Changes {
             is_statement: false,
             stage: 0,
             is_first_pass: true,
+            record: None,
         }
     }
 

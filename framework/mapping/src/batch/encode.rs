@@ -119,7 +119,22 @@ impl<T: Table> TopicMappings<T> {
     /// # Errors
     /// Returns the same errors as [`TopicMappings::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
-        let mut stages = StageBuilder::new(self.targets.len(), batch, same);
+        self.encode_stages(batch, StageBuilder::new(self.targets.len(), batch, same))
+    }
+
+    /// Encodes each record of a batch as changes of its own.
+    pub(crate) fn encode_by_record(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+        let same = EqualKeys::default();
+        let mut stages = StageBuilder::new(self.targets.len(), batch, &same);
+        stages.is_by_record = true;
+        self.encode_stages(batch, stages)
+    }
+
+    fn encode_stages<'m>(
+        &'m self,
+        batch: &Batch,
+        mut stages: StageBuilder<'m, T>,
+    ) -> Result<EncodedBatch, SinkError> {
         stages.deletes_may_fail = self.deletes_may_fail;
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);

@@ -188,6 +188,12 @@ impl KeyFolder {
                     (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
                     _ => return FoldOutcome::NeedsNextPass,
                 };
+                // As a part of an update, the upsert would bypass the insert triggers.
+                if (earlier_op, op) == (MissingRowAction::Update, MissingRowAction::Upsert)
+                    && mapping.table.behaviour().insert_triggers.is_some()
+                {
+                    return FoldOutcome::NeedsNextPass;
+                }
                 let affects_other_keys = entry.rules.order != WriteOrder::ByKey
                     && net.changes_related_columns(entry.rules, row, op, groups);
                 if !is_older && !net.is_directly_before(entry) {

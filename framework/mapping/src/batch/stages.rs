@@ -107,6 +107,8 @@ pub(crate) struct StageBuilder<'m, T> {
     place: BatchPlace,
     /// Whether an update of a deleted row is left for the database to reject.
     pub(crate) deletes_may_fail: bool,
+    /// Whether each record has stages of its own, so that records are neither merged nor reordered.
+    pub(crate) is_by_record: bool,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m TopicRoutes<T>>,
     done: Vec<(usize, Changes)>,
@@ -134,6 +136,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             used: Vec::new(),
             place: BatchPlace::default(),
             deletes_may_fail: false,
+            is_by_record: false,
             ordered: None,
             done: Vec::new(),
             same,
@@ -171,6 +174,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         while !arena.is_full() {
             let Some(record) = part.next() else { return false };
             let from = RecordPosition { part: index, offset: record.offset() };
+            let earlier_changes = self.done.len();
             let mut steps = 0;
             let mut current_value = None;
             let outcome = records.read(&record, |step, row| {
@@ -194,6 +198,11 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     self.has_partial_record |= steps > 0;
                     self.bad.push(*bad);
                 }
+            }
+
+            if self.is_by_record {
+                self.end_stage();
+                self.done[earlier_changes..].iter_mut().for_each(|(_, changes)| changes.record = Some(from));
             }
         }
         true

@@ -12,7 +12,7 @@ use crate::table::object::{SqlCommand, TableObject};
 impl<T: Table> Mapping<T> {
     pub(crate) fn obstacles(&self) -> impl Iterator<Item = TableWarning> {
         let warning = |message| TableWarning::new(&self.table.display(), message, false);
-        self.table.objects().iter().filter_map(move |object| match object {
+        let objects = self.table.objects().iter().filter_map(move |object| match object {
             TableObject::MissingPolicy { command, role, fix } if self.runs(*command) => {
                 let effect = match command {
                     SqlCommand::Select => "cannot find any row",
@@ -31,15 +31,47 @@ impl<T: Table> Mapping<T> {
                 "the type of column {column} is in a schema that the role may not use, so a record with a value \
                  for it blocks its partition. Run: {fix}"
             ))),
-            // A copy has its own warning for every trigger.
-            TableObject::InsertOnlyTrigger { name } if self.mode == Mode::Upsert && !self.section.is_copy() => {
+            TableObject::WastedSequence { column, fix }
+                if matches!(self.mode, Mode::Upsert | Mode::InsertIgnore) && !self.key.is_empty() =>
+            {
                 Some(warning(format!(
-                    "the BEFORE INSERT trigger {name} does not run when an upsert updates an existing row. If it \
-                     validates or changes the values of records, add a BEFORE UPDATE trigger that does the same"
+                    "a record whose row exists uses up a number of the sequence of column {column}, which can run \
+                     out. Run: {fix}"
                 )))
             }
             _ => None,
-        })
+        });
+        objects.chain(self.bypassed_triggers().into_iter().map(warning))
+    }
+
+    /// Returns a message for each trigger that some upserts do not fire.
+    fn bypassed_triggers(&self) -> Vec<String> {
+        let behaviour = self.table.behaviour();
+        let Some(triggers) = &behaviour.insert_triggers else { return Vec::new() };
+        // A copy has its own warning for every trigger.
+        if self.mode != Mode::Upsert || self.section.is_copy() {
+            return Vec::new();
+        }
+
+        let name = |column: &usize| self.table.columns()[*column].name.as_str();
+        let omitted = triggers.needed_columns.iter().filter(|column| !self.key.contains(column));
+        let added = self.merge.sums.iter().filter(|column| behaviour.checked_columns.contains(column));
+        let cases =
+            [("omits", Vec::from_iter(omitted.map(name))), ("adds to", Vec::from_iter(added.map(name)))];
+        let cases = cases.iter().filter(|(_, columns)| !columns.is_empty());
+        let cases = Vec::from_iter(cases.map(|(verb, columns)| format!("{verb} {}", columns.join(" or "))));
+        if cases.is_empty() {
+            return Vec::new();
+        }
+
+        let message = |trigger| {
+            format!(
+                "the BEFORE INSERT trigger {trigger} does not run if the row exists and the record {}. If the \
+                 trigger validates or changes values, make it run before UPDATE too",
+                cases.join(", or ")
+            )
+        };
+        triggers.insert_only.iter().map(message).collect()
     }
 
     /// Returns whether the policies for a command apply to the statements of this mapping.

@@ -125,7 +125,7 @@ fn describe<T: Table>(
              written for the copy. Run: {fix}"
         ),
         // These are not specific to a copy. See `Mapping::obstacles`.
-        TableObject::InsertOnlyTrigger { .. }
+        TableObject::WastedSequence { .. }
         | TableObject::MissingPolicy { .. }
         | TableObject::UnusableType { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(

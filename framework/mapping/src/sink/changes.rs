@@ -5,9 +5,9 @@ use std::sync::Arc;
 use oncesink_engine::{Batch, SinkError, Written};
 
 use crate::batch::changes::{Changes, RecordPosition};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::batch::equal_keys::EqualKeys;
-use crate::table::column::Table;
+use crate::table::column::{AcceptedValueKind, Table};
 use crate::table::mode::Mode;
 
 /// The changes of a batch, grouped by table. [`BatchChanges::steps`] puts them in order.
@@ -17,8 +17,6 @@ pub struct BatchChanges<T> {
     pub work: Vec<TableChanges<T>>,
     /// The counts of what happened to the records.
     pub written: Written,
-    /// Whether the batch is a single record that becomes a bad record if the server rejects it.
-    pub is_last_attempt: bool,
 }
 
 /// The changes that a batch makes to one table.
@@ -47,14 +45,16 @@ impl<T: Table> BatchChanges<T> {
     /// # Errors
     /// Returns all bad records of the batch.
     pub fn new(mappings: &TopicMappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
-        let encoded = mappings.encode_same(batch, same)?;
+        Ok(Self::from_encoded(mappings, mappings.encode_same(batch, same)?))
+    }
+
+    pub(super) fn from_encoded(mappings: &TopicMappings<T>, encoded: EncodedBatch) -> Self {
         let work = encoded.targets.into_iter().map(|(index, changes)| {
             let target = &mappings.targets()[index];
             let table = Arc::clone(&target.table);
             TableChanges { table, mode: target.mode, key: target.key.clone(), changes, target: index }
         });
-        let is_last_attempt = batch.is_suspected() && batch.len() == 1;
-        Ok(Self { work: work.collect(), written: encoded.written, is_last_attempt })
+        Self { work: work.collect(), written: encoded.written }
     }
 
     /// Returns changes that only insert rows into one table.
@@ -67,6 +67,31 @@ impl<T: Table> BatchChanges<T> {
             changes,
             target: 0,
         };
-        Self { work: vec![work], written: Written::default(), is_last_attempt: false }
+        Self { work: vec![work], written: Written::default() }
+    }
+}
+
+impl<T: Table> TableChanges<T> {
+    /// Returns whether an insert expects that a row with its key may exist.
+    pub fn may_meet_own_row(&self) -> bool {
+        matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
+            && !self.key.is_empty()
+            && !self.changes.is_statement
+    }
+
+    /// Returns whether a row can be ignored as a duplicate or as outdated.
+    pub(super) fn may_ignore_rows(&self) -> bool {
+        self.mode == Mode::InsertIgnore || self.changes.merge.version.is_some()
+    }
+
+    /// Returns the columns besides `stored` that an insert could set.
+    pub fn omitted_columns(&self, stored: &[usize]) -> Vec<usize> {
+        let columns = self.table.columns();
+        let is_omitted = |column: &usize| {
+            columns[*column].takes != AcceptedValueKind::Generated
+                && !self.changes.merge.is_parameter(*column)
+                && !stored.contains(column)
+        };
+        (0..columns.len()).filter(is_omitted).collect()
     }
 }

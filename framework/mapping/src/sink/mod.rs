@@ -12,6 +12,7 @@ mod missing_rows;
 mod open;
 mod outcome;
 mod runs;
+mod search;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -30,6 +31,7 @@ pub use self::changes::{BatchChanges, TableChanges};
 pub use self::database::{Database, StoredOffsetRow};
 pub use self::outcome::{BatchSummary, MissingRow};
 pub use self::runs::Run;
+pub use self::search::{Findings, Search};
 pub use self::steps::{Operation, Step, StepRow};
 use crate::batch::encode::TopicMappings;
 use crate::config::TableSinkConfig;
@@ -38,6 +40,7 @@ use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 use crate::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
+pub use crate::table::insert_triggers::{BeforeTrigger, InsertTriggers, NewRowRules};
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
 /// either a [`Config`], which programs build, or

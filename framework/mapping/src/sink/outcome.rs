@@ -1,11 +1,11 @@
 //! Turns what a connector has observed while it ran the steps into the result of the batch.
 //!
 //! Invariant: a record is reported only if its row would also be missing without the other bad records of the
-//! batch. Connectors never search for a record. An error that names none makes the engine split the batch.
+//! batch. An error that names no record leads to a [search](super::Search), or the engine splits the batch.
 
 use std::sync::Arc;
 
-use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
+use oncesink_engine::{BadRecord, Batch, Class, Failure, SinkError, Written};
 
 use super::changes::BatchChanges;
 use crate::batch::changes::RecordPosition;
@@ -24,6 +24,9 @@ pub struct BatchSummary<T> {
     /// Whether a record can remove a row with one step, and then turn out to be bad in another.
     bad_record_may_remove_rows: bool,
     written: Written,
+    /// The number of rows and keys that remain after merging.
+    pub(super) rows: usize,
+    pub(super) has_multi_step_record: bool,
 }
 
 impl<T: Table> BatchChanges<T> {
@@ -35,7 +38,14 @@ impl<T: Table> BatchChanges<T> {
         let bad_record_may_remove_rows = self.work.iter().any(|work| {
             work.changes.has_multi_step_record && (work.changes.is_statement || work.changes.has_deletes())
         });
-        BatchSummary { work: work.collect(), bad_record_may_remove_rows, written: self.written.clone() }
+
+        BatchSummary {
+            work: work.collect(),
+            bad_record_may_remove_rows,
+            written: self.written.clone(),
+            rows: self.work.iter().map(|work| work.changes.order.len()).sum(),
+            has_multi_step_record: self.work.iter().any(|work| work.changes.has_multi_step_record),
+        }
     }
 }
 
@@ -57,23 +67,32 @@ impl<T: Table> BatchSummary<T> {
                 let failure = Failure::new(Class::BadRecord, "a record updates a row that does not exist");
                 Err(Failure { session_alive: true, ..failure }.into())
             }
-            _ => Err(self.bad_records(batch, missing)),
+            _ => Err(SinkError::Bad(self.bad_records(batch, self.certain(missing)))),
         }
     }
 
-    fn bad_records(&self, batch: &Batch, missing: &[MissingRow]) -> SinkError {
+    /// Returns the rows up to those of the first upserts. An upsert that was merged into the update of a missing
+    /// row has not created that row for later steps.
+    fn certain<'m>(&self, missing: &'m [MissingRow]) -> &'m [MissingRow] {
+        let mut end = 0;
+        for of_work in missing.chunk_by(|one, next| one.0 == next.0) {
+            end += of_work.len();
+            if self.work[of_work[0].0].0 == Mode::Upsert {
+                break;
+            }
+        }
+        &missing[..end]
+    }
+
+    pub(super) fn bad_records(&self, batch: &Batch, missing: &[MissingRow]) -> Vec<BadRecord> {
         let mut by_table: Vec<(Option<String>, Vec<&RecordPosition>)> = Vec::new();
         for of_work in missing.chunk_by(|one, next| one.0 == next.0) {
-            let (mode, table) = &self.work[of_work[0].0];
+            let (_, table) = &self.work[of_work[0].0];
             let name = table.as_ref().map(|table| table.display());
             let records = of_work.iter().map(|(_, record)| record);
             match by_table.iter_mut().find(|(known, _)| *known == name) {
                 Some((_, known)) => known.extend(records),
                 None => by_table.push((name, records.collect())),
-            }
-            // An upsert that was merged into one of these updates has not created its row for later steps.
-            if *mode == Mode::Upsert {
-                break;
             }
         }
         let mut bad = Vec::new();
@@ -84,6 +103,6 @@ impl<T: Table> BatchSummary<T> {
                 bad.extend(unmatched);
             }
         }
-        SinkError::Bad(bad)
+        bad
     }
 }

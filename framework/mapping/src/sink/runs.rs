@@ -14,6 +14,13 @@ pub struct Run<'s, T> {
     pub columns: Vec<usize>,
 }
 
+impl<T> Run<'_, T> {
+    /// Returns a run with one of the rows.
+    pub fn only(&self, nth: usize) -> Self {
+        Self { step: self.step, rows: &self.rows[nth..=nth], columns: self.columns.clone() }
+    }
+}
+
 impl<T: Table> TableChanges<T> {
     /// Returns the columns of the table that any of the rows sets, in ascending order.
     pub fn all_columns(&self, rows: &[StepRow<'_>]) -> Vec<usize> {

@@ -1,7 +1,7 @@
 //! Turns the changes of a batch into the one ordered list of steps that every SQL connector writes.
 //!
-//! Invariants: a connector runs the steps in order, and decides only how to send them. An upsert is judged by
-//! the row that results, so the server's own upsert is used only where the row that it proposes cannot matter.
+//! Invariants: a connector runs the steps in order, and decides only how to send them. A complete record has the
+//! effect of the server's own upsert. A partial one is judged by the row that results, so its row is looked up.
 
 use std::borrow::Cow;
 
@@ -62,6 +62,8 @@ pub struct Step<'p, T> {
     pub rows: Vec<StepRow<'p>>,
     /// Whether the rows must take effect one after another. If not, they are sorted by key.
     pub is_ordered: bool,
+    /// Whether the step is repeated as `UpdateOrInsert` if the server rejects it. See [`Search`](super::Search).
+    pub has_fallback: bool,
 }
 
 /// An encoded row or key.
@@ -72,6 +74,15 @@ pub struct StepRow<'p> {
     pub index: usize,
     /// The records that are bad if the row does not exist.
     pub sources: &'p [RecordPosition],
+}
+
+impl<T: Table> Step<'_, T> {
+    /// Returns whether the fallback begins with a trial. See [`Search`](super::Search).
+    pub fn needs_trial(&self) -> bool {
+        self.has_fallback
+            && self.work.mode == Mode::Upsert
+            && self.work.table.behaviour().insert_triggers.is_some()
+    }
 }
 
 impl<'p> StepRow<'p> {
@@ -134,7 +145,7 @@ impl<T: Table> BatchChanges<T> {
                 && work.changes.truncate.is_none()
             {
                 let rows = work.changes.order.iter().map(|row| step_row(work, row));
-                self.append(&mut steps, work_index, self.write_operation(work), rows);
+                self.append(&mut steps, work_index, write_operation(work), rows);
                 work_index += 1;
                 continue;
             }
@@ -169,7 +180,7 @@ impl<T: Table> BatchChanges<T> {
     fn collect_rows<'p>(&'p self, work_index: usize, rows: &mut Vec<PendingRow<'p>>) {
         let work = &self.work[work_index];
         let changes = &work.changes;
-        let write = self.write_operation(work);
+        let writes = write_operations(work);
         let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
         let pending = |operation: Operation, place, row| {
             let place =
@@ -189,27 +200,10 @@ impl<T: Table> BatchChanges<T> {
                 RowSet::ChangedBeforeDeletes => Operation::Find,
                 RowSet::Deletes => Operation::Delete,
                 RowSet::Updates => Operation::Update,
-                RowSet::Groups => write,
+                RowSet::Groups => writes[row.group],
             };
             pending(operation, row.place, step_row(work, row))
         }));
-    }
-
-    /// Returns the operation for the rows of [`Changes::groups`](crate::batch::changes::Changes::groups).
-    fn write_operation(&self, work: &TableChanges<T>) -> Operation {
-        // A proposed row can also fail for a reason that the catalog does not show, or through a value that
-        // an existing row would ignore. The attempt that makes a record bad must not depend on that.
-        let is_last_attempt = self.is_last_attempt && work.changes.order.len() == 1;
-        match work.mode {
-            _ if work.changes.is_statement => Operation::Custom,
-            Mode::Update => Operation::Update,
-            Mode::Upsert | Mode::InsertIgnore
-                if !work.key.is_empty() && (is_last_attempt || proposed_rows_matter(work)) =>
-            {
-                Operation::UpdateOrInsert
-            }
-            _ => Operation::Insert,
-        }
     }
 
     /// Appends a step, or extends the last one if every server applies such rows strictly one after another.
@@ -230,13 +224,21 @@ impl<T: Table> BatchChanges<T> {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
+                && last.work.changes.record == work.changes.record
                 && last.work.target == work.target
                 && last.work.changes.merge.version == work.changes.merge.version
         };
         match steps.last_mut().filter(continues) {
             _ if rows.len() == 0 => {}
             Some(last) => last.rows.extend(rows),
-            None => steps.push(Step { work, work_index, operation, rows: rows.collect(), is_ordered }),
+            None => steps.push(Step {
+                work,
+                work_index,
+                operation,
+                rows: rows.collect(),
+                is_ordered,
+                has_fallback: false,
+            }),
         }
     }
 }
@@ -263,25 +265,53 @@ fn lock_step<T: Table>(work: &TableChanges<T>, work_index: usize) -> Option<Step
         && !changes.order.is_sorted_by_key(|row| row.place);
     is_needed.then(|| {
         let rows = changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(work, row) }).collect();
-        Step { work, work_index, operation: Operation::Lock, rows, is_ordered: false }
+        Step { work, work_index, operation: Operation::Lock, rows, is_ordered: false, has_fallback: false }
     })
 }
 
-/// Returns whether the table can tell the server's own upsert from an update of the existing row.
-fn proposed_rows_matter<T: Table>(work: &TableChanges<T>) -> bool {
+/// Returns the operation that writes a complete row.
+fn write_operation<T>(work: &TableChanges<T>) -> Operation {
+    match work.mode {
+        _ if work.changes.is_statement => Operation::Custom,
+        Mode::Update => Operation::Update,
+        _ => Operation::Insert,
+    }
+}
+
+/// Returns the operation that writes the rows of each group.
+fn write_operations<T: Table>(work: &TableChanges<T>) -> Vec<Operation> {
+    let groups = work.changes.groups.groups();
+    if !work.may_meet_own_row() {
+        return vec![write_operation(work); groups.len()];
+    }
+
+    let operation = |looks_up| if looks_up { Operation::UpdateOrInsert } else { Operation::Insert };
     let behaviour = work.table.behaviour();
-    let merge = &work.changes.merge;
-    let may_differ = |column: &usize| {
-        merge.sums.contains(column)
-            || work.changes.groups().any(|rows| !merge.stored_columns(&rows.group.columns).contains(column))
+    if let Some(triggers) = &behaviour.insert_triggers {
+        return groups
+            .iter()
+            .map(|group| operation(is_partial(work, group, &triggers.needed_columns)))
+            .collect();
+    }
+
+    // Without such triggers, a lookup does not change the result of a complete row, so all rows share a step.
+    let needs_lookup = |group: &RowGroup| {
+        let may_leave_row_alone = work.may_ignore_rows() || group.columns.len() == work.key.len();
+        (behaviour.conflicts_fire_triggers && may_leave_row_alone)
+            || is_partial(work, group, &behaviour.checked_columns)
     };
-    let is_stored = |column: &&usize| work.table.columns()[**column].takes != AcceptedValueKind::Generated;
-    let may_leave_row_alone = work.mode == Mode::InsertIgnore
-        || merge.version.is_some()
-        || work.changes.groups().any(|rows| rows.group.columns.len() == work.key.len());
-    behaviour.judges_every_insert
-        || (behaviour.conflicts_fire_triggers && may_leave_row_alone)
-        || behaviour.checked_columns.iter().filter(is_stored).any(may_differ)
+    vec![operation(work.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]
+}
+
+/// Returns whether the rows of a group omit one of the `needed` columns, or add to a checked one.
+fn is_partial<T: Table>(work: &TableChanges<T>, group: &RowGroup, needed: &[usize]) -> bool {
+    let merge = &work.changes.merge;
+    let stored = merge.stored_columns(&group.columns);
+    let is_omitted = |column: &usize| {
+        work.table.columns()[*column].takes != AcceptedValueKind::Generated && !stored.contains(column)
+    };
+    needed.iter().any(is_omitted)
+        || merge.sums.iter().any(|column| work.table.behaviour().checked_columns.contains(column))
 }
 
 #[inline]

@@ -1,6 +1,7 @@
 //! What a table can observe of the statements that write it, apart from the rows that they leave.
 
 use super::column::{Column, Table};
+use super::insert_triggers::InsertTriggers;
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;
 
@@ -16,12 +17,12 @@ pub struct TableBehaviour {
     /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
     /// table itself, or they hold generated IDs.
     pub related_columns: Vec<usize>,
-    /// Whether a trigger or a policy sees every row that an upsert proposes, even if its key exists.
-    pub judges_every_insert: bool,
+    /// Set if a BEFORE INSERT trigger may see every row that an upsert proposes, even if its key exists.
+    pub insert_triggers: Option<InsertTriggers>,
     /// Whether the server's upsert fires update triggers even for a row that it leaves alone.
     pub conflicts_fire_triggers: bool,
     /// The columns that the server evaluates in a proposed row before it looks for an existing one, as a check
-    /// constraint does.
+    /// constraint or a policy does.
     pub checked_columns: Vec<usize>,
 }
 
@@ -29,7 +30,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     has_triggers: false,
     parents: Vec::new(),
     related_columns: Vec::new(),
-    judges_every_insert: false,
+    insert_triggers: None,
     conflicts_fire_triggers: false,
     checked_columns: Vec::new(),
 };
@@ -57,15 +58,20 @@ impl SqlDialect {
     }
 
     /// Returns the expressions of the check constraints and generated columns in a CREATE TABLE statement.
-    pub fn row_expressions(&self, definition: &str) -> String {
-        let mut expressions = String::new();
+    pub fn row_expressions(&self, definition: &str) -> Vec<String> {
+        let mut expressions = Vec::new();
+        let mut current = String::new();
         let mut follows_keyword = false;
         let mut depth = 0;
         for token in self.tokens(definition).filter(|token| !token.is_space_or_comment()) {
             match token.text {
                 "(" if follows_keyword || depth > 0 => depth += 1,
-                ")" if depth > 0 => depth -= 1,
-                text if depth > 0 => expressions.extend([text, " "]),
+                ")" if depth == 1 => {
+                    depth = 0;
+                    expressions.push(std::mem::take(&mut current));
+                }
+                ")" if depth > 1 => depth -= 1,
+                text if depth > 0 => current.extend([text, " "]),
                 _ => {}
             }
             follows_keyword = ["CHECK", "AS"].iter().any(|keyword| token.text.eq_ignore_ascii_case(keyword));

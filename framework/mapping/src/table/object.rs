@@ -16,8 +16,8 @@ pub enum TableObject {
     Trigger { name: String },
     /// A trigger that fires even in replica mode.
     PersistentTrigger { name: String, fix: String },
-    /// A BEFORE INSERT row trigger of a table that has no BEFORE UPDATE row trigger.
-    InsertOnlyTrigger { name: String },
+    /// For lack of a privilege, the upsert of an existing row draws a number from a small sequence.
+    WastedSequence { column: String, fix: String },
     /// Row-level security applies to the role, and no policy allows it this command.
     MissingPolicy { command: SqlCommand, role: String, fix: String },
     /// The role may not use the schema of a column's type, which our statements name.

@@ -177,6 +177,20 @@ impl Topic {
         let insert = format!(
             "INSERT INTO {audit} (table_nr, operation, {names}) VALUES ({table}, '{event}', {values})"
         );
+
+        // The server's upsert also proposes the rows that exist, which are not changes.
+        let Table { name, key, features, .. } = &self.tables[table];
+        if event == "INSERT" && features.audit == Some(Timing::Before) && !key.is_empty() {
+            let same = Vec::from_iter(key.iter().map(|column| format!("s.{column} = NEW.{column}")));
+            let is_new = format!("NOT EXISTS (SELECT 1 FROM {name} s WHERE {})", same.join(" AND "));
+            return match database {
+                Target::Sqlite => format!(
+                    "INSERT INTO {audit} (table_nr, operation, {names}) SELECT {table}, '{event}', {values} WHERE {is_new}"
+                ),
+                _ => format!("IF {is_new} THEN {insert}; END IF"),
+            };
+        }
+
         if database == Target::Mysql
             && event == "UPDATE"
             && self.tables[table].features.tolerates_idle_updates
@@ -188,7 +202,14 @@ impl Topic {
     }
 }
 
-fn trigger(database: Target, table: &str, purpose: &str, timing: Timing, event: &str, body: &str) -> String {
+pub(super) fn trigger(
+    database: Target,
+    table: &str,
+    purpose: &str,
+    timing: Timing,
+    event: &str,
+    body: &str,
+) -> String {
     let name = format!("{table}_{purpose}_{}", event.to_lowercase());
     let timing = if timing == Timing::Before { "BEFORE" } else { "AFTER" };
     let head = format!("CREATE TRIGGER {name} {timing} {event} ON {table} FOR EACH ROW");

@@ -12,12 +12,7 @@ const fn row(postgres: Support, mysql: Support, sqlite: Support) -> CapabilityRo
 /// Returns which databases support a write mode.
 pub const fn mode(mode: Mode) -> CapabilityRow {
     match mode {
-        Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
-        Mode::Upsert => row(
-            Yes,
-            With("Without the TRIGGER privilege, BEFORE INSERT triggers can also fire for rows that exist"),
-            Yes,
-        ),
+        Mode::Insert | Mode::Upsert | Mode::Update => row(Yes, Yes, Yes),
         Mode::InsertIgnore => row(
             Yes,
             With(

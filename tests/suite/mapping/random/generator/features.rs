@@ -40,6 +40,8 @@ pub(super) fn add(dice: &mut Dice, topic: &mut Topic, partitions: i32, hides_tri
             rules: rules.into_iter().filter(|_| dice.chance(20)).collect(),
         };
         if table.features.has_before_trigger() {
+            // A complete record is written with the server's own upsert, for the sake of that trigger.
+            table.features.tolerates_idle_updates = true;
             // The databases differ in when they check NOT NULL in such a table, so a rule stands in for it.
             for column in &mut table.columns {
                 column.is_not_null = table.key.contains(&column.name);

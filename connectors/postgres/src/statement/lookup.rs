@@ -1,0 +1,128 @@
+//! Builds the upserts of a whole run that look each row up first.
+//!
+//! Invariant: the lookup and the write are one statement, and an upsert locks the rows that it finds. A row that
+//! another transaction inserts or deletes meanwhile is therefore still written.
+
+use oncesink_sql::plan::{AcceptedValueKind, Mode, Table as _};
+
+use super::by_key::{self, column_of};
+use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, insert};
+use crate::catalog::SequenceColumn;
+use crate::sink::{Run, TableChanges};
+
+/// The maximum number of rows in one statement. Each statement is planned for the current size of the table,
+/// because the plan for a small table scans it for every row.
+const ROWS_MAX: usize = 5000;
+
+/// Returns the sequences from which an existing row should not draw, if rows with these columns are written.
+/// Gaps in a large sequence are cheaper than a scan.
+pub(super) fn sequences_to_spare<'w>(work: &'w TableChanges, stored: &[usize]) -> Vec<&'w SequenceColumn> {
+    let is_spared = |sequence: &&SequenceColumn| {
+        work.may_meet_own_row()
+            && !stored.contains(&sequence.column)
+            && (sequence.can_run_out || !work.table.scans_for(&work.key))
+    };
+    work.table.sequences.iter().filter(is_spared).collect()
+}
+
+/// Returns the server's own upsert, in which an existing row proposes its stored IDs. Unlike an update and an
+/// insert, it keeps the order of the rows and fires the insert triggers. Returns `None` if a privilege is missing.
+pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> Option<Vec<WriteStatement>> {
+    let work = run.step.work;
+    let table = &*work.table;
+    let stored = work.changes.merge().stored_columns(&run.columns);
+
+    let mut columns = stored.to_vec();
+    let mut values = new_values(work, &stored);
+    for sequence in sequences {
+        let (Some(oid), true) = (sequence.callable, sequence.may_copy) else { return None };
+        let stored_id = select_stored(work, &column_of(table, "t")(sequence.column));
+        columns.push(sequence.column);
+        values += &format!(", COALESCE({stored_id}, pg_catalog.nextval('{}'::pg_catalog.regclass))", oid.0);
+    }
+
+    let into = insert::into(table, &columns);
+    let conflict = by_key::on_conflict(work, &stored, &[]);
+    statements(run, |source| format!("INSERT INTO {into} SELECT {values} FROM {source}{conflict}"))
+}
+
+/// Returns an update of the rows that exist and an insert of the others. The inserts keep their order, but the
+/// updates do not. Returns `None` if the table could notice that.
+pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+    const ROWS: &str = "\"oncesink rows\"";
+    const EXISTS: &str = "\"oncesink exists\"";
+    let work @ TableChanges { table, key, changes, .. } = run.step.work;
+    let merge = changes.merge();
+    let stored = merge.stored_columns(&run.columns);
+
+    let set = by_key::assignments(table, key, merge, &stored, &[], |column| {
+        expression::value(table, merge, column)
+    });
+    let mut update = String::new();
+    if work.mode == Mode::Upsert && !set.is_empty() {
+        if run.rows.len() > 1 && order_of_updates_matters(run, &stored) {
+            return None;
+        }
+        update = format!(
+            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {}{})",
+            table.sql(),
+            set.join(", "),
+            by_key::same_key(table, key, column_of(table, "k")),
+            by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k"))
+        );
+    }
+
+    let insert = format!(
+        "INSERT INTO {} SELECT {} FROM {ROWS} AS k WHERE NOT k.{EXISTS}{}",
+        insert::into(table, &stored),
+        new_values(work, &stored),
+        by_key::on_conflict(work, &stored, &[])
+    );
+    let found = select_stored(work, "1");
+    statements(run, |source| {
+        format!(
+            "WITH {ROWS} AS MATERIALIZED (SELECT k.*, EXISTS {found} AS {EXISTS} FROM {source}){update} {insert}"
+        )
+    })
+}
+
+fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
+    let TableChanges { table, key, .. } = run.step.work;
+    let may_change = |column: &usize| {
+        !key.contains(column)
+            && (stored.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
+    };
+    let is_observed = table.behaviour.has_triggers || table.behaviour.related_columns.iter().any(may_change);
+    let may_repeat_key = !key.iter().all(|column| table.knows_equal_keys(*column));
+    is_observed || may_repeat_key
+}
+
+fn new_values(work: &TableChanges, stored: &[usize]) -> String {
+    let value = |column: &usize| expression::value(&work.table, work.changes.merge(), *column);
+    Vec::from_iter(stored.iter().map(value)).join(", ")
+}
+
+/// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to lock it.
+fn select_stored(work: &TableChanges, value: &str) -> String {
+    let table = &*work.table;
+    let same_key = by_key::same_key(table, &work.key, column_of(table, "k"));
+    let lock = if work.mode.folds() { table.row_lock() } else { "" };
+    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
+}
+
+/// Builds the statements from `sql`, which receives the FROM item `k`. Returns `None` for the tables of TimescaleDB
+/// and Citus, which need the key as a constant to choose a chunk or a shard.
+fn statements(run: &Run<'_>, sql: impl Fn(&str) -> String) -> Option<Vec<WriteStatement>> {
+    let TableChanges { table, changes, .. } = run.step.work;
+    if (table.has_children || table.row_lock().is_empty()) && !table.lacks_plpgsql {
+        return None;
+    }
+
+    let aliases = expression::aliases(table, changes.merge(), &run.columns);
+    let statement = |rows| {
+        let source = RowSource::new(table, rows, &run.columns);
+        let sql = sql(&format!("{} AS k ({aliases})", source.from()));
+        WriteStatement::WithLookup(BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) })
+    };
+    Some(run.rows.chunks(ROWS_MAX.min(RowSource::rows_max(table, &run.columns))).map(statement).collect())
+}

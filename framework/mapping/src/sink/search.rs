@@ -1,0 +1,145 @@
+//! Finds the records that the server rejects in one pass over a batch.
+//!
+//! Invariant: a record is reported only if it fails after the good records before it were written, and without
+//! the bad ones. Where that is not certain, the batch fails as a whole, and the engine splits it.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::{BadRecord, Batch, DataError, Failure, Reason, SinkError, Written};
+
+use super::changes::BatchChanges;
+use super::outcome::{BatchSummary, MissingRow};
+use super::steps::{Operation, Step};
+use crate::batch::encode::TopicMappings;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// A batch with more changes than this for each merged row is split instead. Writing every change of a busy key
+/// would cost the server more than the additional transactions.
+const CHANGES_PER_ROW_MAX: usize = 4;
+
+/// A batch that is written again row by row, in the order of its records, after the server has rejected it. The
+/// connector continues behind each rejected row.
+///
+/// The server judges the row that an upsert proposes before it looks for an existing one. That row may fail only
+/// through a column that the record omits, or through a value that the existing row would ignore. Such a step has
+/// a *fallback*, which is `UpdateOrInsert`.
+///
+/// The fallback must not let a record past a BEFORE INSERT trigger that rejects the record's own values. It
+/// therefore begins with a *trial*, which proposes the row with the stored values of the omitted columns, and is
+/// rolled back.
+pub struct Search<T> {
+    changes: BatchChanges<T>,
+}
+
+/// What a connector has observed while it ran some steps. The numbers are their `work_index`.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Findings {
+    pub missing: Vec<MissingRow>,
+    /// The steps that a search has left out, each with its last error.
+    pub rejected: Vec<(usize, Failure)>,
+    /// The steps that a search has written with their fallback.
+    pub fallbacks: Vec<usize>,
+    /// Whether a search has ended before the last step.
+    pub is_incomplete: bool,
+}
+
+impl<T: Table> Search<T> {
+    /// Returns the search that should follow this result of the merged batch, if any.
+    pub fn after(
+        result: &Result<Written, SinkError>,
+        merged: &BatchSummary<T>,
+        mappings: &TopicMappings<T>,
+        batch: &Batch,
+    ) -> Option<Self> {
+        let Err(SinkError::Failed(failure)) = result else { return None };
+        let is_one_record = batch.len() == 1;
+        let may_depend_on_row = match failure.suspected_cause() {
+            None => failure.is_rejection(),
+            Some(cause) => is_one_record || cause == SuspectedCause::MissingObject,
+        };
+        // The earlier rows of a rejected record would stay, and could make a later record fail.
+        if !may_depend_on_row || (merged.has_multi_step_record && !is_one_record) {
+            return None;
+        }
+
+        let search =
+            Self { changes: BatchChanges::from_encoded(mappings, mappings.encode_by_record(batch).ok()?) };
+        let can_name_records = failure.is_rejection() && !is_one_record;
+        let is_worth_it = (is_one_record || search.changes.work.len() <= CHANGES_PER_ROW_MAX * merged.rows)
+            && (can_name_records || search.steps().iter().any(|step| step.has_fallback));
+        is_worth_it.then_some(search)
+    }
+
+    /// Returns the steps, which have one row each.
+    pub fn steps(&self) -> Vec<Step<'_, T>> {
+        let mut steps = Vec::new();
+        for step in self.changes.steps() {
+            let work = step.work;
+            for row in &step.rows {
+                let has_fallback = step.operation == Operation::Insert
+                    && work.may_meet_own_row()
+                    && (work.may_ignore_rows() || !work.omitted_columns(&row.columns(work)).is_empty());
+                steps.push(Step { rows: vec![*row], has_fallback, ..step });
+            }
+        }
+        steps
+    }
+
+    /// Returns the result of the batch, or `None` if the search has shown nothing.
+    pub fn result(&self, batch: &Batch, mut findings: Findings) -> Option<Result<Written, SinkError>> {
+        if batch.len() == 1 && !findings.rejected.is_empty() {
+            return Some(Err(findings.rejected.swap_remove(0).1.into()));
+        }
+
+        let mut bad = self.changes.summary().bad_records(batch, &findings.missing);
+        for (work_index, failure) in findings.rejected {
+            bad.push(self.bad_record(batch, work_index, failure)?);
+        }
+        if !bad.is_empty() {
+            return Some(Err(SinkError::Bad(bad)));
+        }
+        if findings.is_incomplete {
+            return None;
+        }
+
+        findings.fallbacks.into_iter().for_each(|work_index| self.warn_about_fallback(work_index));
+        Some(Ok(self.changes.written.clone()))
+    }
+
+    /// Describes a rejection in the same words as the engine does for a record that fails alone.
+    fn bad_record(&self, batch: &Batch, work_index: usize, failure: Failure) -> Option<BadRecord> {
+        let position = self.changes.work[work_index].changes.record?;
+        let place = batch.parts()[position.part].topic_partition().clone();
+
+        let Failure { message, sql_state, data, .. } = failure.context("write");
+        let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
+        let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
+        Some(BadRecord { place, offset: position.offset, reason, message, sql_state, table, column })
+    }
+
+    /// Warns once for each trigger that a fallback has bypassed.
+    fn warn_about_fallback(&self, work_index: usize) {
+        // The description of a table cannot remember this, because it is read again after every rejection.
+        static WARNED: Mutex<BTreeSet<(String, String)>> = Mutex::new(BTreeSet::new());
+        let work = &self.changes.work[work_index];
+        let (Mode::Upsert, Some(triggers)) = (work.mode, &work.table.behaviour().insert_triggers) else {
+            return;
+        };
+
+        let table = work.table.display();
+        for trigger in &triggers.insert_only {
+            if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert((table.clone(), trigger.clone()))
+            {
+                tracing::warn!(
+                    "table {table}: the BEFORE INSERT trigger {trigger} does not run for some records, which are \
+                     valid only as updates of their rows. If the trigger changes values, make it run before \
+                     UPDATE too"
+                );
+            }
+        }
+    }
+}
