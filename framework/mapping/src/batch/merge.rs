@@ -80,6 +80,11 @@ impl MergeRules {
         Ok(merge)
     }
 
+    /// Returns the columns whose values are combined with the stored ones.
+    pub(crate) fn accumulated_columns(&self) -> impl Iterator<Item = &usize> {
+        self.sums.iter().chain(&self.fields)
+    }
+
     /// Returns the version column if it is one of `columns`.
     pub fn version_among(&self, columns: &[usize]) -> Option<usize> {
         self.version.filter(|version| columns.contains(version))

@@ -55,7 +55,8 @@ impl<T: Table> Mapping<T> {
 
         let name = |column: &usize| self.table.columns()[*column].name.as_str();
         let omitted = triggers.needed_columns.iter().filter(|column| !self.key.contains(column));
-        let added = self.merge.sums.iter().filter(|column| behaviour.checked_columns.contains(column));
+        let added =
+            self.merge.accumulated_columns().filter(|column| behaviour.checked_columns.contains(column));
         let cases =
             [("omits", Vec::from_iter(omitted.map(name))), ("adds to", Vec::from_iter(added.map(name)))];
         let cases = cases.iter().filter(|(_, columns)| !columns.is_empty());

@@ -311,7 +311,9 @@ fn is_partial<T: Table>(work: &TableChanges<T>, group: &RowGroup, needed: &[usiz
         work.table.columns()[*column].takes != AcceptedValueKind::Generated && !stored.contains(column)
     };
     needed.iter().any(is_omitted)
-        || merge.sums.iter().any(|column| work.table.behaviour().checked_columns.contains(column))
+        || merge
+            .accumulated_columns()
+            .any(|column| stored.contains(column) && work.table.behaviour().checked_columns.contains(column))
 }
 
 #[inline]
