@@ -207,6 +207,15 @@ impl ConsumerSettings {
         (queue / self.partitions_per_writer.max(1)).clamp(FETCH_SHARE_MIN, FETCH_SHARE_MAX)
     }
 
+    /// Lets a partition fetch as much as with a larger queue, for the times when the sink uses the memory of
+    /// idle ones. At other times, the size of the whole response limits it.
+    pub(crate) fn use_fetch_share_of(&mut self, larger: &Self) {
+        if !self.properties.contains_key("max.partition.fetch.bytes") {
+            let share = larger.fetch_share().to_string();
+            self.properties.entry("fetch.message.max.bytes".into()).or_insert(share);
+        }
+    }
+
     /// Returns how long a broker may hold an empty fetch. We have one fetch per broker at a time. While one
     /// writer's queue is full, that fetch asks only for the other writers' partitions. If those have no new
     /// records, the first writer gets nothing until the fetch returns, even if its queue has emptied. Its
@@ -385,6 +394,13 @@ mod tests {
     #[test]
     fn a_member_hears_of_a_rebalance_within_a_second() {
         assert_eq!(settings().client_config().get("heartbeat.interval.ms"), Some("1000"));
+    }
+
+    #[test]
+    fn a_small_share_of_the_memory_does_not_limit_the_fetch_of_a_partition() {
+        let mut small = ConsumerSettings { queue_kilobytes: 300, ..settings() };
+        small.use_fetch_share_of(&settings());
+        assert_eq!(small.client_config().get("fetch.message.max.bytes"), Some("1024000"));
     }
 
     #[test]

@@ -19,6 +19,7 @@ impl<S: Store> Supervisor<S> {
         checked: &Arc<StartupCheckReport>,
         shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
+        let with_whole_budget = settings;
         let settings = &share.map_or_else(|| settings.clone(), |share| share.smallest(settings));
         let (events, kafka) = unbounded_channel();
         let (claim_results_tx, claim_results) = unbounded_channel();
@@ -30,7 +31,8 @@ impl<S: Store> Supervisor<S> {
         let no_topic_yet = topics.is_empty();
         let properties = settings.properties().map_err(Failure::fatal)?;
         let credentials = ClientCredentials::new(properties.clone());
-        let consumer = settings.consumer(&topics, partitions, &properties);
+        let mut consumer = settings.consumer(&topics, partitions, &properties);
+        consumer.use_fetch_share_of(&with_whole_budget.consumer(&topics, partitions, &properties));
         let progress = stalled_client::ConsumerProgress::new(&consumer);
         let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
