@@ -17,8 +17,8 @@ use crate::sink::{BatchChanges, Step};
 use crate::store::{Tx, ignored};
 
 const START_AGAIN: &str = "ROLLBACK TO SAVEPOINT oncesink_rows";
-/// After this time, a search reports the records that it has found, so that its locks are released.
-const DURATION_MAX: Duration = Duration::from_secs(2);
+/// This long after its first rejection, a search reports what it has found, so that its locks are released.
+const DURATION_MAX: Duration = Duration::from_secs(5);
 
 /// Returns whether every rejected statement ends its packet and leaves nothing behind. A procedure keeps its
 /// earlier changes, and IGNORE hides errors.
@@ -61,7 +61,7 @@ async fn try_each(tx: &mut Tx, steps: &[Step<'_>], findings: &mut Findings) -> R
         step_ends.push(script.len());
     }
 
-    let began = Instant::now();
+    let mut first_rejection = None;
     let mut fallbacks = Vec::new();
     let mut next = 0;
     while next < script.len() && !findings.is_incomplete {
@@ -81,7 +81,10 @@ async fn try_each(tx: &mut Tx, steps: &[Step<'_>], findings: &mut Findings) -> R
             Err(failure) => return Err(failure),
         }
         next = step_ends[nth];
-        findings.is_incomplete |= !findings.rejected.is_empty() && began.elapsed() > DURATION_MAX;
+        if !findings.rejected.is_empty() {
+            findings.is_incomplete |=
+                first_rejection.get_or_insert_with(Instant::now).elapsed() > DURATION_MAX;
+        }
     }
     Ok(fallbacks)
 }
