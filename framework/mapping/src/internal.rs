@@ -33,7 +33,7 @@ pub mod offline {
 
 /// The description of a database's SQL.
 pub mod dialect {
-    pub use crate::dialect::ddl::{ColumnChange, DdlForms, PlainIndex};
+    pub use crate::dialect::ddl::{ColumnAttributes, ColumnChange, DdlForms, PlainIndex};
     pub use crate::dialect::mysql::{MYSQL, MYSQL_TEXT_FUNCTIONS};
     pub use crate::dialect::names::NameRules;
     pub use crate::dialect::postgres::{POSTGRES, POSTGRES_TEXT_FUNCTIONS};

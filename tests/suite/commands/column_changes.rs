@@ -5,6 +5,7 @@ use crate::harness::{TestDatabase, on_all};
 
 on_all!(
     every_widening_keeps_the_stored_values,
+    a_widened_column_keeps_its_default,
     #[ignore = "slow"]
     every_conversion_is_a_comment_and_keeps_the_stored_values,
     #[slow_on(postgres, sqlite)]
@@ -52,12 +53,15 @@ async fn every_widening_keeps_the_stored_values<H: TestDatabase>() {
         ("mysql", "bigint unsigned", "18446744073709551615", "-1"),
         ("mysql", "year", "2026", "1800"),
         ("mysql", "varchar(2) CHARACTER SET latin1", r#""é""#, r#""😀""#),
+        ("postgres", r#"varchar(2) COLLATE "POSIX""#, r#""ab""#, r#""abc""#),
+        ("postgres mysql", "varchar(2) UNIQUE", r#""ab""#, r#""abc""#),
+        ("mysql", "smallint unsigned", "1", "-1"),
     ])
     .await;
 
     let output = pipeline.folder.says("oncesink check 2> log", 3, "\n-- Sink ").await;
     let (results, sql) = output.split_at(output.find("\n-- Sink ").unwrap());
-    assert!(!results.contains("ALTER TABLE") && !sql.contains("would not help"), "{output}");
+    assert!(!results.contains("ALTER TABLE") && !sql.contains("no wider type"), "{output}");
     pipeline.database.execute(sql).await;
 
     pipeline.folder.says(RUN, 0, "").await;
@@ -65,6 +69,29 @@ async fn every_widening_keeps_the_stored_values<H: TestDatabase>() {
     if pipeline.database.url().starts_with("mysql") {
         assert_eq!(pipeline.rows_where("c0 = 'ab' AND c0 <> 'AB'").await, 1);
     }
+    if pipeline.database.url().starts_with("postgres") {
+        assert_eq!(pipeline.rows_where("c13 = 'ab' AND pg_collation_for(c13) LIKE '%POSIX%'").await, 1);
+    }
+}
+
+async fn a_widened_column_keeps_its_default<H: TestDatabase>() {
+    let pipeline = with_misfits::<H>(&[
+        (ALL, "varchar(4) DEFAULT 'it''s'", r#""a""#, r#""longer""#),
+        (ALL, "smallint NOT NULL DEFAULT 7", "1", "70000"),
+    ])
+    .await;
+
+    let output = pipeline.folder.says("oncesink check 2> log", 3, "\n-- Sink ").await;
+    let sql = &output[output.find("\n-- Sink ").unwrap()..];
+    if sql.contains("SQLite") {
+        assert!(!sql.contains("ALTER TABLE"), "{sql}");
+        return;
+    }
+    pipeline.database.execute(sql).await;
+
+    pipeline.folder.says(RUN, 0, "").await;
+    assert_eq!(pipeline.rows_where("c0 = 'longer' AND c1 = 7").await, 1);
+    assert_eq!(pipeline.rows_where("c0 = 'it''s' AND c1 = 70000").await, 1);
 }
 
 async fn every_conversion_is_a_comment_and_keeps_the_stored_values<H: TestDatabase>() {

@@ -5,6 +5,7 @@
 //! Without it, a column that lost digits would silently round our values. A table that was changed to a
 //! non-transactional engine would keep rows after a rollback.
 
+mod attributes;
 mod behaviour;
 mod charset;
 pub(crate) mod declared;
@@ -17,6 +18,7 @@ mod triggers;
 pub(crate) mod unique;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::dialect::ColumnAttributes;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::TableBehaviour;
 use oncesink_sql::internal::time_zone::SessionZone;
@@ -148,18 +150,8 @@ impl plan::Table for Table {
         )
     }
 
-    fn widened_collation(&self, column: usize) -> Option<&str> {
-        // The collations of a table that was only declared in a file are not known.
-        let ColumnType::Text(text) = self.kind(column).filter(|_| !self.definition.is_empty())? else {
-            return None;
-        };
-        let Collation { name, charset, .. } = text.collation.as_ref()?;
-        Some(match charset.as_str() {
-            "utf8mb4" => name,
-            _ if name.ends_with("_unicode_ci") => "utf8mb4_unicode_ci",
-            _ if name.ends_with("_ci") => "utf8mb4_general_ci",
-            _ => "utf8mb4_bin",
-        })
+    fn attributes(&self, column: usize) -> ColumnAttributes {
+        attributes::of(self, column)
     }
 
     fn encode(

@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::dialect::ColumnAttributes;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::TableBehaviour;
 use oncesink_sql::plan::capability::{Class, Target};
@@ -104,6 +105,8 @@ pub struct Table {
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: oncesink_sql::internal::Partitioning,
+    /// For each column in the catalog, the quoted name of its collation, unless that is the default of its type.
+    pub(crate) collations: Vec<Option<String>>,
     /// The columns with a nondeterministic collation, under which different strings can be equal.
     pub(crate) nondeterministic: Vec<String>,
     /// The columns of the primary key.
@@ -202,6 +205,12 @@ impl plan::Table for Table {
 
     fn class(&self, column: usize) -> Option<Class> {
         self.column_type(column).and_then(value::class)
+    }
+
+    fn attributes(&self, column: usize) -> ColumnAttributes {
+        let mut attributes = ColumnAttributes::default();
+        attributes.collation = self.collations.get(column).cloned().flatten();
+        attributes
     }
 
     fn encode(

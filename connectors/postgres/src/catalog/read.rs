@@ -53,6 +53,8 @@ const COLUMNS: &str = "
            a.attnotnull OR t.typnotnull AS needs_value, has_column_privilege(a.attrelid, a.attnum, 'SELECT') AS readable,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
            EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
+           (SELECT format('%s.%I', c.collnamespace::regnamespace, c.collname) FROM pg_catalog.pg_collation c
+             WHERE c.oid = a.attcollation AND c.oid <> t.typcollation) AS own_collation,
            @omission
       FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
@@ -398,6 +400,7 @@ fn add_column(
     if row.try_get("readable")? && row.try_get("insertable")? {
         table.copyable.push(table.columns.len());
     }
+    table.collations.push(row.try_get("own_collation")?);
     table.overriding |= identity == "a";
     table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);

@@ -12,6 +12,7 @@ mod objects;
 mod read;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::dialect::ColumnAttributes;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::TableBehaviour;
 use oncesink_sql::plan::capability::{Class, Target};
@@ -103,6 +104,12 @@ impl plan::Table for Table {
 
     fn target(&self) -> Option<Target> {
         Some(Target::Sqlite)
+    }
+
+    fn attributes(&self, column: usize) -> ColumnAttributes {
+        let mut attributes = ColumnAttributes::default();
+        attributes.others = self.defaults.get(column).cloned().flatten().map(|sql| format!(" DEFAULT {sql}"));
+        attributes
     }
 
     fn class(&self, column: usize) -> Option<Class> {

@@ -51,6 +51,11 @@ impl ColumnAdvice {
         self.conversion = self.conversion.take().or(other.conversion);
     }
 
+    /// Returns whether dead letters are the only remedy. A sink that stops at a record names them itself.
+    fn is_only_dead_letters(&self) -> bool {
+        self.conversion.is_none() && self.options.iter().eq([DEAD_LETTERS])
+    }
+
     fn sentence(self) -> String {
         let clause = |change: TypeChange| {
             format!("{}: {}", change.purpose, change.statement.unwrap_or_else(|instruction| instruction))
@@ -71,7 +76,8 @@ impl ColumnAdvice {
         }
 
         if !self.options.is_empty() {
-            script += &comment(&format!("Some values do not fit {column}, and a wider type would not help."));
+            script +=
+                &comment(&format!("Some values do not fit {column}, and no wider type keeps its values."));
             script.extend(self.options.iter().map(|option| comment(&format!("To {option}."))));
         }
 
@@ -92,7 +98,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
         let reported = (0..columns.len())
             .filter(|index| reports_all_fields || bad.column.as_ref() == Some(&columns[*index].name));
-        let advice = reported.filter_map(|index| self.advice(row, index)).take(ADVISED_COLUMNS_MAX);
+        let advice = reported.filter_map(|index| self.advice(row, index));
+        let advice = advice.filter(|advice| !advice.is_only_dead_letters()).take(ADVISED_COLUMNS_MAX);
         let advice: String = advice.map(ColumnAdvice::sentence).collect();
         bad.message += &advice;
         bad

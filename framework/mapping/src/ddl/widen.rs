@@ -11,6 +11,9 @@ use crate::map::row::RowBuilder;
 use crate::route::step::RowStep;
 use crate::table::column::{Cell, Table};
 
+/// The length that is tried first for a column that needs one. An index has room for three such columns.
+const USUAL_LENGTH: usize = 255;
+
 /// A change of type that lets a column hold a value.
 #[derive(Clone)]
 pub(super) struct TypeChange {
@@ -32,11 +35,15 @@ impl<T: Table> RowStep<'_, '_, T> {
             let (precision, scale): (i32, i32) = (of.number(0)?, of.number(1).unwrap_or(0));
             Some((precision - scale, scale))
         };
-        let old_size = size(&self.mapping.table.columns()[index].type_name);
+        let old_type = &self.mapping.table.columns()[index].type_name;
+        let old_size = size(old_type);
 
         let mut types = match converter.class {
             Class::Integer | Class::Year => vec![ColumnType::Integer, ColumnType::WideDecimal],
-            Class::Unsigned => vec![ColumnType::Uint64, ColumnType::WideDecimal],
+            Class::Unsigned if old_type.starts_with(&ColumnType::Integer.name(dialect)) => {
+                vec![ColumnType::WideDecimal]
+            }
+            Class::Unsigned => vec![ColumnType::Uint64, ColumnType::Integer, ColumnType::WideDecimal],
             Class::Decimal => vec![
                 ColumnType::Scaled(None, old_size.map_or(0, |(_, scale)| scale)),
                 ColumnType::WideDecimal,
@@ -120,13 +127,26 @@ impl<T: Table> RowStep<'_, '_, T> {
 
         let key = mapping.table.primary_key();
         let is_key = key.contains(&column.name);
-        let name = |of: ColumnType| match converter.detail.element {
-            Some(_) => of.column_name(true, dialect),
-            None if is_key => of.name_in_key(dialect, dialect.types.key_characters / key.len()),
-            None => of.name(dialect),
+        let attributes = mapping.table.attributes(index);
+        let mut lengths = vec![USUAL_LENGTH, dialect.types.key_characters];
+        if is_key {
+            lengths = vec![dialect.types.key_characters / key.len()];
+        }
+        let old_length = DeclaredColumn::new("", &column.type_name, dialect).of.number(0);
+        let is_shorter = |length: usize| old_length.is_some_and(|old| length < old as usize);
+
+        let names = |of: &ColumnType| match converter.detail.element {
+            Some(_) => vec![format!("{}[]", of.name(dialect))],
+            None if is_key || attributes.needs_length => {
+                let names = lengths.iter().map(|length| (*length, of.name_in_key(dialect, *length)));
+                let names = names.filter(|(length, name)| *name == of.name(dialect) || !is_shorter(*length));
+                names.map(|(_, name)| name).collect()
+            }
+            None => vec![of.name(dialect)],
         };
-        let rank = types.iter().position(|of| {
-            let table = table_factory.table_with_column(&name(*of));
+        let candidates = types.iter().flat_map(|of| names(of).into_iter().map(|name| (*of, name)));
+        let (rank, (of, name)) = candidates.enumerate().find(|(_, (_, name))| {
+            let table = table_factory.table_with_column(name);
             table.encode(0, Cell::Json(raw), &form, &mut Vec::new()).is_ok()
         })?;
 
@@ -135,15 +155,16 @@ impl<T: Table> RowStep<'_, '_, T> {
             column: &mapping.table.quoted(&column.name),
             old_column: &mapping.table.quoted(&format!("{}_old", column.name)),
             old_class: converter.class,
-            new_type: &name(types[rank]),
-            collation: mapping.table.widened_collation(index),
+            new_type: &name,
+            attributes: &attributes,
             not_null: column.not_null || is_key,
-            becomes_json: types[rank] == ColumnType::Json,
+            becomes_json: of == ColumnType::Json,
         });
-        let purpose = match dialect.ddl.widening_caveat.filter(|_| statement.is_ok()) {
-            Some(caveat) => format!("{purpose} ({caveat})"),
-            None => purpose.to_owned(),
-        };
+        let purpose =
+            match dialect.ddl.widening_caveat.filter(|_| statement.is_ok() && attributes.others.is_none()) {
+                Some(caveat) => format!("{purpose} ({caveat})"),
+                None => purpose.to_owned(),
+            };
         Some(TypeChange { rank, purpose, statement })
     }
 }

@@ -27,7 +27,7 @@ pub struct DdlForms {
     /// Returns the SQL that widens a column, without its last semicolon. If there is none, the error tells the
     /// user what to do, without a full stop.
     pub widening_statement: fn(&ColumnChange<'_>) -> Result<String, String>,
-    /// What the user has to add to that SQL.
+    /// What the user has to add to that SQL if the column's attributes are not known.
     pub widening_caveat: Option<&'static str>,
     /// Whether that SQL can also convert the values of a column to JSON, in one transaction.
     pub converts_to_json: bool,
@@ -88,10 +88,22 @@ pub struct ColumnChange<'c> {
     pub old_class: Class,
     /// The type that the column needs.
     pub new_type: &'c str,
-    /// The collation with which the values compare as before, if the statement has to name it.
-    pub collation: Option<&'c str>,
+    /// What the column must keep.
+    pub attributes: &'c ColumnAttributes,
     /// Whether the column is NOT NULL.
     pub not_null: bool,
     /// Whether the existing values have to be converted to JSON.
     pub becomes_json: bool,
+}
+
+/// The parts of a column's definition that a change of its type would otherwise drop.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct ColumnAttributes {
+    /// The collation with which the values compare as before.
+    pub collation: Option<String>,
+    /// The SQL of the default and the remaining attributes, each after a space. It is `None` if they are not known.
+    pub others: Option<String>,
+    /// Whether an index or a default rules out the types for text and bytes that have no length.
+    pub needs_length: bool,
 }

@@ -91,12 +91,14 @@ fn name_error(name: &str) -> Option<&'static str> {
 fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, new_type, .. } = change;
     let null = if change.not_null { " NOT NULL" } else { "" };
-    let definition = match change.collation {
+    let definition = match &change.attributes.collation {
         // The type of a key column is followed by the collation for a new key.
         Some(collation) => format!("{} COLLATE {collation}", new_type.split(' ').next().unwrap_or(new_type)),
         None => format!("{new_type}{}", (MYSQL.ddl.added_column_options)(new_type)),
     };
-    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{null}"))
+    let others = change.attributes.others.as_deref().unwrap_or_default();
+
+    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{null}{others}"))
 }
 
 /// MySQL's usual collations treat `a`, `A` and `a ` as the same key. The collation that does not has another

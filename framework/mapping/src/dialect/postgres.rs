@@ -69,14 +69,20 @@ pub const POSTGRES_TEXT_FUNCTIONS: TextFunctions = TextFunctions {
 
 fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, new_type, .. } = change;
-    let using = match change.old_class {
+    let clause = match change.old_class {
         _ if change.becomes_json => format!(" USING to_jsonb({column})"),
         Class::Float => format!(" USING {column}::text::{new_type}"),
         // A cast would follow the session's DateStyle.
         Class::Date => format!(" USING to_jsonb({column}) #>> '{{}}'"),
-        _ => String::new(),
+        // Without this clause, the column would get the default collation.
+        _ => change
+            .attributes
+            .collation
+            .as_ref()
+            .map(|collation| format!(" COLLATE {collation}"))
+            .unwrap_or_default(),
     };
-    Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} TYPE {new_type}{using}"))
+    Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} TYPE {new_type}{clause}"))
 }
 
 fn type_name(of: ColumnType) -> String {

@@ -54,7 +54,7 @@ pub static SQLITE: SqlDialect = SqlDialect {
 
 fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, old_column: old, new_type, .. } = change;
-    if change.not_null {
+    if change.not_null || change.attributes.others.is_some() {
         return Err(format!(
             "SQLite cannot change a column's type; copy {table} into a table with {column} {new_type}"
         ));

@@ -12,6 +12,7 @@ use super::quote;
 use super::typed::TypedValue;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{Class, Target};
+use crate::dialect::ddl::ColumnAttributes;
 use crate::value::session_zone::SessionZone;
 use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
 
@@ -257,11 +258,11 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         None
     }
 
-    /// Returns the collation that a text column needs when it is widened, so that its values compare as before.
+    /// Returns what a column must keep when its type is changed.
     #[doc(hidden)]
-    fn widened_collation(&self, column: usize) -> Option<&str> {
+    fn attributes(&self, column: usize) -> ColumnAttributes {
         let _ = column;
-        None
+        ColumnAttributes::default()
     }
 
     /// Appends the canonical form of an encoded key value. Two values must have the same form exactly when

@@ -151,12 +151,11 @@ impl TimeFormat {
     pub(crate) fn to_iso(&self, text: &str) -> Result<String, ConversionError> {
         let error = |what| ConversionError::new(Reason::NotATime, what);
         match self.read(text) {
-            Some(values) => self
-                .print(&values)
-                .filter(|iso| is_iso(iso))
-                .ok_or(error("a date or time that does not exist")),
+            Some(values) => {
+                self.print(&values).filter(|iso| is_iso(iso)).ok_or(error("an impossible date or time"))
+            }
             None if is_iso(text) => Ok(text.to_owned()),
-            None => Err(error("a value that does not match time_format")),
+            None => Err(error("a value in another format than time_format")),
         }
     }
 
