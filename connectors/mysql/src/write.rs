@@ -18,7 +18,7 @@ use oncesink_sql::plan::TopicMappings;
 
 use self::script::Script;
 use crate::catalog::Table;
-use crate::sink::BatchChanges;
+use crate::sink::{BatchChanges, Step};
 use crate::store::Tx;
 
 /// Writes a batch.
@@ -46,6 +46,10 @@ pub(crate) async fn write(
 
     let mut missing = Vec::new();
     let sent = script.run(tx, &mut missing).await;
+    if sent.is_ok() && missing.is_empty() {
+        steps.iter().for_each(Step::warn_about_hidden_triggers);
+    }
+
     let summary = plan.summary();
     let merged = summary.result(batch, sent.map_err(SinkError::from), &missing);
 

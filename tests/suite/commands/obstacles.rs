@@ -1,9 +1,10 @@
 //! `check` finds the policies, privileges and triggers that do not fit a mapping.
 
 use oncesink_test_support::Servers;
+use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Account, TestDatabase, TestPipeline, on_both, schema_in_new_database};
+use crate::harness::{Account, Mysql, TestDatabase, TestPipeline, on_both, schema_in_new_database};
 
 on_both!(
     #[slow_on(mysql)]
@@ -147,4 +148,22 @@ async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDat
     pipeline.cli("run --until-end").await.failed(0, WARNING);
     pipeline.schema.execute(&trigger("on_update", "update", 1)).await;
     assert!(!pipeline.cli("check").await.done().contains(WARNING));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
+    const WARNING: &str = "without firing BEFORE INSERT triggers";
+    let mut pipeline = TestPipeline::<Mysql>::of("hidden_triggers", 1).await;
+    let Account { url, name } = Account::on_mysql(&pipeline.schema.database).await;
+    pipeline.url = url;
+    pipeline.sink_lines = UPSERT.into();
+    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer, name text NOT NULL)").await;
+    let mut root = Session::open(&pipeline.schema.database.root_url()).await.unwrap();
+    root.execute(&format!("GRANT SELECT, INSERT, UPDATE, DELETE ON t TO {name}")).await.unwrap();
+
+    for (value, warnings) in [(r#"{"name":"a"}"#, 0), (r#"{"n":1}"#, 1)] {
+        pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(value)]).await;
+        let output = pipeline.cli("run --until-end").await;
+        assert_eq!((output.code, output.err.matches(WARNING).count()), (0, warnings), "{}", output.err);
+    }
 }

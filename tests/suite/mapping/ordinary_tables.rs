@@ -167,6 +167,19 @@ async fn changes_to_a_tree_that_are_valid_together_are_written() {
     }
 }
 
+#[tokio::test]
+async fn a_trigger_that_drops_a_record_does_not_drop_the_others_with_its_key() {
+    let setup = "CREATE TABLE t (ext int PRIMARY KEY, v text);".to_owned()
+        + &row_trigger("BEFORE INSERT", "IF NEW.v = 'spam' THEN RETURN NULL; END IF;");
+    let [kept, spam] = [r#""v":"kept""#, r#""v":"spam""#];
+
+    for mapping in [UPSERT, "table = { mode = 'insert-ignore', key = ['ext'], delete = 'none' }"] {
+        let mut fixture = Fixture::on_postgres(&setup, mapping).await;
+        assert!(fixture.write([(1, kept), (1, spam), (2, spam), (2, kept), (3, spam)]).await.is_empty());
+        assert_eq!(fixture.query("TABLE t ORDER BY ext").await, "1 kept 2 kept", "{mapping}");
+    }
+}
+
 const VALIDATED: &str = "CREATE TABLE t (ext integer PRIMARY KEY, origin text, n integer);
                          INSERT INTO t VALUES (1, 'a', 0), (2, 'a', 0), (3, 'a', 0);";
 /// The code of the trigger does not reveal that a row needs an origin.

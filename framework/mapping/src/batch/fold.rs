@@ -178,6 +178,7 @@ impl KeyFolder {
                 net.can_move = entry.can_move;
                 net.set((row, op, entry.counted), version);
             }
+            (_, Some(_)) if !entry.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
             (FoldRule::First, Some(_)) => collapse(counts, entry.counted),
             (FoldRule::Last, Some((earlier, earlier_op, counted))) => {
                 let covers = covers(groups, row, earlier);
@@ -253,7 +254,8 @@ impl KeyFolder {
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true, _))) {
             return FoldOutcome::NeedsNextPass;
         }
-        if net.put.is_some() && net.must_stay(entry) && !net.is_directly_before(entry) {
+        let put_must_stay = net.must_stay(entry) && !net.is_directly_before(entry);
+        if net.put.is_some() && (put_must_stay || !entry.rules.may_merge_rows) {
             return FoldOutcome::NeedsNextPass;
         }
         if let Some((_, _, counted)) = net.put.take() {

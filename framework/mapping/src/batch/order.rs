@@ -6,6 +6,7 @@
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::mode::Mode;
 
 /// The place of a change among all changes of its batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +38,8 @@ pub(crate) struct OrderRules {
     /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
     /// refer to it.
     pub(crate) first_row_can_move: bool,
+    /// Whether a row can be merged with a later change of its key. It cannot if an insert trigger needs both.
+    pub(crate) may_merge_rows: bool,
 }
 
 impl OrderRules {
@@ -65,7 +68,12 @@ impl OrderRules {
             WriteOrder::ByKey
         };
         let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
-        Self { order, related_columns, first_row_can_move }
+        let triggers = mapping.table.behaviour().insert_triggers.as_ref();
+        let may_merge_rows = mapping.mode == Mode::Update
+            || has_sums(mapping)
+            || !triggers.is_some_and(|triggers| triggers.needs_each_record);
+
+        Self { order, related_columns, first_row_can_move, may_merge_rows }
     }
 }
 

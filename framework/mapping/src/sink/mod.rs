@@ -4,6 +4,7 @@
 //! Invariant: the sink is immutable once opened. `write` detects changes in the catalog, and the sink is then
 //! opened again.
 
+mod bypassed_triggers;
 mod changes;
 mod database;
 mod guards;

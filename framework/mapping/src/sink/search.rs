@@ -3,9 +3,6 @@
 //! Invariant: a record is reported only if it fails after the good records before it were written, and without
 //! the bad ones. Where that is not certain, the batch fails as a whole, and the engine splits it.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
-
 use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::{BadRecord, Batch, DataError, Failure, Reason, SinkError, Written};
 
@@ -14,7 +11,6 @@ use super::outcome::{BatchSummary, MissingRow};
 use super::steps::{Operation, Step};
 use crate::batch::encode::TopicMappings;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// A batch with more changes than this for each merged row is split instead. Writing every change of a busy key
 /// would cost the server more than the additional transactions.
@@ -106,7 +102,10 @@ impl<T: Table> Search<T> {
             return None;
         }
 
-        findings.fallbacks.into_iter().for_each(|work_index| self.warn_about_fallback(work_index));
+        findings
+            .fallbacks
+            .into_iter()
+            .for_each(|index| self.changes.work[index].warn_about_bypassed_triggers());
         Some(Ok(self.changes.written.clone()))
     }
 
@@ -119,27 +118,5 @@ impl<T: Table> Search<T> {
         let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
         let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
         Some(BadRecord { place, offset: position.offset, reason, message, sql_state, table, column })
-    }
-
-    /// Warns once for each trigger that a fallback has bypassed.
-    fn warn_about_fallback(&self, work_index: usize) {
-        // The description of a table cannot remember this, because it is read again after every rejection.
-        static WARNED: Mutex<BTreeSet<(String, String)>> = Mutex::new(BTreeSet::new());
-        let work = &self.changes.work[work_index];
-        let (Mode::Upsert, Some(triggers)) = (work.mode, &work.table.behaviour().insert_triggers) else {
-            return;
-        };
-
-        let table = work.table.display();
-        for trigger in &triggers.insert_only {
-            if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert((table.clone(), trigger.clone()))
-            {
-                tracing::warn!(
-                    "table {table}: the BEFORE INSERT trigger {trigger} does not run for some records, which are \
-                     valid only as updates of their rows. If the trigger changes values, make it run before \
-                     UPDATE too"
-                );
-            }
-        }
     }
 }

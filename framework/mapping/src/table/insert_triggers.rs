@@ -14,6 +14,11 @@ pub struct InsertTriggers {
     pub(crate) insert_only: Vec<String>,
     /// The columns that a complete record has.
     pub(crate) needed_columns: Vec<usize>,
+    /// Whether a known trigger can drop or reject a row, or write other rows. Merging records would then change
+    /// the result.
+    pub(crate) needs_each_record: bool,
+    /// Whether there may be triggers that our account cannot see.
+    pub(crate) may_be_hidden: bool,
 }
 
 /// A BEFORE row trigger.
@@ -81,6 +86,8 @@ impl NewRowRules {
         Some(InsertTriggers {
             insert_only: insert_only.map(|trigger| trigger.name.clone()).collect(),
             needed_columns: (0..columns.len()).filter(is_needed).collect(),
+            needs_each_record: does_more_than_assign(&code),
+            may_be_hidden: self.has_hidden_triggers,
         })
     }
 
@@ -108,6 +115,18 @@ fn words(dialect: &SqlDialect, sql: &str) -> Vec<String> {
     let tokens = dialect.tokens(sql).filter(|token| !token.is_space_or_comment());
     let words = tokens.map(|token| token.text.trim_matches(['"', '`', '[', ']']).to_lowercase());
     std::iter::once(";".to_owned()).chain(words).collect()
+}
+
+fn does_more_than_assign(code: &[&str]) -> bool {
+    code.windows(3).any(|words| match words {
+        [".", ..] => false,
+        [_, "return", value] => *value != "new",
+        [_, "raise", level] => !["debug", "log", "info", "notice", "warning"].contains(level),
+        [_, "signal" | "resignal" | "assert" | "perform" | "execute" | "call", _] => true,
+        // Some of these are also the names of functions.
+        [_, "insert" | "replace" | "update" | "delete" | "merge", next] => *next != "(",
+        _ => false,
+    })
 }
 
 fn column_use(code: &[&str], column: &str) -> ColumnUse {
@@ -150,7 +169,8 @@ fn follows_into(mut before: &[&str]) -> bool {
 mod tests {
     use super::ColumnUse::{Filled, Optional, Read, Unused};
     use super::*;
-    use crate::internal::dialect::{MYSQL, POSTGRES};
+    use crate::dialect::mysql::MYSQL;
+    use crate::dialect::postgres::POSTGRES;
 
     #[test]
     fn the_use_of_a_column_is_read_from_the_code() {
@@ -169,6 +189,26 @@ mod tests {
         for (dialect, body, expected) in cases {
             let code = words(dialect, body);
             assert_eq!(column_use(&Vec::from_iter(code.iter().map(String::as_str)), "a"), expected, "{body}");
+        }
+    }
+
+    #[test]
+    fn assignments_are_told_apart_from_other_effects() {
+        let cases = [
+            (&POSTGRES, "BEGIN NEW.a := 'raise'; RAISE NOTICE 'a'; RETURN NEW; END", false),
+            (&POSTGRES, "BEGIN IF NEW.a THEN RETURN NULL; END IF; RETURN NEW; END", true),
+            (&POSTGRES, "BEGIN IF NEW.a THEN RAISE 'invalid'; END IF; RETURN NEW; END", true),
+            (&POSTGRES, "BEGIN INSERT INTO parents VALUES (NEW.a); RETURN NEW; END", true),
+            (&MYSQL, "SET NEW.`signal` = replace(NEW.signal, 'a', 'b')", false),
+            (&MYSQL, "IF NEW.a THEN SIGNAL SQLSTATE '45000'; END IF", true),
+        ];
+        for (dialect, body, expected) in cases {
+            let code = words(dialect, body);
+            assert_eq!(
+                does_more_than_assign(&Vec::from_iter(code.iter().map(String::as_str))),
+                expected,
+                "{body}"
+            );
         }
     }
 }

@@ -45,11 +45,12 @@ fn c009_counts_of_the_server_decide_nothing() -> Case {
     .rows("SELECT id, v FROM t ORDER BY id", ["12|1", "14|1"])
     .rows("SELECT id, v FROM u", ["1|1"])
     .bad([("u", 0, 1, "missing_row", None)])
-    .books([4, 1, 0, 0])
+    .books([5, 0, 0, 0])
     .differs(Database::Mysql, "a trigger cannot silently suppress a row, and the server counts an updated row twice", |case| {
         case.no_rows()
             .rows("SELECT id, v FROM t ORDER BY id", ["12|1", "13|1", "14|1"])
             .rows("SELECT id, v FROM u", ["1|1"])
+            .books([4, 1, 0, 0])
     })
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }

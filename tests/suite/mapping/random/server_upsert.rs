@@ -46,7 +46,7 @@ fn create(dice: &mut Dice, database: Target, table: &str) -> String {
         Target::Postgres => &[
             ("INSERT", "NEW.card := '****' || right(NEW.card, 4)"),
             ("INSERT", "IF NEW.n = 1 THEN RAISE 'invalid'; END IF"),
-            ("INSERT", "IF NEW.ext = 3 THEN RETURN NULL; END IF"),
+            ("INSERT", "IF NEW.ext = 3 OR NEW.n = 2 THEN RETURN NULL; END IF"),
             ("UPDATE", "NEW.touched := 1"),
         ],
         Target::Mysql => &[
@@ -56,7 +56,7 @@ fn create(dice: &mut Dice, database: Target, table: &str) -> String {
         ],
         _ => &[
             ("INSERT", "SELECT RAISE(ABORT, 'invalid') WHERE NEW.n = 1"),
-            ("INSERT", "SELECT RAISE(IGNORE) WHERE NEW.ext = 3"),
+            ("INSERT", "SELECT RAISE(IGNORE) WHERE NEW.ext = 3 OR NEW.n = 2"),
         ],
     };
     for (nth, (event, body)) in bodies.iter().enumerate() {
@@ -98,8 +98,16 @@ fn grants(dice: &mut Dice, database: Target, has_serial: bool, account: &str) ->
     sql
 }
 
-/// Runs the server's own upsert for a random record. Returns that record, and whether it was accepted.
-async fn upsert(dice: &mut Dice, session: &mut Session, database: Target) -> (Message, bool) {
+/// What the server's own upsert has done with a record.
+#[derive(Clone, Copy, PartialEq)]
+enum Verdict {
+    Accepted,
+    RejectedByCheck,
+    RejectedByTrigger,
+}
+
+/// Runs the server's own upsert for a random record.
+async fn upsert(dice: &mut Dice, session: &mut Session, database: Target) -> (Message, Verdict) {
     let [ext, card, n, owner] =
         [0..KEYS, 10_000_000..99_999_999, 0..15, 0..30].map(|range| dice.within(range));
     let conflict = match database {
@@ -109,17 +117,27 @@ async fn upsert(dice: &mut Dice, session: &mut Session, database: Target) -> (Me
     let statement = format!(
         "INSERT INTO expected (ext, card, n, owner) VALUES ({ext}, '{card}', {n}, {owner}) {conflict}"
     );
-    let result = session.execute(&statement).await;
-    assert!(result.is_ok() || n <= 1, "{result:?}");
+    let verdict = match (session.execute(&statement).await, n) {
+        (Ok(_), _) => Verdict::Accepted,
+        (Err(_), 0) => Verdict::RejectedByCheck,
+        (Err(_), 1) => Verdict::RejectedByTrigger,
+        (Err(error), _) => panic!("{error:?}"),
+    };
 
     let value = Some(format!(r#"{{"ext":{ext},"card":"{card}","n":{n},"owner":{owner}}}"#));
-    (
-        Message { place: TopicPartition::new("cards", 0), key: ext.to_string(), value, header: None },
-        result.is_ok(),
-    )
+    (Message { place: TopicPartition::new("cards", 0), key: ext.to_string(), value, header: None }, verdict)
 }
 
-async fn compare(dice: &mut Dice, session: &mut Session, database: Target, url: &str, context: &str) {
+async fn compare(
+    dice: &mut Dice,
+    session: &mut Session,
+    database: Target,
+    url: &str,
+    setup: &str,
+    seed: u64,
+) {
+    let context = &format!("Seed {seed} has this table:\n{setup}");
+    let sees_triggers = database != Target::Mysql || setup.contains(", TRIGGER");
     let topics = ["cards".to_owned()].into();
     let settings = Settings { url, is_pooled: false, mappings: MAPPING, topics, partitions: 1 };
     let mut writer = Writer::connect(&settings).await.expect(context);
@@ -127,11 +145,11 @@ async fn compare(dice: &mut Dice, session: &mut Session, database: Target, url: 
     let mut offset = 0;
     while offset < RECORDS {
         let mut batch = Vec::new();
-        let mut accepted = Vec::new();
+        let mut verdicts = Vec::new();
         for _ in 0..dice.of(&[1, 3, 10, 30]) {
-            let (message, is_accepted) = upsert(dice, session, database).await;
+            let (message, verdict) = upsert(dice, session, database).await;
             batch.push(message);
-            accepted.push(is_accepted);
+            verdicts.push(verdict);
         }
         let parts = writer.write(&batch).await.expect(context).concat();
 
@@ -139,11 +157,21 @@ async fn compare(dice: &mut Dice, session: &mut Session, database: Target, url: 
             BTreeSet::from_iter(parts.iter().flat_map(Part::bad_records).map(|(_, bad)| bad.offset as usize));
         for (nth, message) in batch.iter().enumerate() {
             let may_be_merged = batch[nth + 1..].iter().any(|later| later.key == message.key);
-            let is_right =
-                if bad.contains(&(offset + nth)) { !accepted[nth] } else { accepted[nth] || may_be_merged };
+            let is_bad = bad.contains(&(offset + nth));
+            let is_right = match verdicts[nth] {
+                Verdict::Accepted => !is_bad,
+                Verdict::RejectedByTrigger if sees_triggers => is_bad,
+                _ => is_bad || may_be_merged,
+            };
             assert!(is_right, "the verdict on {:?} is wrong. {context}", message.value);
         }
         offset += batch.len();
+
+        if sees_triggers {
+            let owners = |table| format!("SELECT id FROM {table}_owners ORDER BY id");
+            let actual = session.texts(&owners("actual")).await;
+            assert_eq!(actual, session.texts(&owners("expected")).await, "{context}");
+        }
 
         let query = |table| format!("SELECT ext, card, n, owner, status FROM {table} ORDER BY ext");
         assert_eq!(
@@ -166,9 +194,8 @@ async fn check(database: Target, url: &str, account: Option<&Account>) {
         session.execute(setup.trim()).await.expect(&setup);
         session.execute(create(&mut Dice::new(seed), database, "expected").trim()).await.unwrap();
 
-        let context = format!("Seed {seed} has this table:\n{setup}");
-        compare(&mut dice, &mut session, database, account.map_or(url, |account| &account.url), &context)
-            .await;
+        let sink_url = account.map_or(url, |account| &account.url);
+        compare(&mut dice, &mut session, database, sink_url, &setup, seed).await;
 
         if let Some(account) = account {
             session.execute(&format!("REVOKE ALL ON actual FROM {}", account.name)).await.unwrap();
