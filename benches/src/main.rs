@@ -9,6 +9,7 @@ mod data;
 mod encode;
 mod events;
 mod formats;
+mod generated_ids;
 mod handler_batch;
 mod handler_locks;
 mod insert;
@@ -150,6 +151,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     for change in keyed::ASKED.iter().filter(|change| asked.wants(change.name)) {
         figures.push(change.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }
+    if asked.wants(generated_ids::NAME) {
+        figures.push(generated_ids::measure(kafka().await, &postgres, rows, asked.rounds()).await);
+    }
     let loads: Vec<_> = loads::ASKED.iter().filter(|load| asked.wants(load.name)).collect();
     if !loads.is_empty() {
         let topic = loads::Topic::new(kafka().await, rows).await;
@@ -163,7 +167,7 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     // These take several minutes, so they run only if they are named.
     for name in network::NAMES.into_iter().filter(|name| asked.names.iter().any(|asked| asked == name)) {
         let rounds = if asked.quick { 1 } else { asked.rounds() };
-        figures.push(network::measure(name, kafka().await, &postgres, rounds).await);
+        figures.push(network::measure(name, kafka().await, &postgres, rounds, asked.base.as_deref()).await);
     }
     if asked.wants(redis::NAME) {
         figures.push(redis::measure(kafka().await, rows * 5, asked.rounds()).await);

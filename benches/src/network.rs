@@ -2,6 +2,7 @@
 //!
 //! A run is measured from its first commit, so neither the start of the process nor joining the group counts.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::database::Session;
@@ -37,10 +38,18 @@ struct Run {
     records_per_second: f64,
     round_trips_per_1000: f64,
     is_cut_off: bool,
+    /// The speed relative to that of the earlier build, if one was named.
+    relative_to_base: Option<f64>,
 }
 
 /// Runs every workload once in each round. A round's ratio is that of its slowest workload to plain upserts.
-pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgres, rounds: usize) -> Figure {
+pub(crate) async fn measure(
+    name: &'static str,
+    kafka: &Kafka,
+    postgres: &Postgres,
+    rounds: usize,
+    base: Option<&Path>,
+) -> Figure {
     let mysql =
         if name == MYSQL { Some(MysqlServer::start_with(&loads::MYSQL_SETTINGS).await) } else { None };
     eprintln!("{name}: {RECORDS} records for each workload, with a delay of {DELAY:?} ...");
@@ -48,13 +57,20 @@ pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgr
     for workload in chosen_workloads() {
         results.push((Input::produce(kafka, workload).await, Vec::new()));
     }
+
+    let current = process::built();
     // This run warms up the servers.
-    results[0].0.run(kafka, postgres, mysql.as_deref()).await;
+    results[0].0.run(&current, kafka, postgres, mysql.as_deref()).await;
     let mut ratios = Vec::new();
     for _ in 0..rounds {
         let mut speeds = Vec::new();
         for (input, runs) in &mut results {
-            let run = input.run(kafka, postgres, mysql.as_deref()).await;
+            let mut run = input.run(&current, kafka, postgres, mysql.as_deref()).await;
+            if let Some(base) = base {
+                let earlier = input.run(base, kafka, postgres, mysql.as_deref()).await;
+                run.relative_to_base = Some(run.records_per_second / earlier.records_per_second);
+            }
+
             eprintln!("{}", summary(input.name, std::slice::from_ref(&run)));
             if input.has_target() {
                 speeds.push(run.records_per_second);
@@ -99,7 +115,14 @@ fn speed(runs: &[Run]) -> f64 {
 fn summary(name: &str, runs: &[Run]) -> String {
     let round_trips = median(&Vec::from_iter(runs.iter().map(|run| run.round_trips_per_1000)));
     let mark = if runs.iter().any(|run| run.is_cut_off) { " (cut off)" } else { "" };
-    format!("  {name:<32} {:>7.0} records/s {round_trips:>8.1} round trips per 1,000{mark}", speed(runs))
+    let ratios = Vec::from_iter(runs.iter().filter_map(|run| run.relative_to_base));
+    let base =
+        if ratios.is_empty() { String::new() } else { format!(", {:.2} of the base", median(&ratios)) };
+
+    format!(
+        "  {name:<32} {:>7.0} records/s {round_trips:>8.1} round trips per 1,000{base}{mark}",
+        speed(runs)
+    )
 }
 
 impl Input {
@@ -115,14 +138,14 @@ impl Input {
     }
 
     /// Writes the backlog to new tables, on MySQL if that is given.
-    async fn run(&self, kafka: &Kafka, postgres: &Postgres, mysql: Option<&Mysql>) -> Run {
+    async fn run(&self, binary: &Path, kafka: &Kafka, postgres: &Postgres, mysql: Option<&Mysql>) -> Run {
         match mysql {
-            Some(mysql) => self.run_on(kafka, "mysql", mysql.database("bench").await.url()).await,
-            None => self.run_on(kafka, "postgres", postgres.schema("bench").await.url()).await,
+            Some(mysql) => self.run_on(binary, kafka, "mysql", mysql.database("bench").await.url()).await,
+            None => self.run_on(binary, kafka, "postgres", postgres.schema("bench").await.url()).await,
         }
     }
 
-    async fn run_on(&self, kafka: &Kafka, kind: &str, url: &str) -> Run {
+    async fn run_on(&self, binary: &Path, kafka: &Kafka, kind: &str, url: &str) -> Run {
         let mut session = Session::open(url).await.expect("connecting");
         self.backlog.create_tables(&mut session).await;
         let proxy = DelayProxy::start(url, DELAY);
@@ -136,8 +159,8 @@ impl Input {
             proxy.url(),
             self.backlog.mapping
         );
-        process::run(&process::built(), &config, &["migrate"]).await;
-        let run = watch(process::start(&config).await, &proxy, &mut session).await;
+        process::run(binary, &config, &["migrate"]).await;
+        let run = watch(process::start_build(binary, &config).await, &proxy, &mut session).await;
         if !run.is_cut_off {
             self.backlog.assert_written(&mut session).await;
         }
@@ -151,7 +174,12 @@ async fn watch(process: Process, proxy: &DelayProxy, session: &mut Session) -> R
     let first = wait_for_records(1, &process, session).await;
     if first == 0 {
         eprintln!("nothing was committed within {TIME_LIMIT:?}:\n{}", process.text());
-        return Run { records_per_second: 0.0, round_trips_per_1000: f64::INFINITY, is_cut_off: true };
+        return Run {
+            records_per_second: 0.0,
+            round_trips_per_1000: f64::INFINITY,
+            is_cut_off: true,
+            relative_to_base: None,
+        };
     }
     let (began, round_trips) = (Instant::now(), proxy.round_trips());
     let last = wait_for_records(RECORDS, &process, session).await;
@@ -160,6 +188,7 @@ async fn watch(process: Process, proxy: &DelayProxy, session: &mut Session) -> R
         records_per_second: records / began.elapsed().as_secs_f64(),
         round_trips_per_1000: (proxy.round_trips() - round_trips) as f64 * 1000.0 / records,
         is_cut_off: last < RECORDS,
+        relative_to_base: None,
     }
 }
 

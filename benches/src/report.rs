@@ -22,6 +22,7 @@ pub(crate) const NAMES: &[&str] = &[
     "live_load_snapshot",
     "upsert_new",
     "upsert_existing",
+    "upsert_generated_id",
     "delete",
     "mysql_insert",
     "mysql_upsert_new",
