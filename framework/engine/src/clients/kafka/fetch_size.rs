@@ -113,7 +113,8 @@ impl FetchSize {
         {
             tracing::warn!(
                 "group {group}: fetched records took {} MiB after decompression, which is far more than the \
-                 sink's share of memory. Set a lower fetch.max.bytes in [kafka]",
+                 sink's share of memory. Set a lower fetch.max.bytes in [kafka], or remove that option to let the \
+                 sink choose",
                 queued_bytes >> 20
             );
         }
