@@ -180,6 +180,18 @@ async fn a_trigger_that_drops_a_record_does_not_drop_the_others_with_its_key() {
     }
 }
 
+#[tokio::test]
+async fn a_row_that_is_deleted_later_gives_up_its_unique_value_in_time() {
+    let mut fixture =
+        Fixture::on_postgres("CREATE TABLE t (ext int PRIMARY KEY, v text UNIQUE)", UPSERT).await;
+    let [a, b, c] = [r#""v":"a""#, r#""v":"b""#, r#""v":"c""#];
+
+    fixture.write([(1, a), (3, c), (1, b), (2, a), (1, "")]).await;
+
+    assert_eq!(fixture.writer.first_failure, None);
+    assert_eq!(fixture.query("TABLE t ORDER BY ext").await, "2 a 3 c");
+}
+
 const VALIDATED: &str = "CREATE TABLE t (ext integer PRIMARY KEY, origin text, n integer);
                          INSERT INTO t VALUES (1, 'a', 0), (2, 'a', 0), (3, 'a', 0);";
 /// The code of the trigger does not reveal that a row needs an origin.

@@ -53,6 +53,7 @@ pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) rules: &'e OrderRules,
     /// Whether the row can be postponed, if it is the first of its key in this fold.
     pub(crate) can_move: bool,
+    pub(crate) is_first_pass: bool,
 }
 
 /// The result of folding one step.
@@ -254,7 +255,10 @@ impl KeyFolder {
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true, _))) {
             return FoldOutcome::NeedsNextPass;
         }
-        let put_must_stay = net.must_stay(entry) && !net.is_directly_before(entry);
+        // A row may give up a unique value that a later record takes. Only an earlier delete can replace it then.
+        let is_delete_late =
+            entry.rules.order == WriteOrder::RowsByRecord && !entry.is_first_pass && net.deleted.is_none();
+        let put_must_stay = (net.must_stay(entry) || is_delete_late) && !net.is_directly_before(entry);
         if net.put.is_some() && (put_must_stay || !entry.rules.may_merge_rows) {
             return FoldOutcome::NeedsNextPass;
         }

@@ -326,6 +326,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 place: self.place,
                 rules: &stage.rules,
                 can_move,
+                is_first_pass: pass == 0,
             };
             let folded = match at {
                 Some(at) => fold.put(&entry, at, row_op(step, row), &work.groups, &mut self.counts),
