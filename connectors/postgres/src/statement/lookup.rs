@@ -1,4 +1,4 @@
-//! Builds the upserts of a whole run that look each row up first.
+//! Builds the statements for a whole run that look each row up by its key.
 //!
 //! Invariant: the lookup and the write are one statement, and an upsert locks the rows that it finds. A row that
 //! another transaction inserts or deletes meanwhile is therefore still written.
@@ -84,6 +84,19 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
             "WITH {ROWS} AS MATERIALIZED (SELECT k.*, EXISTS {found} AS {EXISTS} FROM {source}){update} {insert}"
         )
     })
+}
+
+/// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to some
+/// hundred thousand rows.
+pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+    // A short run is not worth planning a statement for.
+    const ROWS_MIN: usize = 500;
+    if run.rows.len() < ROWS_MIN {
+        return None;
+    }
+
+    let found = select_stored(run.step.work, "1");
+    statements(run, |source| format!("SELECT count(*) FROM {source} WHERE EXISTS {found}"))
 }
 
 fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {

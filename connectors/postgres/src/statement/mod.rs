@@ -29,7 +29,7 @@ pub(crate) enum WriteStatement {
     Copy { sql: String, bytes: Vec<u8> },
     /// A statement with parameters in binary form.
     Bound(BoundStatement),
-    /// An upsert that looks its rows up, which not every table supports.
+    /// A statement that looks its rows up and locks them, which not every table supports.
     WithLookup(BoundStatement),
     /// A query for the positions of the keys that have a row. `sources` has the records that need each position.
     Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)> },
@@ -89,7 +89,8 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         _ if !has_types => None,
         Operation::Insert => inserts(run),
         Operation::UpdateOrInsert => lookup::update_and_insert(run),
-        Operation::Lock | Operation::Find => Some(by_key::probes(run)),
+        Operation::Lock => lookup::locks(run).or_else(|| Some(by_key::probes(run))),
+        Operation::Find => Some(by_key::probes(run)),
         Operation::Delete if is_self_referential(run) && !table.triggers.see_deleted_rows() => {
             Some(by_key::deletes(run))
         }
