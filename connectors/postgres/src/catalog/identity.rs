@@ -47,7 +47,7 @@ pub(crate) async fn check_identity(
     needs: RequiredOperations,
     key: &[String],
 ) -> Result<(), SinkError> {
-    if !needs.changes() {
+    if !needs.changes() || !table.may_be_published {
         return Ok(());
     }
     let without = sqlx::query(TABLES_WITHOUT_IDENTITY)

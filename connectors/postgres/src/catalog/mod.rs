@@ -89,6 +89,10 @@ pub struct Table {
     pub(crate) sequences: Vec<SequenceColumn>,
     /// The columns that our role may both read and insert.
     pub(crate) copyable: Vec<usize>,
+    /// Whether a write can run a user's code, apart from policies.
+    pub(crate) runs_user_code: bool,
+    /// Whether the database has any publication.
+    pub(crate) may_be_published: bool,
     /// Whether our role cannot run a block.
     pub(crate) lacks_plpgsql: bool,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.

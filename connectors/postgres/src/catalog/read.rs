@@ -14,6 +14,7 @@ use sqlx::postgres::types::Oid;
 use super::Table;
 use super::omission::{self, Omission};
 use super::types::TypeCatalog;
+use super::user_code::RUNS_USER_CODE;
 use crate::store::Tx;
 use crate::{quote, value};
 
@@ -39,7 +40,7 @@ const RELATION: &str = "
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
              WHERE c.relkind = 'p' AND l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
                AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
-           current_user::text AS role
+           EXISTS (SELECT FROM pg_catalog.pg_publication) AS has_publications, current_user::text AS role
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
      WHERE c.relname = $2::text AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
        AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
@@ -60,14 +61,14 @@ const COLUMNS: &str = "
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
      ORDER BY a.attnum";
 
-/// Lists the key columns of the unique indexes that are not partial, deferrable or on an expression. INCLUDE
-/// columns are left out.
+/// Lists the key columns of the unique indexes of the relation `found` that are not partial, deferrable or on an
+/// expression. INCLUDE columns are left out.
 const UNIQUE: &str = "
     SELECT ARRAY(SELECT a.attname::text FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, place)
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
                   WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns, i.indisprimary AS is_primary
       FROM pg_catalog.pg_index i
-     WHERE i.indrelid = $1 AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
+     WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
 /// The partition columns of a table and of its partitions. An expression has no name.
 const PARTITION_COLUMNS: &str = "
@@ -174,11 +175,13 @@ pub(crate) async fn read(
     section: &str,
     needs: RequiredOperations,
 ) -> Result<Table, SinkError> {
-    let relation = sqlx::query(RELATION)
+    let schema = tx.names().schema.clone();
+    let relation = sqlx::query(&relation_query())
         .persistent(!tx.is_pooled())
         .bind(&name.schema)
         .bind(&name.table)
         .bind(tx.is_replica())
+        .bind(schema)
         .fetch_optional(tx.sql())
         .await?;
     let Some(relation) = relation else {
@@ -193,6 +196,9 @@ pub(crate) async fn read(
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
         lacks_plpgsql: relation.try_get("lacks_plpgsql")?,
+        may_be_published: relation.try_get("has_publications")?,
+        runs_user_code: relation.try_get("runs_user_code")?,
+        fingerprint: relation.try_get("fingerprint")?,
         ..Table::default()
     };
     refuse_unfit(&table, &relation, needs)?;
@@ -215,11 +221,13 @@ pub(crate) async fn read(
     }
     super::behaviour::read(tx, &mut table, rules).await?;
 
-    for row in sqlx::query(UNIQUE).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await? {
-        if row.try_get("is_primary")? {
-            table.primary = row.try_get("columns")?;
+    let indexes: Vec<(Vec<String>, bool)> = serde_json::from_str(relation.try_get("unique_indexes")?)
+        .map_err(|error| sqlx::Error::Decode(error.into()))?;
+    for (columns, is_primary) in indexes {
+        if is_primary {
+            table.primary.clone_from(&columns);
         }
-        table.unique.push(row.try_get("columns")?);
+        table.unique.push(columns);
     }
     if relation.try_get::<String, _>("kind")? == "p" {
         let names = sqlx::query_scalar(PARTITION_COLUMNS).persistent(!tx.is_pooled()).bind(table.oid);
@@ -228,8 +236,6 @@ pub(crate) async fn read(
         table.partitioning.columns = names.into_iter().flatten().collect();
     }
 
-    let read = fingerprints(tx, &[table.oid]).await?;
-    table.fingerprint = read.into_iter().next().map(|now| now.fingerprint).unwrap_or_default();
     if table.fingerprint.is_empty() {
         return Err(Failure::fatal(format!(
             "table {} has no columns. Add them with ALTER TABLE {} ADD COLUMN ..",
@@ -239,6 +245,20 @@ pub(crate) async fn read(
         .into());
     }
     Ok(table)
+}
+
+/// Returns [`RELATION`] with the other facts that need only the table's OID, which saves their round trips.
+///
+/// The fingerprint is thus read before the columns. If the table is altered between the two queries, the first
+/// transaction finds the description outdated.
+fn relation_query() -> String {
+    let fingerprint = FINGERPRINTS.replace("$1::oid[]", "ARRAY[found.oid]");
+    format!(
+        "SELECT found.*, ({RUNS_USER_CODE}) AS runs_user_code,
+                COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
+                to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary) FROM ({UNIQUE}) u))::text AS unique_indexes
+           FROM ({RELATION}) found"
+    )
 }
 
 /// The current name and fingerprint of a table.

@@ -1,17 +1,16 @@
 //! Finds out whether writing a table can run code that a user has written. In doubt, the answer is yes.
 
 use super::Table;
-use crate::store::Tx;
 
-/// `$1` is the table, and `$2` is the schema of the dead letters. A write also reaches partitions, children
-/// and the tables to which a foreign key cascades.
+/// A subquery on the relation `found`, in which `$4` is the schema of the dead letters. A write also reaches
+/// partitions, children and the tables to which a foreign key cascades.
 ///
 /// Dependencies on built-in functions are not recorded, so a recorded one is on a user's function or operator.
 /// Functions in C belong to extensions. The built-in functions that use a session's state are found by name.
-const RUNS_USER_CODE: &str = r"
+pub(super) const RUNS_USER_CODE: &str = r"
     WITH RECURSIVE reached (oid) AS (
-        SELECT UNNEST(ARRAY[$1::oid, (SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-                                       WHERE c.relname = 'oncesink_dead_letters' AND n.nspname = $2::name)])
+        SELECT UNNEST(ARRAY[found.oid, (SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                                       WHERE c.relname = 'oncesink_dead_letters' AND n.nspname = $4::name)])
         UNION
         SELECT UNNEST(ARRAY(SELECT i.inhrelid FROM pg_catalog.pg_inherits i WHERE i.inhparent = r.oid)
                       || ARRAY(SELECT g.tgconstrrelid FROM pg_catalog.pg_trigger g
@@ -19,14 +18,14 @@ const RUNS_USER_CODE: &str = r"
           FROM reached r),
     tree AS (SELECT ARRAY(SELECT oid FROM reached) AS oids),
     expressions (class, oid, sql) AS (
-        SELECT d.tableoid, d.oid, pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d WHERE d.adrelid = $1
-        UNION ALL SELECT 'pg_catalog.pg_class'::regclass::oid, $1, ''
+        SELECT d.tableoid, d.oid, pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d WHERE d.adrelid = found.oid
+        UNION ALL SELECT 'pg_catalog.pg_class'::regclass::oid, found.oid, ''
         UNION ALL SELECT k.tableoid, k.oid, '' FROM pg_catalog.pg_constraint k
                    WHERE k.conrelid = ANY ((SELECT oids FROM tree)::oid[]) AND k.contype = 'c')
     SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger g WHERE g.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND NOT g.tgisinternal)
         OR EXISTS (SELECT FROM pg_catalog.pg_rewrite w WHERE w.ev_class = ANY ((SELECT oids FROM tree)::oid[]))
         OR EXISTS (SELECT FROM pg_catalog.pg_attribute a, pg_catalog.pg_type t, pg_catalog.pg_type e
-                    WHERE a.attrelid = $1 AND t.oid = a.atttypid AND e.oid = COALESCE(NULLIF(t.typelem, 0), t.oid)
+                    WHERE a.attrelid = found.oid AND t.oid = a.atttypid AND e.oid = COALESCE(NULLIF(t.typelem, 0), t.oid)
                       AND e.typtype IN ('c', 'd'))
         OR EXISTS (SELECT FROM expressions WHERE sql ~ '\m(set_config|setseed|currval|lastval|pg_\w*advisory\w*)\(')
         OR EXISTS (SELECT FROM expressions x JOIN pg_catalog.pg_depend d ON d.classid = x.class AND d.objid = x.oid
@@ -35,16 +34,6 @@ const RUNS_USER_CODE: &str = r"
                            AND (SELECT p.probin IS NULL FROM pg_catalog.pg_proc p WHERE p.oid = d.refobjid)))";
 
 /// Returns whether a trigger, a rule, a policy, a domain or a function may run when the table is written.
-pub(crate) async fn runs_user_code(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
-    if table.row_security || table.behaviour.has_triggers {
-        return Ok(true);
-    }
-
-    let schema = tx.names().schema.clone();
-    sqlx::query_scalar(RUNS_USER_CODE)
-        .persistent(!tx.is_pooled())
-        .bind(table.oid)
-        .bind(schema)
-        .fetch_one(tx.sql())
-        .await
+pub(crate) fn runs_user_code(table: &Table) -> bool {
+    table.row_security || table.runs_user_code
 }
