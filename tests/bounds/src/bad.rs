@@ -19,8 +19,7 @@ enum Fault {
 }
 
 impl Fault {
-    /// One in this many records is bad. The batch is split for each rejection, so rejections must be rare.
-    /// The benchmark `network_postgres` measures frequent ones.
+    /// One in this many records is bad. The benchmark `network_postgres` measures frequent rejections.
     fn period(self) -> u64 {
         match self {
             Self::Invalid => 100,
