@@ -64,8 +64,7 @@ async fn what_would_be_altered_is_bad() {
     assert_eq!(
         bad[9].message,
         format!(
-            "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2). \
-             To set such records aside as dead letters, use on_bad_record = \"dead-letter\""
+            "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2)"
         )
     );
     assert_eq!(fixture.schema.count("t").await, 0);
