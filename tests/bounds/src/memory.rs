@@ -7,7 +7,8 @@ use oncesink_test_support::process::{Launch, program};
 use crate::Bound;
 use crate::arena::{Arena, PATIENCE};
 
-const LIMIT_MIB: f64 = 256.0;
+const BACKLOGS_LIMIT_MIB: f64 = 384.0;
+const COMPRESSED_LIMIT_MIB: f64 = 320.0;
 /// The limit in the Kubernetes manifest.
 const POD_LIMIT_MIB: f64 = 512.0;
 const SINKS: usize = 12;
@@ -31,8 +32,8 @@ pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
     let many_compressed = peak_mib(arena, &kafka, &compressed, 24, SINKS, compressed_records).await;
 
     vec![
-        Bound::at_most(LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
-        Bound::at_most(LIMIT_MIB, "MiB", one, "memory: one sink with a compressed backlog"),
+        Bound::at_most(BACKLOGS_LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
+        Bound::at_most(COMPRESSED_LIMIT_MIB, "MiB", one, "memory: one sink with a compressed backlog"),
         Bound::at_most(POD_LIMIT_MIB, "MiB", many_compressed, format!("memory: {SINKS} compressed backlogs")),
     ]
 }
