@@ -80,8 +80,15 @@ async fn a_widened_column_keeps_its_default<H: TestDatabase>() {
         (ALL, "smallint NOT NULL DEFAULT 7", "1", "70000"),
     ])
     .await;
+    let is_mysql = pipeline.database.url().starts_with("mysql");
+    if is_mysql {
+        // With a trigger that could fill the column, the sink does not enforce NOT NULL itself.
+        let trigger = format!("BEFORE INSERT ON {} FOR EACH ROW SET NEW.c0 = NEW.c0", pipeline.topic);
+        pipeline.database.execute(&format!("CREATE TRIGGER keep {trigger}")).await;
+    }
 
     let output = pipeline.folder.says("oncesink check 2> log", 3, "\n-- Sink ").await;
+    assert!(!is_mysql || output.contains("bigint NOT NULL DEFAULT"), "{output}");
     let sql = &output[output.find("\n-- Sink ").unwrap()..];
     if sql.contains("SQLite") {
         assert!(!sql.contains("ALTER TABLE"), "{sql}");

@@ -1,4 +1,5 @@
-//! Reads the attributes of a column that `MODIFY COLUMN` has to repeat, because it replaces the whole definition.
+//! Reads the attributes of a column that `MODIFY COLUMN` has to repeat, because it replaces the whole
+//! definition.
 
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::{ColumnAttributes, MYSQL};
@@ -21,21 +22,21 @@ pub(super) fn of(table: &Table, column: usize) -> ColumnAttributes {
     });
     let is_large = type_name.ends_with("text") || type_name.ends_with("blob");
 
-    attributes.needs_length = !is_large && (is_indexed || others.first() == Some(&"DEFAULT"));
+    attributes.needs_length = !is_large && (is_indexed || others.contains(&"DEFAULT"));
     attributes.collation = collation(table, column).map(str::to_owned);
     attributes.others =
         Some(others.iter().flat_map(|word| [if word.starts_with('(') { "" } else { " " }, word]).collect());
     attributes
 }
 
-/// Skips the rest of the type, the character set, the collation and whether NULL is allowed.
+/// Skips the rest of the type, the character set, the collation and the default NULL.
 fn after_type<'w>(mut words: &'w [&'w str]) -> &'w [&'w str] {
     loop {
         words = match words {
             [size, rest @ ..] if size.starts_with('(') => rest,
             ["unsigned" | "zerofill" | "NULL", rest @ ..]
             | ["COLLATE", _, rest @ ..]
-            | ["NOT" | "DEFAULT", "NULL", rest @ ..]
+            | ["DEFAULT", "NULL", rest @ ..]
             | ["CHARACTER", "SET", _, rest @ ..] => rest,
             _ => return words,
         };

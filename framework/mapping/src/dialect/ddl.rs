@@ -102,7 +102,7 @@ pub struct ColumnChange<'c> {
 pub struct ColumnAttributes {
     /// The collation with which the values compare as before.
     pub collation: Option<String>,
-    /// The SQL of the default and the remaining attributes, each after a space. It is `None` if they are not known.
+    /// The SQL of NOT NULL, the default and other attributes, each after a space, if they are known.
     pub others: Option<String>,
     /// Whether an index or a default rules out the types for text and bytes that have no length.
     pub needs_length: bool,

@@ -96,9 +96,9 @@ fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
         Some(collation) => format!("{} COLLATE {collation}", new_type.split(' ').next().unwrap_or(new_type)),
         None => format!("{new_type}{}", (MYSQL.ddl.added_column_options)(new_type)),
     };
-    let others = change.attributes.others.as_deref().unwrap_or_default();
+    let others = change.attributes.others.as_deref().unwrap_or(null);
 
-    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{null}{others}"))
+    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{others}"))
 }
 
 /// MySQL's usual collations treat `a`, `A` and `a ` as the same key. The collation that does not has another
