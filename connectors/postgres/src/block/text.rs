@@ -1,9 +1,9 @@
 //! Writes the PL/pgSQL text of a block.
 //!
-//! The block returns the subscripts of the steps whose rows are missing. Only a search catches errors, and returns
-//! them too. One handler surrounds its loop, because a handler for each row would cost a transaction ID for each.
-//! Variables survive the rollback, so the search knows the failed step. It repeats the steps since the previous
-//! error, and continues in a new subtransaction.
+//! The block returns the subscripts of the steps whose rows are missing. Only a search catches errors, and
+//! returns them too. One handler surrounds its loop, because a handler for each row would cost a transaction
+//! ID for each. Variables survive the rollback, so the search knows the failed step. It repeats the steps
+//! since the previous error, and continues in a new subtransaction.
 
 use std::ops::Range;
 

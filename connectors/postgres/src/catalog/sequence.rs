@@ -1,7 +1,7 @@
 //! Reads the columns whose defaults draw numbers from a sequence.
 //!
-//! The server evaluates a default before it looks for an existing row, so a plain upsert uses up a number even if
-//! it updates. Frequent updates would exhaust a 32-bit sequence.
+//! The server evaluates a default before it looks for an existing row, so a plain upsert uses up a number
+//! even if it updates. Frequent updates would exhaust a 32-bit sequence.
 
 use sqlx::Row;
 use sqlx::postgres::types::Oid;

@@ -26,7 +26,8 @@ pub(super) fn sequences_to_spare<'w>(work: &'w TableChanges, stored: &[usize]) -
 }
 
 /// Returns the server's own upsert, in which an existing row proposes its stored IDs. Unlike an update and an
-/// insert, it keeps the order of the rows and fires the insert triggers. Returns `None` if a privilege is missing.
+/// insert, it keeps the order of the rows and fires the insert triggers. Returns `None` if a privilege is
+/// missing.
 pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> Option<Vec<WriteStatement>> {
     let work = run.step.work;
     let table = &*work.table;
@@ -86,8 +87,8 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     })
 }
 
-/// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to some
-/// hundred thousand rows.
+/// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to
+/// some hundred thousand rows.
 pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     // A short run is not worth planning a statement for.
     const ROWS_MIN: usize = 500;
@@ -115,7 +116,8 @@ fn new_values(work: &TableChanges, stored: &[usize]) -> String {
     Vec::from_iter(stored.iter().map(value)).join(", ")
 }
 
-/// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to lock it.
+/// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to
+/// lock it.
 fn select_stored(work: &TableChanges, value: &str) -> String {
     let table = &*work.table;
     let same_key = by_key::same_key(table, &work.key, column_of(table, "k"));
@@ -123,8 +125,8 @@ fn select_stored(work: &TableChanges, value: &str) -> String {
     format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
 }
 
-/// Builds the statements from `sql`, which receives the FROM item `k`. Returns `None` for the tables of TimescaleDB
-/// and Citus, which need the key as a constant to choose a chunk or a shard.
+/// Builds the statements from `sql`, which receives the FROM item `k`. Returns `None` for the tables of
+/// TimescaleDB and Citus, which need the key as a constant to choose a chunk or a shard.
 fn statements(run: &Run<'_>, sql: impl Fn(&str) -> String) -> Option<Vec<WriteStatement>> {
     let TableChanges { table, changes, .. } = run.step.work;
     if (table.has_children || table.row_lock().is_empty()) && !table.lacks_plpgsql {

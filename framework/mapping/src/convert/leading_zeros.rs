@@ -1,4 +1,5 @@
-//! Notices CSV values such as the postal code `02134`, which a numeric column does not store as they are written.
+//! Notices CSV values such as the postal code `02134`, which a numeric column does not store as they are
+//! written.
 //!
 //! They are not rejected, because many programs pad ordinary numbers with zeros.
 

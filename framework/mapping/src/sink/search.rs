@@ -20,8 +20,8 @@ const CHANGES_PER_ROW_MAX: usize = 4;
 /// connector continues behind each rejected row.
 ///
 /// The server judges the row that an upsert proposes before it looks for an existing one. That row may fail only
-/// through a column that the record omits, or through a value that the existing row would ignore. Such a step has
-/// a *fallback*, which is `UpdateOrInsert`.
+/// through a column that the record omits, or through a value that the existing row would ignore. Such a step
+/// has a *fallback*, which is `UpdateOrInsert`.
 ///
 /// The fallback must not let a record past a BEFORE INSERT trigger that rejects the record's own values. It
 /// therefore begins with a *trial*, which proposes the row with the stored values of the omitted columns, and is

@@ -1,8 +1,9 @@
 //! Finds the columns that make a record *complete* for a table with BEFORE INSERT triggers.
 //!
 //! A complete record is written with the server's own upsert, which fires these triggers. Any other record could
-//! be rejected or dropped as a new row, so it updates its row without them. The analysis reads only tokens. If it
-//! misses a column and the server rejects a row for that, the [search](crate::sink::Search) still updates the row.
+//! be rejected or dropped as a new row, so it updates its row without them. The analysis reads only tokens.
+//! If it misses a column and the server rejects a row for that, the [search](crate::sink::Search) still
+//! updates the row.
 
 use super::column::{AcceptedValueKind, Column};
 use crate::dialect::SqlDialect;

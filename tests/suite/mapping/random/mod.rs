@@ -1,7 +1,7 @@
 //! Random tables, mappings and batches give the same rows and dead letters as a reference that applies one
 //! record at a time. [`reference::Force`] describes the only difference that is allowed, and [`order`] the
-//! order that the writes must have. For complete records, [`server_upsert`] uses the server's own statement as the
-//! reference.
+//! order that the writes must have. For complete records, [`server_upsert`] uses the server's own statement
+//! as the reference.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7`, `0..500` or `7,20..30`.
 

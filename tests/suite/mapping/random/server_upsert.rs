@@ -1,6 +1,7 @@
 //! Complete records have the effect of the server's own upsert, with any batch boundaries and any grants.
 //!
-//! Each seed creates two equal tables. oncesink writes `actual`, and `expected` gets one statement for each record.
+//! Each seed creates two equal tables. oncesink writes `actual`, and `expected` gets one statement for each
+//! record.
 
 use std::collections::BTreeSet;
 

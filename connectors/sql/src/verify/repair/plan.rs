@@ -1,8 +1,8 @@
 //! Decides which differences a repair corrects.
 //!
 //! Invariant: the absence of a record or a field proves nothing. A row is deleted only if it is a duplicate or
-//! if a record deletes it, and a value is overwritten only with one that a record of its row contains. A field is
-//! also removed from the column for unknown fields if a record has a value for its own column.
+//! if a record deletes it, and a value is overwritten only with one that a record of its row contains. A
+//! field is also removed from the column for unknown fields if a record has a value for its own column.
 //!
 //! A repair therefore corrects less than `verify` reports. An import or a migration can explain the rest.
 
