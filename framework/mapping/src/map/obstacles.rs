@@ -60,7 +60,8 @@ impl<T: Table> Mapping<T> {
         let cases =
             [("omits", Vec::from_iter(omitted.map(name))), ("adds to", Vec::from_iter(added.map(name)))];
         let cases = cases.iter().filter(|(_, columns)| !columns.is_empty());
-        let cases = Vec::from_iter(cases.map(|(verb, columns)| format!("{verb} {}", columns.join(" or "))));
+        let cases =
+            Vec::from_iter(cases.map(|(action, columns)| format!("{action} {}", columns.join(" or "))));
         if cases.is_empty() {
             return Vec::new();
         }
