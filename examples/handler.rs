@@ -1,6 +1,6 @@
 //! Inserts each order of the topic `orders` into Postgres exactly once.
 
-use oncesink::handler::{Consumer, ConsumerError, HandlerResult};
+use oncesink::handler::{Consumer, ConsumerError};
 use oncesink::sqlx::{self, PgConnection};
 
 #[derive(serde::Deserialize)]
@@ -9,7 +9,7 @@ struct Order {
     cents: i64,
 }
 
-async fn place(db: &mut PgConnection, order: Order) -> HandlerResult {
+async fn place(db: &mut PgConnection, order: Order) -> anyhow::Result<()> {
     let insert = sqlx::query("INSERT INTO orders (id, cents) VALUES ($1, $2)");
     insert.bind(order.id).bind(order.cents).execute(db).await?;
     Ok(())

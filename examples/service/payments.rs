@@ -1,6 +1,8 @@
 //! Debits an account for each payment, and announces the new balance.
 
-use oncesink::handler::{Consumer, HandlerResult, emit, reject};
+use anyhow::ensure;
+use oncesink::handler::Consumer;
+use oncesink::handler::standard::{emit, reject};
 use oncesink::postgres::Postgres;
 use oncesink::sqlx::{self, PgConnection};
 
@@ -14,16 +16,16 @@ pub(crate) struct Rules {
     minimum_balance: i64,
 }
 
-async fn pay(db: &mut PgConnection, payment: Payment, rules: &Rules) -> HandlerResult {
+async fn pay(db: &mut PgConnection, payment: Payment, rules: &Rules) -> anyhow::Result<()> {
     let select = sqlx::query_scalar("SELECT cents FROM accounts WHERE id = $1");
     let balance: i64 = select.bind(payment.account).fetch_one(&mut *db).await?;
     let balance = balance - i64::from(payment.cents);
-    if balance < rules.minimum_balance {
-        return Err(reject("insufficient_funds"));
-    }
+    ensure!(balance >= rules.minimum_balance, reject("insufficient_funds"));
+
     let update = sqlx::query("UPDATE accounts SET cents = $2 WHERE id = $1");
     update.bind(payment.account).bind(balance).execute(&mut *db).await?;
-    emit(db, "account", payment.account, "debited", &balance).await
+    emit(db, "account", payment.account, "debited", &balance).await?;
+    Ok(())
 }
 
 pub(crate) fn consumer(brokers: &str, url: &str) -> Consumer<Postgres, Rules> {

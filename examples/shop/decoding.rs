@@ -1,7 +1,7 @@
 //! Handlers that read payments in any format, and Debezium change events.
 
 use oncesink::decode::{Change, MaybeUnchanged};
-use oncesink::handler::{HandlerResult, reject};
+use oncesink::handler::standard::reject;
 use oncesink::sqlx::{self, PgConnection};
 use serde::Deserialize;
 
@@ -15,7 +15,7 @@ pub(crate) struct Payment {
     note: Option<String>,
 }
 
-pub(crate) async fn insert_payment(db: &mut PgConnection, payment: Payment) -> HandlerResult {
+pub(crate) async fn insert_payment(db: &mut PgConnection, payment: Payment) -> anyhow::Result<()> {
     let Payment { id, amount, paid_at, note } = payment;
     let insert = sqlx::query("INSERT INTO payments VALUES ($1, $2::numeric, $3::timestamptz, $4)");
     insert.bind(id).bind(amount).bind(paid_at).bind(note).execute(db).await?;
@@ -38,7 +38,7 @@ const UPSERT: &str = "
     INSERT INTO articles VALUES ($1, $2, coalesce($3, (SELECT body FROM articles WHERE id = $1)))
     ON CONFLICT (id) DO UPDATE SET title = EXCLUDED.title, body = EXCLUDED.body";
 
-pub(crate) async fn copy_article(db: &mut PgConnection, change: Change<Key, Article>) -> HandlerResult {
+pub(crate) async fn copy_article(db: &mut PgConnection, change: Change<Key, Article>) -> anyhow::Result<()> {
     let statement = match change {
         Change::Upsert { key, after, .. } => {
             sqlx::query(UPSERT).bind(key.id).bind(after.title).bind(after.body.value)
@@ -47,7 +47,7 @@ pub(crate) async fn copy_article(db: &mut PgConnection, change: Change<Key, Arti
             sqlx::query("DELETE FROM articles WHERE id = $1").bind(key.id)
         }
         Change::Metadata => return Ok(()),
-        _ => return Err(reject("unsupported_change")),
+        _ => anyhow::bail!(reject("unsupported_change")),
     };
     statement.execute(db).await?;
     Ok(())

@@ -11,10 +11,10 @@
 //! their partitions.
 //!
 //! ```no_run
-//! use oncesink::handler::{Consumer, ConsumerError, HandlerResult};
+//! use oncesink::handler::{Consumer, ConsumerError};
 //! use oncesink::sqlx::{self, PgConnection};
 //!
-//! async fn visit(db: &mut PgConnection, page: String) -> HandlerResult {
+//! async fn visit(db: &mut PgConnection, page: String) -> anyhow::Result<()> {
 //!     sqlx::query("INSERT INTO visits VALUES ($1)").bind(page).execute(db).await?;
 //!     Ok(())
 //! }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::config::{Config, Secret, SinkKind};
-use oncesink_engine::internal::custom_sink::DEFAULT_TIMEOUT;
+use oncesink_engine::internal::custom_sink::{CallSupervisor, DEFAULT_TIMEOUT};
 use oncesink_engine::internal::tables::DEFAULT_HANDLER_TARGET;
 use oncesink_engine::{ConfigSource, Isolation, Topics};
 use serde::Serialize;
@@ -18,7 +18,6 @@ use super::options::ConsumerOptions;
 use super::relay::{RelaySupport, SqlRelay};
 use super::route::{Route, TypedRoute};
 use super::sink::{HandlerSink, KIND};
-use super::time_limit::CallTimeLimit;
 use crate::internal::outbox::OutboxStore;
 
 /// A topic or a pattern, and its handler.
@@ -218,7 +217,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         let handlers = self.routes.iter().cloned().map(|(topics, route)| TopicHandler {
             topics,
             route,
-            time_limit: CallTimeLimit::new(timeout),
+            calls: CallSupervisor::new("the handler", timeout),
         });
         let sink = HandlerSink {
             handlers: handlers.collect(),

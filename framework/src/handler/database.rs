@@ -1,17 +1,9 @@
-//! The databases that handlers can write to, and what each can tell about a handler's statements.
-
-#[cfg(feature = "mysql")]
-mod mysql;
-#[cfg(feature = "postgres")]
-mod postgres;
-#[cfg(feature = "sqlite")]
-mod sqlite;
+//! The databases that handlers can write to.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::{Failure, OperableStore};
-use sqlx::error::DatabaseError;
 
 /// A store that gives handlers a connection. It is implemented for Postgres, MySQL and SQLite.
 #[async_trait]
@@ -28,19 +20,6 @@ pub trait HandlerDatabase: OperableStore {
         Ok(())
     }
 
-    /// Returns the error from which the last call has not recovered, if the connection records its errors.
-    #[doc(hidden)]
-    async fn statement_error(_tx: &mut Self::Tx) -> Option<Failure> {
-        None
-    }
-
-    /// Checks that the transaction can still commit. A fatal failure means that a handler has ignored an
-    /// error.
-    #[doc(hidden)]
-    async fn check_transaction(_tx: &mut Self::Tx) -> Result<(), Failure> {
-        Ok(())
-    }
-
     /// If a handler can hide a conflict, rolls back and returns true. The connection is then in a new
     /// transaction that cannot commit, and whose statements wait for concurrent ones for at least `patience`.
     #[doc(hidden)]
@@ -49,16 +28,42 @@ pub trait HandlerDatabase: OperableStore {
     }
 }
 
-/// Returns whether only a change of the handler's code can fix the error, such as a syntax error or a
-/// forgotten `bind`.
-pub(super) fn is_invalid_statement(error: &(dyn DatabaseError + 'static)) -> bool {
-    let verdicts = [
-        #[cfg(feature = "mysql")]
-        mysql::is_invalid_statement(error),
-        #[cfg(feature = "postgres")]
-        postgres::is_invalid_statement(error),
-        #[cfg(feature = "sqlite")]
-        sqlite::is_invalid_statement(error),
-    ];
-    verdicts.contains(&true)
+/// Handlers get the driver's own connection, so only the errors that they return are seen.
+#[cfg(feature = "postgres")]
+#[async_trait]
+impl HandlerDatabase for crate::postgres::Postgres {
+    type Connection = sqlx::PgConnection;
+
+    fn connection(tx: &mut Self::Tx) -> &mut Self::Connection {
+        tx.sql()
+    }
+
+    async fn shorten_lock_waits(tx: &mut Self::Tx) -> Result<(), Failure> {
+        tx.shorten_lock_waits().await
+    }
+
+    async fn restart_without_conflicts(tx: &mut Self::Tx, patience: Duration) -> Result<bool, Failure> {
+        tx.restart_without_conflicts(patience).await?;
+        Ok(true)
+    }
+}
+
+/// The connection records every error, so handlers cannot hide a conflict.
+#[cfg(feature = "mysql")]
+impl HandlerDatabase for crate::mysql::Mysql {
+    type Connection = crate::mysql::SqlExecutor;
+
+    fn connection(tx: &mut Self::Tx) -> &mut Self::Connection {
+        tx.sql()
+    }
+}
+
+/// A transaction holds the only write lock, so it has no conflicts.
+#[cfg(feature = "sqlite")]
+impl HandlerDatabase for crate::sqlite::Sqlite {
+    type Connection = sqlx::SqliteConnection;
+
+    fn connection(tx: &mut Self::Tx) -> &mut Self::Connection {
+        tx.sql()
+    }
 }

@@ -7,7 +7,6 @@ use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
 use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, Record, SinkError};
 use sqlx::error::DatabaseError;
 
-use super::database::is_invalid_statement;
 use super::standard;
 
 /// The result of a handler.
@@ -17,18 +16,18 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 ///
 /// | Error | Effect |
 /// |---|---|
-/// | [`reject`], a violated constraint, or `fetch_one` without a row | `on_bad_record` applies. |
+/// | [`reject`](standard::reject), a violated constraint, or `fetch_one` without a row | `on_bad_record` applies. |
 /// | A lost connection or a conflict | The transaction is retried. |
 /// | A panic, an invalid statement or an ignored SQL error | The partition stops at the record. |
-/// | [`retry`], a timeout or any other error | The partition waits at the record, and tries it again. |
+/// | [`retry`](standard::retry), a timeout or any other error | The partition waits, and tries it again. |
 ///
 /// `?` converts standard errors and `anyhow::Error`. A sqlx error and a [`standard::Error`] keep their meaning
 /// when they are wrapped.
 #[derive(Debug)]
 pub struct HandlerError(Box<SinkError>);
 
-/// Returns an error that rejects the record. Its dead letter gets the reason code `rejected:CODE`. The code
-/// consists of up to 48 lowercase letters, digits and underscores.
+/// The first version of [`standard::reject`].
+#[doc(hidden)]
 #[must_use = "return the error, as in `return Err(reject(..))`"]
 pub fn reject(code: &'static str) -> HandlerError {
     let rejection = |code| Failure {
@@ -39,8 +38,8 @@ pub fn reject(code: &'static str) -> HandlerError {
     HandlerError::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, rejection))
 }
 
-/// Returns an error that has the record tried again after a back-off, without a limit. The later records of
-/// its partition wait, and other partitions continue. The reason is logged, so it must not quote the record.
+/// The first version of [`standard::retry`].
+#[doc(hidden)]
 #[must_use = "return the error, as in `return Err(retry(..))`"]
 pub fn retry(reason: impl fmt::Display) -> HandlerError {
     HandlerError::new(custom_sink::not_ready(format!("the handler asks for a retry: {reason}")))
@@ -81,22 +80,10 @@ pub(super) fn attribute_to(error: SinkError, record: &Record<'_>) -> SinkError {
     }
 }
 
-/// Returns whether the error is the handler's own verdict, and not that of the database.
-pub(super) fn is_rejection(error: &SinkError) -> bool {
-    match error {
-        SinkError::Bad(records) => records.iter().any(|bad| bad.reason == Reason::Rejected),
-        SinkError::Failed(failure) => {
-            failure.data.as_ref().is_some_and(|data| data.reason == Reason::Rejected)
-        }
-    }
-}
-
 impl<E: Into<anyhow::Error>> From<E> for HandlerError {
     fn from(error: E) -> Self {
         let error: anyhow::Error = error.into();
-        // A value that was given to `context` is not part of the chain.
-        let context = error.downcast_ref::<standard::Error>().and_then(Error::source);
-        let known = context.into_iter().chain(error.chain()).find_map(known_cause);
+        let known = error.chain().find_map(known_cause);
         Self::new(
             known
                 .unwrap_or_else(|| custom_sink::unavailable(format!("the handler failed: {error:#}")).into()),
@@ -107,11 +94,10 @@ impl<E: Into<anyhow::Error>> From<E> for HandlerError {
 /// Classifies one of our errors or a database error. The messages around it are dropped, because they may
 /// repeat the server's text, which can quote the record.
 fn known_cause(cause: &(dyn Error + 'static)) -> Option<SinkError> {
-    match cause.downcast_ref::<SinkError>() {
-        Some(SinkError::Bad(records)) => Some(SinkError::Bad(records.clone())),
-        Some(SinkError::Failed(failure)) => Some(custom_sink::copy_failure(failure).into()),
-        None => database_failure(cause).map(SinkError::from),
+    if let Some(error) = cause.downcast_ref::<SinkError>() {
+        return Some(custom_sink::copy_error(error));
     }
+    database_failure(cause).map(SinkError::from).or_else(|| standard::displayed_by(cause))
 }
 
 fn database_failure(cause: &(dyn Error + 'static)) -> Option<Failure> {
@@ -120,27 +106,14 @@ fn database_failure(cause: &(dyn Error + 'static)) -> Option<Failure> {
     }
     // A transparent wrapper hides the sqlx error, and shows only its source and its text.
     if let Some(error) = cause.downcast_ref::<Box<dyn DatabaseError>>() {
-        return Some(of_server(&**error));
+        return Some(Failure::of_server(&**error));
     }
     let no_row = sqlx::Error::RowNotFound;
     (cause.to_string() == no_row.to_string()).then(|| of_driver(&no_row))
 }
 
 fn of_driver(error: &sqlx::Error) -> Failure {
-    match error {
-        sqlx::Error::Database(error) => of_server(&**error),
-        error => classify_missing_row(Failure::of_driver(error)),
-    }
-}
-
-fn of_server(error: &(dyn DatabaseError + 'static)) -> Failure {
-    let failure = Failure::of_server(error);
-    if !is_invalid_statement(error) {
-        return failure;
-    }
-    custom_sink::failed(format!(
-        "the handler sent an invalid statement: {failure}. Check its SQL, and call bind once for each parameter"
-    ))
+    classify_missing_row(Failure::of_driver(error))
 }
 
 impl fmt::Display for HandlerError {

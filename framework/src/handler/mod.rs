@@ -1,7 +1,9 @@
 //! Applies each Kafka record to a SQL database exactly once, with one async function.
 //!
 //! ```no_run
-//! use oncesink::handler::{Consumer, HandlerResult, emit, reject};
+//! use anyhow::ensure;
+//! use oncesink::handler::Consumer;
+//! use oncesink::handler::standard::{emit, reject};
 //! use oncesink::sqlx::{self, PgConnection};
 //!
 //! #[derive(serde::Deserialize, serde::Serialize)]
@@ -14,12 +16,10 @@
 //!     cents: i64,
 //! }
 //!
-//! async fn place(db: &mut PgConnection, order: Order, limits: &Limits) -> HandlerResult {
-//!     if order.cents > limits.cents {
-//!         return Err(reject("over_limit"));
-//!     }
+//! async fn place(db: &mut PgConnection, order: Order, limits: &Limits) -> anyhow::Result<()> {
+//!     ensure!(order.cents <= limits.cents, reject("over_limit"));
 //!     sqlx::query("INSERT INTO orders VALUES ($1)").bind(order.id).execute(&mut *db).await?;
-//!     emit(db, "order", order.id, "placed", &order).await
+//!     Ok(emit(db, "order", order.id, "placed", &order).await?)
 //! }
 //!
 //! # async fn run() -> Result<(), oncesink::handler::ConsumerError> {
@@ -38,7 +38,7 @@
 //! record, but only one of these calls is committed. It must therefore have no effect outside its connection.
 //!
 //! [`FromRecord`] lists the types that a handler can receive, and [`HandlerError`] describes its errors.
-//! With `anyhow` or your own error type, use the functions in [`standard`].
+//! The functions that reject a record, ask for a retry and publish an event are in [`standard`].
 
 mod call;
 mod consumer;
@@ -56,7 +56,6 @@ mod route;
 mod run;
 pub(crate) mod sink;
 pub mod standard;
-mod time_limit;
 
 pub use consumer::Consumer;
 pub use database::HandlerDatabase;
@@ -65,5 +64,5 @@ pub use event::{Csv, Event, FromRecord, Raw, Text};
 pub use function::Handler;
 pub use health::Health;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-pub use outbox::{OutboxConnection, emit};
+pub use outbox::{OutboxConnection, released_emit as emit};
 pub use rejections::Rejections;

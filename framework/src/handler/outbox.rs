@@ -1,12 +1,17 @@
 //! Adds events to the outbox in a handler's transaction.
 
 use async_trait::async_trait;
+use oncesink_engine::internal::custom_sink;
 use oncesink_engine::relay::OUTBOX;
 use serde::Serialize;
+use serde_json::Map;
 
-use super::error::HandlerResult;
+use super::error::{HandlerError, HandlerResult};
+use super::standard::Error;
 
-const COLUMNS: &str = "aggregate_type, aggregate_id, event_type, payload";
+const COLUMNS: [&str; 5] = ["aggregate_type", "aggregate_id", "event_type", "payload", "headers"];
+/// The relay sets these headers itself.
+const RESERVED_HEADERS: [&str; 2] = ["id", "type"];
 
 /// Adds an event with a JSON payload to the table `oncesink_outbox`. It is published if and only if the
 /// handler's record is committed. The aggregate's ID becomes the key of the Kafka record.
@@ -22,26 +27,89 @@ pub async fn emit(
     aggregate_id: impl ToString,
     event_type: &str,
     payload: &(impl Serialize + ?Sized),
+) -> Result<(), Error> {
+    emit_with_headers(connection, aggregate_type, aggregate_id, event_type, payload, &[]).await
+}
+
+/// Does the same as [`emit`], and gives the Kafka record these headers, such as `traceparent`. Each header is
+/// a name and a value.
+///
+/// # Errors
+/// Fails like [`emit`]. If a name occurs twice, or is `id` or `type`, the error stops the partition.
+pub async fn emit_with_headers(
+    connection: &mut impl OutboxConnection,
+    aggregate_type: &str,
+    aggregate_id: impl ToString,
+    event_type: &str,
+    payload: &(impl Serialize + ?Sized),
+    headers: &[(&str, &str)],
+) -> Result<(), Error> {
+    let aggregate_id = aggregate_id.to_string();
+    let payload = serde_json::to_string(payload).map_err(HandlerError::from)?;
+    let headers = headers_as_json(headers)?;
+
+    // An outbox needs the column `headers` only if an event has some.
+    let mut values = vec![aggregate_type, &aggregate_id, event_type, &payload];
+    values.extend(headers.as_deref());
+    Ok(connection.insert_event(&values).await?)
+}
+
+/// The first version of [`standard::emit`](super::standard::emit).
+///
+/// # Errors
+/// Fails like that function.
+#[doc(hidden)]
+pub async fn released_emit(
+    connection: &mut impl OutboxConnection,
+    aggregate_type: &str,
+    aggregate_id: impl ToString,
+    event_type: &str,
+    payload: &(impl Serialize + ?Sized),
 ) -> HandlerResult {
-    let (aggregate_id, payload) = (aggregate_id.to_string(), serde_json::to_string(payload)?);
-    Ok(connection.insert_event([aggregate_type, &aggregate_id, event_type, &payload]).await?)
+    Ok(emit(connection, aggregate_type, aggregate_id, event_type, payload).await?)
+}
+
+/// Returns the value of the column `headers`. A mistake is reported here, because it would stop the relay.
+fn headers_as_json(headers: &[(&str, &str)]) -> Result<Option<String>, Error> {
+    let invalid = |message: String| Error(Box::new(custom_sink::failed(message).into()));
+
+    let mut object = Map::new();
+    for (name, value) in headers {
+        if RESERVED_HEADERS.contains(name) {
+            return Err(invalid(format!(
+                "the handler emitted the header {name:?}, which the relay sets itself. Give it another name"
+            )));
+        }
+        if object.insert((*name).to_owned(), (*value).into()).is_some() {
+            return Err(invalid(format!("the handler emitted the header {name:?} twice. Pass it only once")));
+        }
+    }
+    Ok((!object.is_empty()).then(|| serde_json::Value::Object(object).to_string()))
 }
 
 /// The connection of a database that has an outbox relay, which is Postgres or MySQL.
 #[diagnostic::on_unimplemented(note = "the outbox relay supports Postgres and MySQL")]
 #[async_trait]
 pub trait OutboxConnection {
-    /// Inserts one row.
+    /// Inserts one row. The last value, which is the headers, can be left out.
     #[doc(hidden)]
-    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()>;
+    async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()>;
+}
+
+fn insert_statement(parameters: &[&str]) -> String {
+    format!(
+        "INSERT INTO {OUTBOX} ({}) VALUES ({})",
+        COLUMNS[..parameters.len()].join(", "),
+        parameters.join(", ")
+    )
 }
 
 #[cfg(feature = "postgres")]
 #[async_trait]
 impl OutboxConnection for sqlx::PgConnection {
-    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
-        let insert = format!("INSERT INTO {OUTBOX} ({COLUMNS}) VALUES ($1, $2, $3, $4)");
-        values.into_iter().fold(sqlx::query(&insert), |query, value| query.bind(value)).execute(self).await?;
+    async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
+        let insert = insert_statement(&["$1", "$2", "$3", "$4", "$5::jsonb"][..values.len()]);
+        values.iter().fold(sqlx::query(&insert), |query, value| query.bind(*value)).execute(self).await?;
         Ok(())
     }
 }
@@ -49,9 +117,9 @@ impl OutboxConnection for sqlx::PgConnection {
 #[cfg(feature = "mysql")]
 #[async_trait]
 impl OutboxConnection for crate::mysql::SqlExecutor {
-    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
-        let insert = format!("INSERT INTO {OUTBOX} ({COLUMNS}) VALUES (?, ?, ?, ?)");
-        values.into_iter().fold(sqlx::query(&insert), |query, value| query.bind(value)).execute(self).await?;
+    async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
+        let insert = insert_statement(&["?"; COLUMNS.len()][..values.len()]);
+        values.iter().fold(sqlx::query(&insert), |query, value| query.bind(*value)).execute(self).await?;
         Ok(())
     }
 }
@@ -59,7 +127,7 @@ impl OutboxConnection for crate::mysql::SqlExecutor {
 #[cfg(feature = "postgres")]
 #[async_trait]
 impl OutboxConnection for sqlx::Transaction<'_, sqlx::Postgres> {
-    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
+    async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
         (**self).insert_event(values).await
     }
 }
@@ -67,7 +135,7 @@ impl OutboxConnection for sqlx::Transaction<'_, sqlx::Postgres> {
 #[cfg(feature = "mysql")]
 #[async_trait]
 impl OutboxConnection for crate::mysql::NestedTransaction<'_> {
-    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
+    async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
         (**self).insert_event(values).await
     }
 }

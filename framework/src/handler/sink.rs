@@ -12,9 +12,8 @@ use oncesink_engine::internal::custom_sink;
 use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
-use super::call::{TopicHandler, check_for_ignored_error};
+use super::call::TopicHandler;
 use super::database::HandlerDatabase;
-use super::error::is_rejection;
 use super::route::Inputs;
 
 /// The kind of the sink, and its default target. Both are stored.
@@ -138,6 +137,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 #[async_trait]
 impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     const KIND: &'static str = KIND;
+    const NEEDS_SUPERVISOR: bool = false;
     type Config = Self;
 
     async fn open(config: Self, topics: &[String], _: &mut D::Tx) -> Result<Self, SinkError> {
@@ -168,13 +168,12 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         }
         let began = Instant::now();
         match self.call_handlers(tx, batch, decoded).await {
-            Ok(()) => check_for_ignored_error::<D>(tx).await?,
-            Err(error) if is_rejection(&error) => {
-                return Err(self.confirm(tx, batch, error, began.elapsed()).await);
+            Ok(()) => Ok(Written::records(batch.len())),
+            Err(error) if custom_sink::is_rejection(&error) => {
+                Err(self.confirm(tx, batch, error, began.elapsed()).await)
             }
-            Err(error) => return Err(error),
+            Err(error) => Err(error),
         }
-        Ok(Written::records(batch.len()))
     }
 }
 

@@ -1,6 +1,6 @@
-//! [`reject`], [`retry`] and `emit` for applications that use `anyhow` or their own error types.
+//! The functions with which a handler rejects a record, asks for a retry or publishes an event.
 //!
-//! These functions return a standard [`Error`], which keeps its meaning as the source of any other error.
+//! They return a standard [`Error`], which keeps its meaning inside `anyhow::Error` and your own error types.
 //!
 //! ```
 //! use anyhow::{Context, ensure};
@@ -9,48 +9,52 @@
 //!
 //! async fn ship(db: &mut PgConnection, order: i64) -> anyhow::Result<()> {
 //!     let select = sqlx::query_scalar("SELECT is_paid FROM orders WHERE id = $1").bind(order);
-//!     let is_paid: bool = select.fetch_optional(&mut *db).await?.context(retry("the order has not arrived"))?;
-//!     ensure!(is_paid, reject("unpaid"));
+//!     let is_paid: Option<bool> = select.fetch_optional(&mut *db).await?;
+//!     ensure!(is_paid.ok_or_else(|| retry("the order has not arrived"))?, reject("unpaid"));
 //!     emit(db, "order", order, "shipped", &()).await.context("announcing the shipment")
 //! }
 //! ```
 
+use std::cell::RefCell;
 use std::fmt;
 
 use oncesink_engine::SinkError;
+use oncesink_engine::internal::custom_sink::copy_error;
 
 use super::error::HandlerError;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub use super::outbox::{emit, emit_with_headers};
 
 /// A [`HandlerError`] that implements [`std::error::Error`]. Wrap it in your error type, or implement
 /// `From<YourError>` for it and return it from your handlers.
 #[derive(Debug)]
 pub struct Error(pub(super) Box<SinkError>);
 
-/// Does the same as [`handler::reject`](super::reject).
+/// Returns an error that rejects the record. Its dead letter gets the reason code `rejected:CODE`. The code
+/// consists of up to 48 lowercase letters, digits and underscores.
 #[must_use = "return the error, as in `bail!(reject(..))`"]
 pub fn reject(code: &'static str) -> Error {
     super::reject(code).into()
 }
 
-/// Does the same as [`handler::retry`](super::retry).
+/// Returns an error that has the record tried again after a back-off, without a limit. The later records of
+/// its partition wait, and other partitions continue. The reason is logged, so it must not quote the record.
 #[must_use = "return the error, as in `bail!(retry(..))`"]
 pub fn retry(reason: impl fmt::Display) -> Error {
     super::retry(reason).into()
 }
 
-/// Does the same as [`handler::emit`](super::emit).
-///
-/// # Errors
-/// Fails if the payload cannot be serialized, or if the database rejects the row.
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-pub async fn emit(
-    connection: &mut impl super::OutboxConnection,
-    aggregate_type: &str,
-    aggregate_id: impl ToString,
-    event_type: &str,
-    payload: &(impl serde::Serialize + ?Sized),
-) -> Result<(), Error> {
-    Ok(super::emit(connection, aggregate_type, aggregate_id, event_type, payload).await?)
+thread_local! {
+    /// The errors that have been formatted during a call of [`displayed_by`].
+    static DISPLAYED: RefCell<Option<Vec<SinkError>>> = const { RefCell::new(None) };
+}
+
+/// Returns the first [`Error`] that is formatted as a part of `cause`. This finds a value that was given to
+/// anyhow's `context`, which is not a source, and which a wrapper hides from a downcast.
+pub(super) fn displayed_by(cause: &dyn std::error::Error) -> Option<SinkError> {
+    DISPLAYED.set(Some(Vec::new()));
+    drop(cause.to_string());
+    DISPLAYED.take()?.into_iter().next()
 }
 
 impl From<HandlerError> for Error {
@@ -73,6 +77,11 @@ impl From<anyhow::Error> for Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        DISPLAYED.with_borrow_mut(|displayed| {
+            if let Some(displayed) = displayed {
+                displayed.push(copy_error(&self.0));
+            }
+        });
         self.0.fmt(f)
     }
 }

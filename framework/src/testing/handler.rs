@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::internal::custom_sink::is_not_ready;
+use oncesink_engine::internal::custom_sink::{classify_guard_failure, is_not_ready};
 use oncesink_engine::internal::store::begin_for;
 use oncesink_engine::relay::OUTBOX;
 use oncesink_engine::schemas::Schemas;
@@ -19,12 +19,14 @@ use crate::internal::HandlerSink;
 /// Sends records directly to the handlers of a [`Consumer`]. Create it with [`Consumer::test`].
 ///
 /// ```
-/// use oncesink::handler::{Consumer, HandlerResult, reject};
+/// use oncesink::handler::Consumer;
+/// use oncesink::handler::standard::reject;
 /// use oncesink::sqlx::SqliteConnection;
 /// use oncesink::testing::HandlerOutcome;
 ///
-/// async fn pay(_: &mut SqliteConnection, cents: i64) -> HandlerResult {
-///     if cents > 100 { Err(reject("over_limit")) } else { Ok(()) }
+/// async fn pay(_: &mut SqliteConnection, cents: i64) -> anyhow::Result<()> {
+///     anyhow::ensure!(cents <= 100, reject("over_limit"));
+///     Ok(())
 /// }
 ///
 /// # #[tokio::main]
@@ -130,7 +132,7 @@ impl<D: HandlerDatabase> HandlerTest<D> {
         let mut tx = begin_for(&self.store, &self.sink, self.store.connect().await?).await?;
         let written = async {
             self.sink.write(&mut tx, &batch).await?;
-            Ok(self.store.guard(&mut tx).await?)
+            Ok(self.store.guard(&mut tx).await.map_err(classify_guard_failure)?)
         };
         if let Err(error) = written.await {
             self.store.rollback(tx).await;

@@ -129,6 +129,10 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
         Handler(#[from] standard::Error),
         #[error(transparent)]
         Database(#[from] sqlx::Error),
+        #[error(transparent)]
+        Other(#[from] anyhow::Error),
+        #[error("the order failed")]
+        Caused(#[source] anyhow::Error),
     }
     async fn fail(db: &mut PgConnection, how: String) -> anyhow::Result<()> {
         let rejection = standard::reject("sold_out");
@@ -138,6 +142,9 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
             "as context" => None.context(rejection),
             "source" => bail!(ShopError::SoldOut(rejection)),
             "transparent" => bail!(ShopError::from(rejection)),
+            "wrapped context" => bail!(ShopError::Other(None::<()>.context(rejection).unwrap_err())),
+            "context as source" => bail!(ShopError::Caused(anyhow::anyhow!("no").context(rejection))),
+            "same text" => bail!("{rejection}"),
             "retry" => bail!(ShopError::from(standard::retry("later"))),
             "emit" => standard::emit(db, "order", 1, "placed", &1).await.context("announcing"),
             _ => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(ShopError::from)?),
@@ -148,8 +155,18 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
                   (aggregate_type text, aggregate_id text UNIQUE, event_type text, payload text)";
     bank.pipeline.schema.execute(outbox).await;
     let mut test = bank.consumer().on("t", fail).test().await.unwrap();
+    test.send("t", "\"same text\"").await.expect_err("mere text is not a rejection");
+
     let mut send = async |how: &str| test.send("t", format!("{how:?}")).await.unwrap();
-    for how in ["plain", "with context", "as context", "source", "transparent"] {
+    for how in [
+        "plain",
+        "with context",
+        "as context",
+        "source",
+        "transparent",
+        "wrapped context",
+        "context as source",
+    ] {
         assert_eq!(send(how).await, HandlerOutcome::Rejected("rejected:sold_out"), "{how}");
     }
     assert_eq!(send("retry").await, HandlerOutcome::Retry);

@@ -29,12 +29,18 @@ async fn insert(db: &mut impl Sql, payment: &Payment) -> HandlerResult {
 }
 
 /// Sends ten payments to each partition. The account is the partition, and the amount is the offset.
-async fn send_ten_each<P: BankDatabase>(bank: &Bank<P>) {
+pub(super) async fn send_ten_each<P: BankDatabase>(bank: &Bank<P>) {
     let partitions = i64::from(bank.pipeline.partitions);
     bank.send((0..10 * partitions).map(|id| (id, id % partitions, id / partitions))).await;
 }
 
-async fn reaches<P: BankDatabase>(bank: &Bank<P>, partition: i32, offset: i64, state: &str, reason: &str) {
+pub(super) async fn reaches<P: BankDatabase>(
+    bank: &Bank<P>,
+    partition: i32,
+    offset: i64,
+    state: &str,
+    reason: &str,
+) {
     let query = format!(
         "SELECT concat(last_offset, ' ', state, ' ', coalesce(state_reason, '')) FROM kafka_offsets
          WHERE partition_id = {partition}"
@@ -67,8 +73,8 @@ async fn a_bug_stops_only_its_partition_at_its_record<P: BankDatabase>() {
         reaches(&bank, 0, 5, "stopped", "panicked").await;
         reaches(&bank, 1, 5, "stopped", "invalid statement").await;
         reaches(&bank, 2, 5, "stopped", "call bind").await;
-        reaches(&bank, 3, 5, "stopped", "db.begin()").await;
-        reaches(&bank, 4, 9, "stopped", "db.begin()").await;
+        reaches(&bank, 3, 5, "stopped", "nested transaction").await;
+        reaches(&bank, 4, 9, "stopped", "nested transaction").await;
         reaches(&bank, 5, 10, "", "").await;
     };
     bank.consumer().state(P::KIND).on(&bank.topic, buggy).run_until(steps).await.unwrap();

@@ -2,6 +2,7 @@
 
 mod bank;
 mod concurrency;
+mod emitted_headers;
 mod errors;
 mod faults;
 mod formats;
@@ -12,5 +13,6 @@ mod kit;
 mod nested;
 mod rejections;
 mod settings;
+mod sink_faults;
 mod sinks;
 mod time_zone;

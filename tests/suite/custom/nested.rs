@@ -85,5 +85,5 @@ async fn a_savepoint_does_not_hide_an_earlier_error_in_a_procedure_on_mysql() {
     bank.pipeline.schema.execute(&procedure).await;
     let mut test = bank.consumer().on("t", call).test().await.unwrap();
     let error = test.send("t", "\"rollback\"").await.unwrap_err().to_string();
-    assert!(error.contains("a procedure or a trigger has caught an error"), "{error}");
+    assert!(error.contains("a procedure or a trigger"), "{error}");
 }

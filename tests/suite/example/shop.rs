@@ -8,9 +8,10 @@ mod orders;
 use oncesink::handler::Consumer;
 use oncesink::postgres::Postgres;
 use oncesink::testing::{HandlerOutcome, HandlerTest, TestRecord};
+use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use crate::harness::TestDatabase;
+use crate::harness::{TestDatabase, TestPipeline};
 
 pub(super) const TABLES: &str = include_str!("../../../examples/shop/tables.sql");
 
@@ -55,4 +56,32 @@ async fn payments_and_change_events_are_decoded() {
         test.send("articles", TestRecord::from(event).key(r#"{"id":1}"#)).await.unwrap();
         assert_eq!(schema.texts("SELECT title || ' ' || body FROM articles").await.concat(), expected);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lock_conflicts_are_never_stored_as_refusals() {
+    let pipeline = TestPipeline::new("shop", 2).await;
+    pipeline.schema.execute(&format!("{TABLES}; INSERT INTO stock VALUES (7, 1000)")).await;
+    let order = |id: i32| Record::to(id % 2).value(format!(r#"{{"id":{id},"product":7,"units":1}}"#));
+    pipeline.kafka.produce(&pipeline.topic, (0..200).map(order)).await;
+
+    // Both writers and another program compete for the same row.
+    let consumer = Consumer::postgres("shop", &pipeline.brokers, &pipeline.url)
+        .option("group", &pipeline.topic)
+        .option("writers", 2)
+        .option("batch.rows", 10)
+        .on(&pipeline.topic, orders::place);
+    let lock_repeatedly = async {
+        loop {
+            pipeline.schema.execute("UPDATE stock SET units = units; SELECT pg_sleep(0.2)").await;
+            pipeline.schema.execute("SELECT pg_sleep(0.2)").await;
+        }
+    };
+    tokio::select! {
+        ended = consumer.run_to_end() => ended.unwrap(),
+        () = lock_repeatedly => {}
+    }
+
+    assert_eq!(pipeline.schema.count("orders WHERE status = 'accepted'").await, 200);
+    assert_eq!(pipeline.schema.count("stock WHERE units = 800").await, 1);
 }

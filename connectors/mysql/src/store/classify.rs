@@ -52,7 +52,21 @@ pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Op
 
 /// Classifies an error that the server sent.
 fn classify_server_error(error: &MySqlDatabaseError) -> Failure {
-    classify_error(error.number(), error.code().unwrap_or_default(), error.message())
+    let failure = classify_error(error.number(), error.code().unwrap_or_default(), error.message());
+    if is_invalid_statement(error) { failure.of_invalid_statement() } else { failure }
+}
+
+/// Returns whether only a change of the statement can fix the error.
+fn is_invalid_statement(error: &MySqlDatabaseError) -> bool {
+    match error.number() {
+        // The syntax is wrong, or the parameters are missing.
+        1064 | 1149 | 1835 => true,
+        // Some parameters are missing. A function reports an invalid argument with the same number.
+        1210 => error.message().to_ascii_lowercase().contains("stmt_execute"),
+        // The server does not support the statement, or does not allow it in this transaction.
+        1193 | 1231 | 1235 | 1238 | 1295 | 1399 | 4091 => true,
+        _ => false,
+    }
 }
 
 pub(crate) fn classify_error(number: u16, state: &str, text: &str) -> Failure {

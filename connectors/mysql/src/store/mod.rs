@@ -62,6 +62,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
@@ -362,6 +363,10 @@ oncesink_sql::with_shared_methods! {
 
         fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
             Some(dead_letters::room(tx))
+        }
+
+        fn probe(tx: &mut Tx) -> Option<&mut dyn TransactionProbe> {
+            Some(tx)
         }
 
         async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {

@@ -65,7 +65,7 @@ impl Mysql {
         };
 
         let is_new = adopted.is_none();
-        let connect = |server, options| async move { session::connect(self, server, &options).await };
+        let connect = |server, options| self.log_in(server, options);
         let (connection, (id, server)) = match adopted {
             Some(adopted) => adopted,
             None => {
@@ -83,6 +83,20 @@ impl Mysql {
         }
 
         Ok(Session::from_parts(lease, id, server))
+    }
+
+    /// Opens a connection to one server, with a new IAM token as its password if the URL asks for one.
+    async fn log_in(
+        &self,
+        server: usize,
+        mut options: MySqlConnectOptions,
+    ) -> Result<OpenConnection, Failure> {
+        let iam = url::parameters(&self.config)?.iam;
+        if let Some(token) = iam.token(options.get_host(), options.get_port(), options.get_username()).await?
+        {
+            options = options.password(&token);
+        }
+        session::connect(self, server, &options).await.map_err(|failure| iam.explain(failure))
     }
 
     /// Prepares a connection that has been used before. Returns `None` if a new one is needed.

@@ -20,7 +20,8 @@ use oncesink_engine::internal::store::SessionSharing;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
-use self::savepoints::{SavepointStatement, Savepoints, is_recoverable};
+pub(super) use self::savepoints::is_recoverable;
+use self::savepoints::{SavepointStatement, Savepoints};
 use super::ignored;
 use super::script::{self, Command, Replies};
 use super::sharing::LeasedConnection;
@@ -108,8 +109,7 @@ impl SqlExecutor {
     }
 
     /// Returns the error that prevents the commit, if there is one.
-    #[doc(hidden)]
-    pub async fn unrecovered_error(&mut self) -> Option<Failure> {
+    pub(super) async fn unrecovered_error(&mut self) -> Option<Failure> {
         // The tracker records a failure of the rollback.
         let _ = self.finish_pending_rollback().await;
         self.tracker.failed.as_ref().map(copy_failure)

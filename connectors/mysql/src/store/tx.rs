@@ -13,6 +13,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use async_trait::async_trait;
+use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
@@ -22,7 +25,7 @@ use uuid::Uuid;
 use super::script::{Command, Replies};
 use super::server::ServerInfo;
 use super::session::{Session, SessionId};
-use super::sql::SqlExecutor;
+use super::sql::{SqlExecutor, is_recoverable};
 use super::{Timeouts, classify, session_settings};
 
 /// An open MySQL or MariaDB transaction that covers both rows and offsets. It owns its connection. Dropping
@@ -58,25 +61,6 @@ impl Tx {
     /// commit, whether or not you propagate it, unless a [nested transaction](SqlExecutor::begin) undoes it.
     pub fn sql(&mut self) -> &mut SqlExecutor {
         &mut self.sql
-    }
-
-    /// Checks that the session responds and that no error was ignored. The transaction stays open.
-    #[doc(hidden)]
-    pub async fn check_statements(&mut self) -> Result<(), Failure> {
-        let flaw = self.sql.flaw().await;
-        let count = self.connection().fetch_all(ROLLBACK_COUNT).await.and_then(rollback_count)?;
-        if let Some(flaw) = flaw {
-            return Err(flaw);
-        }
-        match self.protection {
-            TransactionProtection::SavepointAndCount { rollbacks, .. }
-            | TransactionProtection::Xa { rollbacks, .. }
-                if count != rollbacks + self.sql.forgiven_rollbacks() =>
-            {
-                Err(Failure::fatal("a procedure or a trigger has caught an error"))
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Returns the id by which the session can be terminated on the server.
@@ -192,10 +176,39 @@ fn refuses_xa(number: u16) -> bool {
     matches!(number, 1064 | 1047 | 1105 | 1178 | 1227 | 1235 | 1289 | 1398)
 }
 
+#[async_trait]
+impl TransactionProbe for Tx {
+    /// Without XA, a failed statement may have committed the transaction first, as DDL does. That is left to
+    /// the guard, which ends the sink.
+    async fn unrecovered_error(&mut self) -> Option<Failure> {
+        let failure = self.sql.unrecovered_error().await?;
+
+        let is_xa = matches!(self.protection, TransactionProtection::Xa { .. });
+        if !is_xa && is_recoverable(&failure) {
+            self.connection().execute(&*format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await.ok()?;
+        }
+        Some(failure)
+    }
+
+    async fn is_disconnected(&mut self) -> bool {
+        let answer = self.connection().execute("DO 1").await.map_err(Failure::from);
+        answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)
+    }
+}
+
 /// Checks that no statement has failed. With foreign statements, it also checks that this is still the
 /// transaction that [`begin`] opened. With known statements, [`commit`] checks that in the same round trip as
 /// COMMIT.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
+    let guarded = check_statements(tx).await;
+    guarded.map_err(|failure| match (&tx.protection, failure.class) {
+        // The server has rejected every attempt to commit.
+        (TransactionProtection::Xa { .. }, Class::Fatal) => failure.with_source(FailureCause::IgnoredError),
+        _ => failure,
+    })
+}
+
+async fn check_statements(tx: &mut Tx) -> Result<(), Failure> {
     if let Some(flaw) = tx.sql.flaw().await {
         return Err(flaw);
     }

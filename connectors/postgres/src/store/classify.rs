@@ -6,7 +6,7 @@
 //! constraint. The message of an error with an unknown cause is replaced if the error comes from writing
 //! records.
 
-use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::internal::{FailureCause, SuspectedCause};
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
@@ -16,6 +16,8 @@ pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Op
     error.try_downcast_ref::<PgDatabaseError>().map(classify_server_error)
 }
 
+/// The SQLSTATE with which Postgres refuses every statement after one has failed.
+pub(super) const IN_FAILED_TRANSACTION: &str = "25P02";
 /// The routine of the server that executes a RAISE.
 const RAISE_ROUTINE: &str = "exec_stmt_raise";
 
@@ -36,7 +38,7 @@ fn qualified(schema: Option<&str>, table: Option<&str>) -> Option<String> {
 
 /// Classifies an error that the server sent.
 fn classify_server_error(error: &PgDatabaseError) -> Failure {
-    classify(ServerError {
+    let failure = classify(ServerError {
         state: error.code(),
         message: error.message(),
         routine: error.routine(),
@@ -44,7 +46,26 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
         location: ErrorLocation::from_error(error),
         context: ErrorContext::from_error(error),
         session_alive: matches!(error.severity(), PgSeverity::Error),
-    })
+    });
+
+    match error.code() {
+        IN_FAILED_TRANSACTION => failure.with_source(FailureCause::IgnoredError),
+        _ if is_invalid_statement(error) => failure.of_invalid_statement(),
+        _ => failure,
+    }
+}
+
+/// Returns whether only a change of the statement can fix the error.
+fn is_invalid_statement(error: &PgDatabaseError) -> bool {
+    match error.code() {
+        // The number of parameters is wrong. A pooler uses this state for its outages, but names no routine.
+        "08P01" => error.severity() == PgSeverity::Error && error.routine().is_some(),
+        // A function such as `to_tsquery` reports a syntax error in its argument without a position.
+        "42601" => error.position().is_some() && error.r#where().is_none(),
+        // A parameter or a savepoint does not exist, or a parameter has no type.
+        "42P02" | "3B001" | "42P18" => true,
+        _ => false,
+    }
 }
 
 /// An error that a block has caught. It arrives as a JSON array.

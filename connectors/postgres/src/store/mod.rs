@@ -59,6 +59,7 @@ pub(crate) use classify::CaughtError;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -388,6 +389,10 @@ oncesink_sql::with_shared_methods! {
 
         fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
             Some(dead_letters::ROOM)
+        }
+
+        fn probe(tx: &mut Tx) -> Option<&mut dyn TransactionProbe> {
+            Some(tx)
         }
 
         async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {

@@ -6,6 +6,9 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
+use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure};
@@ -13,6 +16,7 @@ use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{Database, Executor, PgConnection, Row, TransactionManager};
 use uuid::Uuid;
 
+use super::classify::IN_FAILED_TRANSACTION;
 use super::control_transaction::begin_failed;
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
@@ -70,6 +74,14 @@ impl Tx {
 
     fn depth(&self) -> usize {
         SqlxTransactionManager::get_transaction_depth(&self.session.connection)
+    }
+}
+
+#[async_trait]
+impl TransactionProbe for Tx {
+    async fn is_disconnected(&mut self) -> bool {
+        let answer = self.sql().execute("SELECT 1").await.map_err(Failure::from);
+        answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)
     }
 }
 
@@ -169,13 +181,21 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         Ok(_) => tx.session.clear_statements().await,
         Err(error) => Err(error),
     };
-    guarded.map_err(|error| blame_connector(error.into()).context("guard"))
+    let Err(mut failure) = guarded.map_err(Failure::from) else { return Ok(()) };
+
+    // The statement may have failed in a transaction that the connector began after a COMMIT of its own.
+    if failure.has_cause(FailureCause::IgnoredError)
+        && let Err(error) = tx.sql().execute(&*format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await
+    {
+        failure = error.into();
+    }
+    Err(blame_connector(failure).context("guard"))
 }
 
 /// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
 pub(super) fn blame_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
-        Some("25P02") => Some("the connector swallowed an error of a statement and continued"),
+        Some(IN_FAILED_TRANSACTION) => Some("the connector swallowed an error of a statement and continued"),
         Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
         _ => None,
     };

@@ -9,6 +9,8 @@ use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
+const SYNTAX_ERRORS: [&str; 3] = ["near \"", "incomplete input", "unrecognized token"];
+
 /// Classifies an error if it comes from the SQLite driver.
 pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
     error.try_downcast_ref::<SqliteError>().map(classify_server_error)
@@ -17,7 +19,11 @@ pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Op
 /// Classifies an error that SQLite returned.
 fn classify_server_error(error: &SqliteError) -> Failure {
     let code = error.code().and_then(|code| code.parse().ok()).unwrap_or(native::SQLITE_ERROR);
-    classify_error(code, error.message())
+    let failure = classify_error(code, error.message());
+
+    // SQLite has no separate code for a syntax error.
+    let is_syntax_error = SYNTAX_ERRORS.iter().any(|start| error.message().starts_with(start));
+    if code == native::SQLITE_ERROR && is_syntax_error { failure.of_invalid_statement() } else { failure }
 }
 
 fn classify_error(code: i32, text: &str) -> Failure {

@@ -46,6 +46,7 @@ use std::time::{Duration, Instant};
 
 use classify::is_busy;
 use oncesink_engine::config::Durability;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -344,6 +345,10 @@ oncesink_sql::with_shared_methods! {
 
         fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
             Some(dead_letters::ROOM)
+        }
+
+        fn probe(tx: &mut Tx) -> Option<&mut dyn TransactionProbe> {
+            Some(tx)
         }
 
         async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {

@@ -8,6 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, DataError, Failure, Reason};
 use oncesink_sql::internal::offsets::OwnTableNames;
@@ -58,18 +60,23 @@ impl Tx {
         Ok(LockedConnection::lock(self.sql()).await?.variable_limit())
     }
 
-    /// Checks that no error has made SQLite roll the whole transaction back.
-    #[doc(hidden)]
-    pub async fn check_open(&mut self) -> Result<(), Failure> {
-        let is_open = LockedConnection::lock(self.sql()).await?.in_transaction();
-        if is_open { Ok(()) } else { Err(Failure::fatal("SQLite has rolled the transaction back")) }
-    }
-
     /// Returns whether the connector has no nested transaction open. It first waits for the driver's thread,
     /// which rolls back a dropped transaction asynchronously.
     async fn is_outermost(&mut self) -> bool {
         let connection = &mut self.session.connection;
         connection.ping().await.is_ok() && SqlxTransactionManager::get_transaction_depth(connection) == 1
+    }
+}
+
+#[async_trait]
+impl TransactionProbe for Tx {
+    /// Most errors undo only their own statement, so a connector may continue after them.
+    async fn unrecovered_error(&mut self) -> Option<Failure> {
+        match LockedConnection::lock(self.sql()).await.map(|mut locked| locked.in_transaction()) {
+            Ok(true) => None,
+            Ok(false) => Some(Failure::fatal("SQLite has rolled the transaction back")),
+            Err(failure) => Some(failure),
+        }
     }
 }
 

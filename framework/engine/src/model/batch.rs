@@ -41,8 +41,8 @@ pub(crate) struct HeaderSpan {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct RecordEntry {
-    offset: i64,
+pub(crate) struct RecordEntry {
+    pub(crate) offset: i64,
     timestamp: Option<i64>,
     leader_epoch: Option<i32>,
     key: Option<ArenaSpan>,
@@ -115,6 +115,7 @@ impl Slice {
         Record {
             place: &self.place,
             lookups: &self.lookups,
+            siblings: &self.entries,
             offset: entry.offset,
             timestamp: entry.timestamp,
             key: entry.key.map(|span| span.of(&self.arena)),

@@ -1,10 +1,15 @@
 //! Turns the failures of a custom sink's own code into errors whose record the writer can find.
 
+mod call;
+mod time_limit;
+
+use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+pub use self::call::{CallSupervisor, EndedCall, TransactionProbe};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
 use crate::model::record::Record;
@@ -15,6 +20,9 @@ pub const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The default of the option `timeout`.
 pub const DEFAULT_TIMEOUT: Duration = crate::model::settings::defaults::TIMEOUT;
 
+/// The code of the failures that [`ignored_error`] returns.
+const IGNORED_ERROR: &str = "ignored_error";
+
 /// Declares that a handler is called for each record of the batch, which calls for short transactions.
 pub fn for_record_handler(mut encoded: Encoded) -> Encoded {
     encoded.has_record_handler = true;
@@ -24,6 +32,21 @@ pub fn for_record_handler(mut encoded: Encoded) -> Encoded {
 /// Returns a failure that stops the partition at the record that causes it.
 pub fn failed(message: impl Into<String>) -> Failure {
     caused_by_a_record(SuspectedCause::SinkFailed, "sink_failed", message.into())
+}
+
+/// Does the same as [`failed`] for code that has continued after one of its statements had failed.
+fn ignored_error(evidence: impl fmt::Display) -> Failure {
+    let message = format!(
+        "{evidence}. Return the error, or run the statement in a nested transaction from begin() and roll that \
+         back"
+    );
+    caused_by_a_record(SuspectedCause::SinkFailed, IGNORED_ERROR, message)
+}
+
+/// Converts a failure of [`Store::guard`](crate::Store::guard). An ignored error has committed nothing, so it
+/// stops only the partition of its record.
+pub fn classify_guard_failure(failure: Failure) -> Failure {
+    if failure.has_cause(FailureCause::IgnoredError) { ignored_error(failure) } else { failure }
 }
 
 /// Returns a failure that makes the partition wait at the record that causes it.
@@ -48,7 +71,8 @@ pub(crate) fn is_cancelled(failure: &Failure) -> bool {
 /// Names the record of a failure from this module, which saves the writer the search for it.
 pub fn at_record(mut failure: Failure, record: &Record<'_>) -> Failure {
     // The mark of a database error is not active yet. The writer must confirm the cause of such an error.
-    if failure.suspicion().is_some()
+    // An ignored error may belong to an earlier call.
+    if failure.suspicion().is_some_and(|(_, code)| code != IGNORED_ERROR)
         && let Some(source) = &mut failure.source
         && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
     {
@@ -61,6 +85,14 @@ pub fn at_record(mut failure: Failure, record: &Record<'_>) -> Failure {
 pub fn first_record_alone(batch: &Batch) -> Batch {
     let first = batch.parts().iter().find_map(|part| part.only(part.records().next()?.offset()));
     Batch::new(Vec::from_iter(first))
+}
+
+/// Does the same as [`copy_failure`] for any error of a sink.
+pub fn copy_error(error: &SinkError) -> SinkError {
+    match error {
+        SinkError::Bad(records) => SinkError::Bad(records.clone()),
+        SinkError::Failed(failure) => copy_failure(failure).into(),
+    }
 }
 
 /// Copies a failure with everything that decides how it is handled.
@@ -88,6 +120,16 @@ pub fn is_not_ready(failure: &Failure) -> bool {
     matches!(failure.suspicion(), Some((SuspectedCause::NotReady, _)))
 }
 
+/// Returns whether the error is the verdict of the author's code, and not that of the database.
+pub fn is_rejection(error: &SinkError) -> bool {
+    match error {
+        SinkError::Bad(records) => records.iter().any(|bad| bad.reason == Reason::Rejected),
+        SinkError::Failed(failure) => {
+            failure.data.as_ref().is_some_and(|data| data.reason == Reason::Rejected)
+        }
+    }
+}
+
 /// Returns whether only the writer can find out if a record has caused the failure.
 pub fn needs_search(failure: &Failure) -> bool {
     failure.has_suspicion()
@@ -109,18 +151,18 @@ pub fn classify_missing_row(failure: Failure) -> Failure {
 }
 
 /// Calls a sink and catches its panic. The text of the panic is left out, because it may quote a record.
-pub(crate) fn catch_panic<T>(kind: &str, call: impl FnOnce() -> T) -> Result<T, Failure> {
-    catch_unwind(AssertUnwindSafe(call)).map_err(|_| failed(format!("the connector {kind:?} panicked")))
+pub(crate) fn catch_panic<T>(subject: &str, call: impl FnOnce() -> T) -> Result<T, Failure> {
+    catch_unwind(AssertUnwindSafe(call)).map_err(|_| failed(format!("{subject} panicked")))
 }
 
 /// Does the same as [`catch_panic`] for a future.
-pub(crate) async fn catch_async_panic<T>(
-    kind: &str,
+async fn catch_async_panic<T>(
+    subject: &str,
     call: impl Future<Output = Result<T, SinkError>>,
 ) -> Result<T, SinkError> {
     let mut call = pin!(call);
     std::future::poll_fn(|context| {
-        catch_panic(kind, || call.as_mut().poll(context))
+        catch_panic(subject, || call.as_mut().poll(context))
             .unwrap_or_else(|failure| Poll::Ready(Err(failure.into())))
     })
     .await

@@ -90,6 +90,12 @@ pub enum FailureCause {
     /// A query that must return a row returned none.
     #[error("no row")]
     RowNotFound,
+    /// Only a change of the code that sent the statement can fix the error, as with a forgotten `bind`.
+    #[error("invalid statement")]
+    InvalidStatement,
+    /// A connector has continued after one of its statements had failed. It has committed nothing.
+    #[error("ignored error")]
+    IgnoredError,
     /// Starting the sink again could damage data, or disturb another process.
     #[error("an operator must restart the sink")]
     UnsafeToRestart,

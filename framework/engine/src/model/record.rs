@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use crate::model::batch::RecordEntry;
+use crate::model::custom_sink;
 use crate::model::error::{BadRecord, Reason, SinkError};
 use crate::model::schemas::SchemaLookups;
 
@@ -46,6 +48,8 @@ pub struct Record<'a> {
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) headers: Headers<'a>,
     pub(crate) lookups: &'a SchemaLookups,
+    /// All records of the slice, including this one.
+    pub(crate) siblings: &'a Vec<RecordEntry>,
 }
 
 impl<'a> Record<'a> {
@@ -113,6 +117,14 @@ impl<'a> Record<'a> {
     /// `on_bad_record` decides what happens to the record.
     pub fn reject(&self, reason: impl Into<String>) -> SinkError {
         self.bad(Reason::Rejected, reason)
+    }
+
+    /// Returns an error that has this record tried again after a back-off, without a limit. The earlier
+    /// records of its partition are committed, the later ones wait, and other partitions continue. The reason
+    /// is logged, so it must not quote the record.
+    pub fn retry(&self, reason: impl std::fmt::Display) -> SinkError {
+        let failure = custom_sink::not_ready(format!("the connector asks for a retry: {reason}"));
+        custom_sink::at_record(failure, self).into()
     }
 
     /// Returns an error that marks this record as bad for a specific reason, as in `return

@@ -60,6 +60,9 @@ pub enum Isolation {
 /// as [`SinkError::Bad`], with its partition and offset. If the server reports a data error without naming
 /// the record, return a failure of class `BadRecord`, and the framework bisects the batch to find it.
 ///
+/// A fault of `write` affects only the partition of the record that causes it. A panic, an invalid statement
+/// and an ignored SQL error stop that partition. After a timeout or [`Record::retry`], it waits at the record.
+///
 /// `write` may return at the first record that it rejects. If it reports several records together, it must
 /// have judged each in the order of the batch, without the effects of the rejected records before it.
 #[async_trait]
@@ -75,6 +78,11 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// together and implements [`holds_rows`](Sink::holds_rows). None of this is assumed of a custom sink.
     #[doc(hidden)]
     const IS_BUILT_IN: bool = false;
+
+    /// Whether each call of [`write`](Sink::write) gets a time limit and a check for faults of its code. The
+    /// sink that calls handlers does this itself, for each call of a handler.
+    #[doc(hidden)]
+    const NEEDS_SUPERVISOR: bool = !Self::IS_BUILT_IN;
 
     /// The options in `[sinks.<name>.target]` other than those of the connection. An unknown option is
     /// rejected, and the error suggests the most similar one. A sink that also accepts `[sinks.<name>.table]`

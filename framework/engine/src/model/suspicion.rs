@@ -10,7 +10,7 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::model::error::Failure;
+use crate::model::error::{Failure, FailureCause};
 use crate::model::record::TopicPartition;
 
 /// What a record may have to do with an error.
@@ -27,7 +27,7 @@ pub enum SuspectedCause {
     NotReady,
     /// The code of a custom sink has failed or panicked. The record may be valid, so its partition stops.
     SinkFailed,
-    /// A handler has hung or returned an unknown error. The cause may pass, so the record is retried.
+    /// The code of a custom sink has hung or returned an unknown error. The cause may pass, so the record is retried.
     SinkUnavailable,
 }
 
@@ -40,6 +40,8 @@ pub(super) struct SuspectedCauseMarker {
     redaction: Option<(String, String)>,
     /// Whether the failure came from writing records.
     is_active: bool,
+    /// Stands for [`FailureCause::InvalidStatement`], because a failure has only one source.
+    is_invalid_statement: bool,
     /// The partition and the offset of the record, if a custom sink knows them.
     pub(super) record: Option<(TopicPartition, i64)>,
 }
@@ -70,8 +72,25 @@ impl Failure {
             code: code.to_owned(),
             redaction,
             is_active: false,
+            is_invalid_statement: false,
             record: None,
         })
+    }
+
+    /// Notes that the statement itself is wrong. That matters only if a custom sink or a handler has sent it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_invalid_statement(mut self) -> Self {
+        match self.source.as_mut().and_then(|source| source.downcast_mut::<SuspectedCauseMarker>()) {
+            Some(mark) => mark.is_invalid_statement = true,
+            None => self.source = Some(FailureCause::InvalidStatement.into()),
+        }
+        self
+    }
+
+    pub(crate) fn is_invalid_statement(&self) -> bool {
+        let mark = self.source.as_ref().and_then(|source| source.downcast_ref::<SuspectedCauseMarker>());
+        mark.is_some_and(|mark| mark.is_invalid_statement) || self.has_cause(FailureCause::InvalidStatement)
     }
 
     /// Removes the mark, for a statement whose failure must never be blamed on a record.

@@ -100,6 +100,13 @@ fn require(holds: bool, rule: &str) -> Result<(), Failure> {
     if holds { Ok(()) } else { Err(Failure::fatal(rule)) }
 }
 
+fn in_race(failure: Failure) -> Failure {
+    failure.context(
+        "one of several concurrent updates has failed. If the storage system reports a write conflict, commit \
+         must try again instead of returning Rejected",
+    )
+}
+
 /// Tests the rules that the scenarios do not depend on, but that dead letters, `dedupe` and the operator
 /// commands do.
 async fn test_contract(target: &impl EntryTarget) -> Result<(), Failure> {
@@ -131,7 +138,8 @@ async fn test_contract(target: &impl EntryTarget) -> Result<(), Failure> {
     for round in 0..20 {
         let key = format!("race/{round}");
         let rivals = Vec::from_iter((0..8).map(|n| update(&[(&key, None)], &[(&key, Some(&n.to_string()))])));
-        let applied = try_join_all(rivals.iter().map(|rival| target.replace(rival))).await?;
+        let applied =
+            try_join_all(rivals.iter().map(|rival| target.replace(rival))).await.map_err(in_race)?;
         let winners = applied.iter().filter(|applied| **applied).count();
         require(
             winners <= 1,
@@ -155,7 +163,8 @@ async fn test_write_skew(target: &impl EntryTarget) -> Result<(), Failure> {
             }
             Ok(matches!(target.commit(target.begin().await?, rival).await?, CommitOutcome::Committed))
         }))
-        .await?;
+        .await
+        .map_err(in_race)?;
         require(
             applied.iter().filter(|applied| **applied).count() <= 1,
             "an expected entry must not change before the commit, even if the update does not write it (write skew)",

@@ -19,7 +19,7 @@ enum Vice {
     RollsBack,
     CommitsAndBeginsAnew,
     LeavesOneOpen,
-    SwallowsAnError,
+    CommitsAndIgnoresAnError,
     MiscountsRecords,
     InventsBadRecords,
     Panics,
@@ -71,8 +71,8 @@ impl Sink<Postgres> for Crooked {
                 std::mem::forget(sqlx::Connection::begin(tx.sql()).await?);
                 "SELECT 1"
             }
-            Vice::SwallowsAnError => {
-                let _ = sqlx::Executor::execute(tx.sql(), "SELECT 1 / 0").await;
+            Vice::CommitsAndIgnoresAnError => {
+                let _ = sqlx::Executor::execute(tx.sql(), "COMMIT; BEGIN; SELECT 1 / 0").await;
                 return Ok(Written::records(offsets.len()));
             }
             Vice::MiscountsRecords => return Ok(Written::records(offsets.len() + 1)),
@@ -153,8 +153,8 @@ async fn one_that_rolls_back_by_itself_is_ended_and_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_swallows_an_error_is_ended_and_named() {
-    fatal("swallows", Vice::SwallowsAnError, "swallowed an error").await;
+async fn ignored_error_after_a_commit_still_ends_the_sink() {
+    fatal("swallows", Vice::CommitsAndIgnoresAnError, "ended the transaction by itself").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

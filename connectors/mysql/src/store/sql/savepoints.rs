@@ -65,7 +65,7 @@ impl Savepoints {
 }
 
 /// A conflict or an outage says nothing about the record, so no decision may be based on it.
-pub(super) fn is_recoverable(failure: &Failure) -> bool {
+pub(in crate::store) fn is_recoverable(failure: &Failure) -> bool {
     !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer)
         && !failure.has_cause(FailureCause::ErrorNumber(LOCK_WAIT_TIMEOUT))
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use uuid::Uuid;
 
+use crate::model::custom_sink::TransactionProbe;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
@@ -138,6 +139,16 @@ pub trait Store: Send + Sync + 'static {
     fn tx_session_id(tx: &Self::Tx) -> Self::SessionId
     where
         Self: Sized;
+
+    /// Returns the means to find the faults of a custom sink in its transaction.
+    #[doc(hidden)]
+    fn probe(tx: &mut Self::Tx) -> Option<&mut dyn TransactionProbe>
+    where
+        Self: Sized,
+    {
+        let _ = tx;
+        None
+    }
 
     /// Terminates a session whose connection was dropped during a statement. The server may otherwise keep
     /// its locks until the statement ends. The store must first check that the session is still ours. Returns

@@ -11,9 +11,11 @@ mod store;
 
 use std::any::Any;
 use std::sync::Arc;
+use std::time::Duration;
 
 pub(crate) use self::sink::{ErasedConfig, ErasedSink};
 pub(crate) use self::store::ErasedStore;
+use crate::model::custom_sink::CallSupervisor;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::writer::ConfigSource;
@@ -25,10 +27,16 @@ pub(crate) struct ErasedConnector {
 }
 
 impl ErasedConnector {
-    pub(crate) fn new<S: Store, K: Sink<S>>(store: Arc<S>, config: ConfigSource<K::Config>) -> Self {
+    /// `timeout` limits each call of a custom sink.
+    pub(crate) fn new<S: Store, K: Sink<S>>(
+        store: Arc<S>,
+        config: ConfigSource<K::Config>,
+        timeout: Duration,
+    ) -> Self {
+        let calls = Arc::new(CallSupervisor::of_connector(K::KIND, timeout));
         Self {
             store: Arc::new(ErasedStore::new::<S, K>(store)),
-            config: Arc::new(move || config().map(ErasedConfig::new::<S, K>)),
+            config: Arc::new(move || Ok(ErasedConfig::new::<S, K>(config()?, Arc::clone(&calls)))),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Deserializer};
@@ -11,7 +12,7 @@ use super::store::{ErasedHandle, ErasedStore};
 use super::wrong_connector;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
-use crate::model::custom_sink::{catch_async_panic, catch_panic};
+use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
@@ -23,8 +24,8 @@ use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning, Tar
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
 
 impl ErasedConfig {
-    pub(super) fn new<S: Store, K: Sink<S>>(config: K::Config) -> Self {
-        Self(Box::new(TypedConfig::<S, K>(config)))
+    pub(super) fn new<S: Store, K: Sink<S>>(config: K::Config, calls: Arc<CallSupervisor>) -> Self {
+        Self(Box::new(TypedConfig::<S, K> { config, calls }))
     }
 }
 
@@ -46,7 +47,10 @@ trait SinkOpener: Send {
     ) -> Result<ErasedSink, SinkError>;
 }
 
-struct TypedConfig<S: Store, K: Sink<S>>(K::Config);
+struct TypedConfig<S: Store, K: Sink<S>> {
+    config: K::Config,
+    calls: Arc<CallSupervisor>,
+}
 
 #[async_trait]
 impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
@@ -57,10 +61,10 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
         tx: &mut ErasedHandle,
     ) -> Result<ErasedSink, SinkError> {
         let opened = match before {
-            Some(before) => before.get::<S, K>().open_more(self.0, topics, tx.get_mut()).await,
-            None => K::open(self.0, topics, tx.get_mut()).await,
+            Some(before) => before.get::<S, K>().open_more(self.config, topics, tx.get_mut()).await,
+            None => K::open(self.config, topics, tx.get_mut()).await,
         };
-        opened.map(ErasedSink::new)
+        Ok(ErasedSink::new(opened?, self.calls))
     }
 }
 
@@ -68,13 +72,13 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
 pub(crate) struct ErasedSink(Box<dyn OpenSink>);
 
 impl ErasedSink {
-    fn new<S: Store, K: Sink<S>>(sink: K) -> Self {
-        Self(Box::new(TypedSink::<S, K>(sink, PhantomData)))
+    fn new<S: Store, K: Sink<S>>(sink: K, calls: Arc<CallSupervisor>) -> Self {
+        Self(Box::new(TypedSink::<S, K> { sink, calls, store: PhantomData }))
     }
 
     fn get<S: Store, K: Sink<S>>(&self) -> &K {
         let sink: &dyn Any = &*self.0;
-        &sink.downcast_ref::<TypedSink<S, K>>().unwrap_or_else(|| wrong_connector()).0
+        &sink.downcast_ref::<TypedSink<S, K>>().unwrap_or_else(|| wrong_connector()).sink
     }
 }
 
@@ -101,84 +105,93 @@ trait OpenSink: Any + Send + Sync {
     async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError>;
 }
 
-struct TypedSink<S, K>(K, PhantomData<S>);
+struct TypedSink<S, K> {
+    sink: K,
+    calls: Arc<CallSupervisor>,
+    store: PhantomData<S>,
+}
 
 #[async_trait]
 impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
     fn statements(&self) -> Statements {
-        self.0.statements()
+        self.sink.statements()
     }
 
     fn isolation(&self) -> Isolation {
-        self.0.isolation()
+        self.sink.isolation()
     }
 
     fn target(&self, topic: &str) -> String {
-        self.0.target(topic)
+        self.sink.target(topic)
     }
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
-        self.0.holds_rows(tx.get_mut(), topic).await
+        self.sink.holds_rows(tx.get_mut(), topic).await
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
-        self.0.target_tables(topic)
+        self.sink.target_tables(topic)
     }
 
     fn origin(&self, topic: &str) -> Option<Origin> {
-        self.0.origin(topic)
+        self.sink.origin(topic)
     }
 
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
-        self.0.preview(record)
+        self.sink.preview(record)
     }
 
     fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
-        self.0.previews(record)
+        self.sink.previews(record)
     }
 
     fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
-        self.0.sums(record)
+        self.sink.sums(record)
     }
 
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
-        self.0.outlook(topic, fields)
+        self.sink.outlook(topic, fields)
     }
 
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
-        self.0.account(topic, records)
+        self.sink.account(topic, records)
     }
 
     fn touches(&self, record: &Record<'_>) -> Touches {
-        self.0.touches(record)
+        self.sink.touches(record)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
-        self.0.table_warnings(topic, written)
+        self.sink.table_warnings(topic, written)
     }
 
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
-        self.0.alteration_warning(alteration)
+        self.sink.alteration_warning(alteration)
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {
-        self.0.managed(topic)
+        self.sink.managed(topic)
     }
 
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<ErasedSink>>, Failure> {
-        let foreseen = self.0.foresee(records)?;
-        Ok(foreseen
-            .map(|Foreseen { alterations, sink }| Foreseen { alterations, sink: ErasedSink::new(sink) }))
+        let foreseen = self.sink.foresee(records)?;
+        Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
+            alterations,
+            sink: ErasedSink::new(sink, Arc::clone(&self.calls)),
+        }))
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        let encode = || self.0.encode(batch);
-        if K::IS_BUILT_IN { encode() } else { catch_panic(K::KIND, encode)? }
+        let encode = || self.sink.encode(batch);
+        if K::IS_BUILT_IN { encode() } else { catch_panic(self.calls.subject(), encode)? }
     }
 
     async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError> {
-        let write = self.0.write(tx.get_mut(), batch);
-        if K::IS_BUILT_IN { write.await } else { catch_async_panic(K::KIND, write).await }
+        if K::IS_BUILT_IN {
+            self.sink.write(tx.get_mut(), batch).await
+        } else {
+            self.calls.write(&self.sink, tx.get_mut(), batch).await
+        }
     }
 }
 

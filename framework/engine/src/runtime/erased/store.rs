@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use uuid::Uuid;
 
 use super::{unbox, wrong_connector};
+use crate::model::custom_sink::TransactionProbe;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
@@ -90,6 +91,11 @@ macro_rules! forward_store {
 
             fn tx_session_id(tx: &ErasedHandle) -> ErasedSessionId {
                 (tx.session_id)(tx)
+            }
+
+            /// The sink's adapter asks the concrete store instead.
+            fn probe(_: &mut ErasedHandle) -> Option<&mut dyn TransactionProbe> {
+                None
             }
 
             async fn verify(&self) -> Result<String, Failure> {

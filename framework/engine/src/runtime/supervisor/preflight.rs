@@ -100,7 +100,7 @@ pub async fn check<S: Store, K: Sink<S>>(
     wait: bool,
 ) -> Result<StartupCheckReport, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config));
+    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config), settings.timeout);
     check_erased(SinkConfig::from(settings.clone()), connector, live).await
 }
 
@@ -115,7 +115,7 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
 ) -> Result<StartupCheckReport, Failure> {
-    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config));
+    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config), sink.timeout);
     check_erased(SinkConfig::from_section(kafka, sink), connector, None).await
 }
 

@@ -87,7 +87,8 @@ impl SinkTask {
         store: Arc<S>,
         config: ConfigSource<K::Config>,
     ) -> Self {
-        Self::from_config(settings.into(), ErasedConnector::new::<S, K>(store, config))
+        let connector = ErasedConnector::new::<S, K>(store, config, settings.timeout);
+        Self::from_config(settings.into(), connector)
     }
 
     /// This function is not generic, so the supervisor is compiled only once, in this crate.
@@ -130,7 +131,8 @@ impl SinkTask {
         store: Arc<S>,
         config: ConfigSource<K::Config>,
     ) -> Self {
-        Self::from_config(SinkConfig::from_section(kafka, sink), ErasedConnector::new::<S, K>(store, config))
+        let connector = ErasedConnector::new::<S, K>(store, config, sink.timeout);
+        Self::from_config(SinkConfig::from_section(kafka, sink), connector)
     }
 
     /// Sets whether the sink ends once it has stored everything that its topics held when it started.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::model::accounting::{TopicCounts, Written};
 use crate::model::commit_refusal::CommitRefusal;
-use crate::model::custom_sink::{classify_missing_row, is_cancelled};
+use crate::model::custom_sink::{classify_guard_failure, classify_missing_row, is_cancelled};
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, FailureCause, SinkError};
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
@@ -226,6 +226,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             self.call("guard", self.store.guard(tx)).await.map_err(TransactionAbortReason::Dropped)?;
         took.guard = began.elapsed();
         guarded.map_err(|mut failure| {
+            if !K::is_built_in_on(&self.store) {
+                failure = classify_guard_failure(failure);
+            }
             // The connector may have committed a part of the batch, and would do so again.
             if failure.class == Class::Fatal {
                 failure = failure.with_source(FailureCause::UnsafeToRestart);

@@ -10,7 +10,7 @@ use super::replay::{DeadLetterReplay, PartitionReplay};
 use super::{DeadLetterContent, DeadLetterFilter, NotReplayedReason, REPLAYED, records};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
-use crate::model::custom_sink::{catch_async_panic, catch_panic, classify_missing_row};
+use crate::model::custom_sink::{CallSupervisor, catch_panic, classify_guard_failure, classify_missing_row};
 use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 use crate::model::inbox::{self, BatchEventIds, DedupePlan};
 use crate::model::position::{Interval, after};
@@ -219,12 +219,16 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 return Err(inbox::overtaken().into());
             }
         }
-        let write = catch_async_panic(K::KIND, sink.write(tx, batch));
+        let calls = CallSupervisor::of_connector(K::KIND, self.settings.timeout);
+        let write = calls.write(sink, tx, batch);
         let written = self.timed(write).await.map_err(|error| match error {
             SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.certain(refused)),
             SinkError::Failed(failure) => as_data_error(classify_missing_row(failure)).into(),
         })?;
-        self.timed(self.store.guard(tx)).await.map_err(as_data_error)?;
+        let guarded = self.timed(self.store.guard(tx)).await;
+        guarded
+            .map_err(|failure| if K::IS_BUILT_IN { failure } else { classify_guard_failure(failure) })
+            .map_err(as_data_error)?;
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
                 "the record counts do not add up: the connector {:?} {difference}",

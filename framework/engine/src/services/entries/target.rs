@@ -155,7 +155,9 @@ pub enum CommitOutcome {
     /// The entries were as expected, but these records cannot be applied. The framework treats them as
     /// `on_bad_record` says, and writes the others again.
     Bad(Vec<BadRecord>),
-    /// The storage system refused the transaction for another reason, such as a full disk.
+    /// The storage system refused the transaction for another reason, such as a full disk. A write conflict
+    /// with a concurrent transaction is no such reason. `commit` must then try again, until it has either
+    /// committed or found an entry that is not as expected.
     Rejected(Failure),
 }
 

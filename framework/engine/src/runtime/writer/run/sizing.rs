@@ -1,7 +1,7 @@
 //! Adapts the size of transactions to their duration and conflicts, and that of batches to the free memory.
 
 use super::*;
-use crate::model::custom_sink::{IDLE_MAX, not_ready};
+use crate::model::custom_sink::{IDLE_MAX, is_cancelled, not_ready};
 use crate::model::sink::Isolation;
 use crate::runtime::writer::state::{TransactionSize, WriteTiming};
 
@@ -57,7 +57,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             TransactionOutcome::RolledBack(failure) if self.is_conflict(failure) => {
                 self.state.size.conflicted(batch.len());
             }
-            TransactionOutcome::RolledBack(failure) if failure.class == Class::Timeout => {
+            // One call of a record handler says nothing about the right number of calls.
+            TransactionOutcome::RolledBack(failure)
+                if failure.class == Class::Timeout
+                    || (is_cancelled(failure) && !batch.has_record_handler()) =>
+            {
                 self.state.size.timed_out(&timing);
             }
             _ => {}

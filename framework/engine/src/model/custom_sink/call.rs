@@ -1,0 +1,183 @@
+//! Makes one call of an author's code, and finds out what its result really means. The code is a handler, or
+//! the method `write` of a custom sink.
+//!
+//! Invariant: a fault of the call affects only the partition of its record. A conflict or an outage is never
+//! attributed to a record.
+
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+
+use super::time_limit::CallTimeLimit;
+use super::{IDLE_MAX, cancelled, catch_async_panic, failed, ignored_error, is_rejection, unavailable};
+use crate::model::accounting::Written;
+use crate::model::batch::Batch;
+use crate::model::error::{Class, Failure, FailureCause, SinkError};
+use crate::model::record::Record;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+
+/// A single record is blamed for a statement timeout of the database only if its call took this long.
+const SLOW_CALL: Duration = Duration::from_secs(1);
+
+/// What an open transaction can tell about the statements that an author's code has run in it.
+#[async_trait]
+pub trait TransactionProbe: Send {
+    /// Returns the error from which the code has not recovered, if the connection records its errors.
+    async fn unrecovered_error(&mut self) -> Option<Failure> {
+        None
+    }
+
+    /// Returns whether the server has ended the session.
+    async fn is_disconnected(&mut self) -> bool {
+        false
+    }
+}
+
+/// Runs the calls of one handler or one custom sink.
+pub struct CallSupervisor {
+    /// How messages name the code, such as `the handler`.
+    subject: String,
+    time_limit: CallTimeLimit,
+}
+
+/// A call that has ended, and whose result has not been examined yet.
+pub struct EndedCall<T> {
+    /// It is `None` if the call was cancelled.
+    result: Option<Result<T, SinkError>>,
+    took: Duration,
+}
+
+impl CallSupervisor {
+    /// Creates a supervisor. `subject` names the code in messages, and `timeout` is the option of that name.
+    pub fn new(subject: impl Into<String>, timeout: Duration) -> Self {
+        Self { subject: subject.into(), time_limit: CallTimeLimit::new(timeout) }
+    }
+
+    pub(crate) fn of_connector(kind: &str, timeout: Duration) -> Self {
+        Self::new(format!("the connector {kind:?}"), timeout)
+    }
+
+    pub(crate) fn subject(&self) -> &str {
+        &self.subject
+    }
+
+    /// Calls the method `write` of a custom sink.
+    pub(crate) async fn write<S: Store, K: Sink<S>>(
+        &self,
+        sink: &K,
+        tx: &mut S::Tx,
+        batch: &Batch,
+    ) -> Result<Written, SinkError> {
+        if !K::NEEDS_SUPERVISOR {
+            return catch_async_panic(&self.subject, sink.write(tx, batch)).await;
+        }
+
+        let records = Vec::from_iter(batch.records());
+        let ended = self.run(&records, sink.write(tx, batch)).await;
+        self.examine(ended, &records, S::probe(tx)).await
+    }
+
+    /// Runs a call for these records until it ends, panics or runs out of time.
+    pub async fn run<T>(
+        &self,
+        records: &[Record<'_>],
+        call: impl Future<Output = Result<T, SinkError>>,
+    ) -> EndedCall<T> {
+        let began = Instant::now();
+        let limit = self.time_limit.of(records);
+        let result = tokio::time::timeout(limit, catch_async_panic(&self.subject, call)).await.ok();
+        EndedCall { result, took: began.elapsed() }
+    }
+
+    /// Compares the result of a call with the state of its transaction, and returns what the writer must act
+    /// on.
+    pub async fn examine<T>(
+        &self,
+        EndedCall { result, took }: EndedCall<T>,
+        records: &[Record<'_>],
+        probe: Option<&mut dyn TransactionProbe>,
+    ) -> Result<T, SinkError> {
+        let Some(mut result) = result else { return Err(self.overdue(records, took)) };
+
+        if let Some(probe) = probe {
+            if took >= IDLE_MAX && probe.is_disconnected().await {
+                return Err(self.overdue(records, took));
+            }
+            if let Some(recorded) = probe.unrecovered_error().await {
+                result = Err(self.with_recorded_error(result.err(), recorded));
+            }
+        }
+
+        match result {
+            Ok(value) => {
+                self.time_limit.succeeded(took);
+                Ok(value)
+            }
+            Err(SinkError::Failed(failure)) => Err(self.classify(failure, records, took)),
+            Err(bad) => Err(bad),
+        }
+    }
+
+    /// Returns the error of a call after which the transaction cannot commit.
+    fn with_recorded_error(&self, returned: Option<SinkError>, recorded: Failure) -> SinkError {
+        let is_of_server = !matches!(recorded.class, Class::BadRecord | Class::StaleCatalog | Class::Fatal)
+            && !recorded.has_suspicion()
+            && !recorded.is_invalid_statement();
+
+        match returned {
+            // The code has returned that very error, perhaps with a class of its own choice.
+            Some(SinkError::Failed(failure))
+                if failure.sql_state.is_some() && failure.sql_state == recorded.sql_state =>
+            {
+                failure.into()
+            }
+            // A conflict or an outage is retried, whatever the code has made of it.
+            _ if is_of_server => recorded.into(),
+            None => self.continued_after(&recorded).into(),
+            Some(error) if is_rejection(&error) && recorded.class != Class::BadRecord => {
+                let subject = &self.subject;
+                let message = format!(
+                    "{subject} rejected the record after an error that is not about its data: {recorded}"
+                );
+                unavailable(message).into()
+            }
+            Some(error) => error,
+        }
+    }
+
+    /// Recognizes the database errors that show a fault of the code.
+    fn classify(&self, failure: Failure, records: &[Record<'_>], took: Duration) -> SinkError {
+        if failure.is_invalid_statement() {
+            let message = format!(
+                "{} sent an invalid statement: {failure}. Check its SQL, and call bind once for each parameter",
+                self.subject
+            );
+            return failed(message).into();
+        }
+        if failure.has_cause(FailureCause::IgnoredError) {
+            return self.continued_after(&failure).into();
+        }
+
+        // The database's own statement timeout can be shorter than the limit of the call.
+        let is_slow = failure.class == Class::Timeout && records.len() == 1 && took >= SLOW_CALL;
+        if is_slow && !failure.has_suspicion() { self.overdue(records, took) } else { failure.into() }
+    }
+
+    fn continued_after(&self, evidence: &Failure) -> Failure {
+        ignored_error(format_args!("{} continued after a statement had failed: {evidence}", self.subject))
+    }
+
+    fn overdue(&self, records: &[Record<'_>], took: Duration) -> SinkError {
+        self.time_limit.exceeded(records, took);
+
+        let message = format!(
+            "{} did not finish in time. A call must end within the option timeout and the database's statement \
+             timeout, and must not wait {} s between two statements. This record is retried with time limits \
+             that start short and grow",
+            self.subject,
+            IDLE_MAX.as_secs()
+        );
+        cancelled(message).into()
+    }
+}
