@@ -1,5 +1,5 @@
-//! Decides whether OpenSSL can skip the system's CA bundle. The database driver makes OpenSSL parse this file
-//! twice for every TLS connection.
+//! Lets OpenSSL skip the system's CA bundle. The database driver makes OpenSSL parse this file twice for every
+//! TLS connection, and only an environment variable can prevent that.
 //!
 //! Most systems also keep the same certificates in a directory, from which OpenSSL loads only the one that it
 //! needs. Invariant: the bundle is skipped only if the set of trusted authorities stays the same.
@@ -10,23 +10,41 @@ use std::path::{Path, PathBuf};
 
 use openssl_probe::{ENV_CERT_DIR, ENV_CERT_FILE};
 
-/// Returns whether OpenSSL's certificate directory has every certificate of the CA bundles that would be
-/// read.
-pub(crate) fn is_redundant() -> bool {
-    // On macOS, the database driver uses Apple's TLS library and reads no bundle.
-    if cfg!(target_os = "macos") {
-        return false;
+/// Makes OpenSSL read only its certificate directory, if that is safe.
+pub(crate) fn skip_if_redundant() {
+    let Some(folder) = complete_directory() else { return };
+    if !is_only_thread() {
+        return;
     }
-    let Some(home) = openssl::version::dir().split('"').nth(1).map(Path::new) else { return false };
+
+    // Other TLS libraries read the same variables, and some do not know the default directory.
+    // SAFETY: no other thread exists that could read the environment.
+    #[allow(unsafe_code)]
+    unsafe {
+        std::env::set_var(ENV_CERT_FILE, "/dev/null");
+        std::env::set_var(ENV_CERT_DIR, folder);
+    }
+}
+
+/// Returns false on systems without `/proc`. One of them is macOS, where the driver reads no bundle.
+fn is_only_thread() -> bool {
+    fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() == 1)
+}
+
+/// Returns OpenSSL's certificate directory if it has every certificate of the CA bundles that would be read.
+fn complete_directory() -> Option<PathBuf> {
+    let home = Path::new(openssl::version::dir().split('"').nth(1)?);
     let named = |name| std::env::var_os(name).map(PathBuf::from);
     let folder = named(ENV_CERT_DIR).unwrap_or_else(|| home.join("certs"));
     let own = named(ENV_CERT_FILE).unwrap_or_else(|| home.join("cert.pem"));
-    let mut lists = [own].into_iter().chain(openssl_probe::probe().cert_file);
+
     // A bundle that the environment names may be created later, so it must not be ignored while it is
     // missing.
-    lists.all(|list| {
+    let mut lists = [own].into_iter().chain(openssl_probe::probe().cert_file);
+    let is_complete = lists.all(|list| {
         is_covered(&list, &folder) == Some(true) || (named(ENV_CERT_FILE).is_none() && !list.exists())
-    })
+    });
+    is_complete.then_some(folder)
 }
 
 fn is_covered(list: &Path, folder: &Path) -> Option<bool> {

@@ -14,6 +14,7 @@
 mod exit;
 pub use exit::Exit;
 mod arguments;
+mod ca_bundle;
 mod demo;
 mod diagnosis;
 #[cfg(test)]
@@ -115,6 +116,19 @@ impl Command {
     #[must_use]
     pub fn with_environment(self, environment: Environment) -> Self {
         Self { environment: Some(environment), ..self }
+    }
+
+    /// Saves about 0.2 CPU seconds for each TLS connection to a database. Call it before the program starts a
+    /// thread, or it has no effect.
+    ///
+    /// If OpenSSL's certificate directory has the same certificates as the system's CA bundle, this sets
+    /// `SSL_CERT_FILE` to `/dev/null` and `SSL_CERT_DIR` to that directory. The configuration still sees the
+    /// original values. Leave this call out if another TLS library in your program reads only `SSL_CERT_FILE`.
+    #[must_use]
+    pub fn skip_redundant_ca_bundle(mut self) -> Self {
+        self.environment.get_or_insert_with(Environment::process);
+        ca_bundle::skip_if_redundant();
+        self
     }
 
     /// Parses the command line, runs the subcommand, and returns one of the exit codes in [`Exit`].

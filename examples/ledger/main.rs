@@ -3,5 +3,5 @@
 mod ledger;
 
 fn main() -> std::process::ExitCode {
-    oncesink_cli::Command::bundled().with::<_, ledger::Ledger>().main()
+    oncesink_cli::Command::bundled().with::<_, ledger::Ledger>().skip_redundant_ca_bundle().main()
 }
