@@ -1,7 +1,7 @@
 //! Turns records into the rows of tables. Every sink that writes tables uses this, whatever its database.
 //!
-//! The options of the configuration file ([`Config`]) and the columns that a connector has read from its
-//! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`TopicMappings::encode`]
+//! [`TopicMappings::compile`] combines the options of the configuration file ([`ConfiguredTableMappings`]) with
+//! the columns that a connector has read from its catalog ([`Table`]). [`TopicMappings::encode`]
 //! turns a batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode
 //! needs that. The connector writes them with its own statements. No value is altered on the way: a value
 //! that its column cannot hold exactly makes the record bad.

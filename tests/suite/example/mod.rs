@@ -8,6 +8,7 @@ mod hook;
 mod kits;
 mod ledger;
 mod shop;
+mod table_connector;
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +17,7 @@ use oncesink_test_support::process::Launch;
 use crate::harness::PATIENCE;
 
 /// The example of this name, beside the command.
-fn example(name: &str) -> PathBuf {
+pub(crate) fn example(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("the folder of the command");
     let path = folder.join("examples").join(name);
     assert!(path.exists(), "{} is not built: cargo build --examples", path.display());

@@ -284,6 +284,19 @@ impl Table for ForeignTable {
 }
 
 #[test]
+fn mapping_of_another_connector_refuses_the_options_that_it_would_ignore() {
+    for (options, expected) in [
+        (r#"{"sql":"UPDATE t SET n = :n"}"#, "does not support sql"),
+        (r#"{"mode":"skip"}"#, "does not support mode"),
+        (r#"{"newer":"n"}"#, "does not support newer"),
+        (r#"{"columns":{"n":{"add":true}}}"#, "does not support add"),
+    ] {
+        let error = Mapping::of(serde_json::from_str(options).unwrap(), Arc::new(ForeignTable)).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
 fn other_connectors_reject_an_expression() {
     let options = r#"{"table":{"columns":{"n":{"sql":":a"}}}}"#;
     let (_, section) =

@@ -105,7 +105,9 @@ impl<T: Table> TopicMappings<T> {
         &self.targets
     }
 
-    /// Encodes a batch.
+    /// Encodes a batch. It merges the changes of each key, and sorts the keys. That suits only tables without
+    /// triggers, foreign keys and further unique indexes. For any other, use
+    /// [`encode_by_record`](Self::encode_by_record).
     ///
     /// # Errors
     /// Returns all bad records of the batch, or a `StaleCatalog` failure for a topic that did not exist when
@@ -122,8 +124,11 @@ impl<T: Table> TopicMappings<T> {
         self.encode_stages(batch, StageBuilder::new(self.targets.len(), batch, same))
     }
 
-    /// Encodes each record of a batch as changes of its own.
-    pub(crate) fn encode_by_record(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+    /// Encodes each record of a batch as changes of its own, in the order of the records.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`TopicMappings::encode`].
+    pub fn encode_by_record(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         let same = EqualKeys::default();
         let mut stages = StageBuilder::new(self.targets.len(), batch, &same);
         stages.is_by_record = true;

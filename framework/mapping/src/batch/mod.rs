@@ -8,6 +8,7 @@ pub(crate) mod fold;
 pub(crate) mod merge;
 mod merged_fields;
 pub(crate) mod order;
+mod outside;
 pub(crate) mod rows;
 pub(crate) mod stages;
 #[cfg(test)]

@@ -5,6 +5,7 @@
 //! database.
 
 mod column;
+mod condition;
 mod events;
 mod field_path;
 mod format;
@@ -29,9 +30,10 @@ pub(crate) use column::ColumnOptions;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
 pub(crate) use section::{TruncateAction, WriteMode};
-pub(crate) use when::RecordFilter;
+pub(crate) use when::{FilterInput, RecordFilter};
 
 use crate::config::table_config::Config;
+use crate::config::template::TableName;
 use crate::value::session_zone::SessionZone;
 
 /// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
@@ -42,6 +44,33 @@ pub const REFERENCE: &str = include_str!("../reference.toml");
 pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
     /// Returns the table mappings of a topic in order, each with a unique name for use in messages.
     fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)>;
+
+    /// Returns the name of an option that is set, and that applies to the sessions of a bundled store.
+    #[doc(hidden)]
+    fn session_option(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns the tables that these topics are written to, each once.
+    ///
+    /// # Errors
+    /// Returns a configuration error if the option `table` gives no valid name for a topic.
+    fn table_names(&self, topics: &[String]) -> Result<Vec<TableName>, Failure> {
+        let mut names = Vec::new();
+        for topic in topics {
+            for (name, section) in self.sections(topic) {
+                if section.write_mode == WriteMode::Skip || section.sql.is_some() {
+                    continue;
+                }
+                let table =
+                    section.table(topic).map_err(|why| Failure::configuration(format!("{name}: {why}")))?;
+                if !names.contains(&table) {
+                    names.push(table);
+                }
+            }
+        }
+        Ok(names)
+    }
 }
 
 impl TableSinkConfig for Config {
@@ -58,6 +87,8 @@ pub struct ConfiguredTableMappings {
     tables: BTreeMap<String, SectionList>,
     /// The topics of the sink. Table names can use the capture groups of their patterns.
     topics: Topics,
+    is_replica: bool,
+    has_session_time_zone: bool,
 }
 
 #[derive(Deserialize)]
@@ -68,16 +99,18 @@ struct RawTableMappings {
     #[serde(default)]
     tables: BTreeMap<String, SectionList>,
     /// This option is only validated here. The store applies it.
-    #[serde(default, rename = "replica")]
-    _replica: bool,
+    #[serde(default)]
+    replica: bool,
     /// The store applies this option too.
-    #[serde(default, rename = "session_time_zone")]
-    _session_time_zone: Option<SessionZone>,
+    #[serde(default)]
+    session_time_zone: Option<SessionZone>,
 }
 
 impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {
     fn from(written: ConfigWithTopics<RawTableMappings>) -> Self {
-        Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
+        let RawTableMappings { table, tables, replica, session_time_zone } = written.value;
+        let has_session_time_zone = session_time_zone.is_some();
+        Self { table, tables, topics: written.topics, is_replica: replica, has_session_time_zone }
     }
 }
 
@@ -107,6 +140,14 @@ impl TableSinkConfig for ConfiguredTableMappings {
             ..section.clone()
         };
         (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
+    }
+
+    fn session_option(&self) -> Option<&'static str> {
+        if self.is_replica {
+            Some("replica")
+        } else {
+            self.has_session_time_zone.then_some("session_time_zone")
+        }
     }
 }
 

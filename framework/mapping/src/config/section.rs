@@ -38,6 +38,8 @@ pub struct TableMappingSection {
     /// The path to the rows within the record's value.
     pub(crate) rows: Option<Vec<String>>,
     pub(crate) when: RecordFilter,
+    /// The condition under which a record deletes its rows instead of writing them.
+    pub(crate) delete_when: Option<RecordFilter>,
     /// The column that a soft delete sets.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<TruncateAction>,
@@ -116,10 +118,23 @@ impl TableMappingSection {
 
     /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
-        let by_key = self.config.mode.folds()
-            && self.config.delete == Some(TombstoneAction::Tombstone)
-            && self.soft.is_none();
+        let by_key = self.config.mode.folds() && self.has_deleting_records() && self.soft.is_none();
         by_key || self.write_mode == WriteMode::Replace || self.truncate == Some(TruncateAction::Apply)
+    }
+
+    /// Returns whether some records delete their row, or mark it as deleted.
+    pub(crate) fn has_deleting_records(&self) -> bool {
+        self.config.delete == Some(TombstoneAction::Tombstone) || self.delete_when.is_some()
+    }
+
+    /// Returns the conditions of `when` and `delete_when`.
+    pub(crate) fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
+        std::iter::once(&self.when).chain(&self.delete_when)
+    }
+
+    /// Returns whether a condition reads the record's value.
+    pub(crate) fn tests_value(&self) -> bool {
+        self.filters().any(RecordFilter::reads_value)
     }
 
     /// Returns the name of the table for a topic.
@@ -188,6 +203,7 @@ impl TableMappingSection {
             self.text.is_some(),
             self.flatten.is_some(),
             !self.when.is_empty(),
+            self.delete_when.is_some(),
             self.soft.is_some(),
             self.times.is_some(),
             self.nulls_non_finite,
@@ -236,9 +252,12 @@ impl TryFrom<TableMappingSection> for TableConfig {
             && section.excluded.is_empty()
             && section.routers.is_empty());
         if !section.is_plain() || section.naming != FieldNaming::Exact || has_lists {
-            return Err("this connector does not support format, rows, when, times, newer, sql, create, \
-                 names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \"add\", \
-                 soft deletes or mode = \"skip\"; they need a connector that is opened with plan::Keys");
+            return Err(
+                "this connector does not support format, rows, flatten, when, delete_when, times, newer, \
+                 sql, create, names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \
+                 \"add\", soft deletes or mode = \"skip\". Its author can add most of them with \
+                 plan::TopicMappings::compile",
+            );
         }
         Ok(Self { columns, ..section.config })
     }

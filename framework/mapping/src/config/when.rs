@@ -1,67 +1,51 @@
-//! The option `when`, which selects the records of a table mapping, as in `when = { "value.type" =
-//! ["arrived", "moved"] }`.
+//! The options `when` and `delete_when`, which select records, as in `when = { "value.type" = ["arrived",
+//! "moved"] }`.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use oncesink_engine::Record;
+use oncesink_engine::internal::path::Path;
+use oncesink_engine::{Reason, Record};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
-use crate::decode::document::{Document, JsonNode};
+use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
-use crate::value::{self, Decimal};
-use oncesink_engine::internal::path::Path;
 
-/// A record filter: a list of field paths, each with the values that it accepts.
+/// A record filter: a list of field paths, each with a condition that its value must meet.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
-pub(crate) struct RecordFilter(Vec<(FieldPath, Vec<AcceptedValue>)>);
+pub(crate) struct RecordFilter(Vec<(FieldPath, Condition)>);
 
-/// A value that a filter accepts. It is compared as text, because headers have no types.
-#[derive(Clone, Debug, PartialEq)]
-struct AcceptedValue {
-    text: String,
-    is_number: bool,
-}
-
-impl AcceptedValue {
-    fn is(&self, text: &str) -> bool {
-        self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
-    }
+/// The parts of a record that a filter can read.
+#[derive(Clone, Copy)]
+pub(crate) struct FilterInput<'i, 'b> {
+    pub(crate) record: &'i Record<'b>,
+    /// This is `None` for a tombstone.
+    pub(crate) value: Option<&'i Document<'b>>,
+    pub(crate) key: &'i Result<RecordKey<'b>, RecordError>,
+    /// Whether the topic has change events, in which a string of digits may be Base64.
+    pub(crate) is_debezium: bool,
 }
 
 impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
     type Error = String;
 
     fn try_from(written: BTreeMap<String, Value>) -> Result<Self, String> {
-        let condition = |(name, value): (String, Value)| {
-            let wanted = |value: &Value| match value {
-                Value::String(text) => Some(AcceptedValue { text: text.clone(), is_number: false }),
-                Value::Number(_) | Value::Bool(_) => {
-                    Some(AcceptedValue { text: value.to_string(), is_number: value.is_number() })
-                }
-                _ => None,
-            };
-            let values = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
-            let Some(values) =
-                values.iter().map(wanted).collect::<Option<Vec<_>>>().filter(|values| !values.is_empty())
-            else {
+        let mut all = Vec::new();
+        for (name, value) in written {
+            let conditions = Condition::parse_all(&value).map_err(|why| format!("{name}: {why}"))?;
+            let place = FieldPath::try_from(name)?;
+            if matches!(place, FieldPath::Row(_) | FieldPath::Index) {
                 return Err(format!(
-                    "{name}: expected a value or a list of values; put the field path in quotes: when = {{ \
-                     \"value.type\" = \"paid\" }}"
+                    "{place}: a condition selects records, not rows; use a field path in value, key or headers"
                 ));
-            };
-            match FieldPath::try_from(name)? {
-                place @ (FieldPath::Row(_) | FieldPath::Index) => Err(format!(
-                    "{place}: when selects records, not rows; use a field path in value, key or headers"
-                )),
-                place => Ok((place, values)),
             }
-        };
-        written.into_iter().map(condition).collect::<Result<_, _>>().map(Self)
+            all.extend(conditions.into_iter().map(|condition| (place.clone(), condition)));
+        }
+        Ok(Self(all))
     }
 }
 
@@ -77,70 +61,88 @@ impl RecordFilter {
 
     /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
     pub(crate) fn reads_value(&self) -> bool {
-        self.places().any(|place| matches!(place, FieldPath::Record(Path::Value(_)) | FieldPath::Schema))
+        self.places().any(is_in_value)
+    }
+
+    /// Returns the field paths that have a list of accepted values. Nothing is assumed about the others.
+    fn listed_values(&self) -> impl Iterator<Item = (&FieldPath, &[AcceptedValue])> {
+        self.0.iter().filter_map(|(place, condition)| Some((place, condition.values()?)))
     }
 
     /// Returns the field paths for which only one value is accepted.
     pub(crate) fn fixed_paths(&self) -> impl Iterator<Item = &FieldPath> {
-        self.0.iter().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
+        self.listed_values().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
     }
 
-    /// Returns whether no record can match both filters.
+    /// Returns whether it is certain that no record can match both filters.
     pub(super) fn excludes(&self, other: &Self) -> bool {
-        self.0.iter().any(|(place, values)| {
+        self.listed_values().any(|(place, values)| {
             other
-                .0
-                .iter()
+                .listed_values()
                 .any(|(same, others)| place == same && !values.iter().any(|value| others.contains(value)))
         })
     }
 
     /// Returns whether a record matches. For a tombstone, the conditions on the value are ignored.
-    pub(crate) fn fits(
-        &self,
-        record: &Record<'_>,
-        value: Option<&Document<'_>>,
-        key: &Result<RecordKey<'_>, RecordError>,
-    ) -> Result<bool, RecordError> {
-        for (place, values) in &self.0 {
-            let number = |number: i64| Cow::Owned(number.to_string());
-            let found = match (place, value) {
-                (FieldPath::Record(Path::Value(path)), Some(value)) => value.at(path)?.and_then(text),
-                (FieldPath::Schema, Some(value)) => {
-                    value.schema.and_then(|schema| schema.name.as_deref()).map(Cow::Borrowed)
-                }
-                (
-                    FieldPath::Record(Path::Value(_))
-                    | FieldPath::Schema
-                    | FieldPath::Row(_)
-                    | FieldPath::Index,
-                    _,
-                ) => continue,
-                (FieldPath::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
-                    RecordKey::Text(text) if path.is_empty() => Some(Cow::Borrowed(*text)),
-                    key => key.at(path).and_then(text),
-                },
-                (FieldPath::Record(Path::Header(name)), _) => {
-                    record.headers().last(name).map(String::from_utf8_lossy)
-                }
-                (FieldPath::Record(Path::Topic), _) => Some(record.topic().into()),
-                (FieldPath::Record(Path::Partition), _) => Some(number(record.partition().into())),
-                (FieldPath::Record(Path::Offset), _) => Some(number(record.offset())),
-                (FieldPath::Record(Path::Timestamp), _) => record.timestamp().map(number),
-            };
-            if !found.is_some_and(|found| values.iter().any(|wanted| wanted.is(&found))) {
-                return Ok(false);
+    pub(crate) fn fits(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        let mut not_a_number = None;
+        for (place, condition) in &self.0 {
+            if input.value.is_none() && is_in_value(place) {
+                continue;
+            }
+            match condition.is_met_by(input.find(place)?.as_ref(), input.is_debezium) {
+                Some(true) => {}
+                Some(false) => return Ok(false),
+                // Another condition may still show that the record is of a kind whose field means something else.
+                None => not_a_number = Some(place),
             }
         }
-        Ok(true)
+
+        let Some(place) = not_a_number else { return Ok(true) };
+        let hint = if input.is_debezium {
+            ". Without a schema, a decimal of Debezium may be Base64, so send the events with their schemas"
+        } else {
+            ". Add a condition that excludes such records"
+        };
+        let message =
+            format!("a condition compares {place} with a number, but that field is not a number{hint}");
+        Err(RecordError::new(Reason::NotANumber, message))
     }
 }
 
-/// Returns the text of a string, a number or a boolean.
-fn text(node: JsonNode<'_>) -> Option<Cow<'_, str>> {
-    match node.raw.as_bytes().first()? {
-        b'"' => value::unescape(node.raw).ok(),
-        b'{' | b'[' | b'n' => None,
-        _ => Some(node.raw.into()),
+fn is_in_value(place: &FieldPath) -> bool {
+    matches!(place, FieldPath::Record(Path::Value(_)) | FieldPath::Schema)
+}
+
+impl<'i, 'b: 'i> FilterInput<'i, 'b> {
+    /// Returns the field at a path, unless it is missing or null.
+    fn find(self, place: &FieldPath) -> Result<Option<FoundField<'i>>, RecordError> {
+        let Self { record, value, key, .. } = self;
+        let text = |text: &'i str| FoundField::Text(text.into());
+        let number = |number: i64| FoundField::Text(number.to_string().into());
+
+        Ok(match (place, value) {
+            (FieldPath::Record(Path::Value(path)), Some(value)) => {
+                value.at(path)?.and_then(FoundField::of_node)
+            }
+            (FieldPath::Schema, Some(value)) => {
+                value.schema.and_then(|schema| schema.name.as_deref()).map(text)
+            }
+            (
+                FieldPath::Record(Path::Value(_)) | FieldPath::Schema | FieldPath::Row(_) | FieldPath::Index,
+                _,
+            ) => None,
+            (FieldPath::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
+                RecordKey::Text(whole) if path.is_empty() => Some(text(whole)),
+                key => key.at(path).and_then(FoundField::of_node),
+            },
+            (FieldPath::Record(Path::Header(name)), _) => {
+                record.headers().last(name).map(|bytes| FoundField::Text(String::from_utf8_lossy(bytes)))
+            }
+            (FieldPath::Record(Path::Topic), _) => Some(text(record.topic())),
+            (FieldPath::Record(Path::Partition), _) => Some(number(record.partition().into())),
+            (FieldPath::Record(Path::Offset), _) => Some(number(record.offset())),
+            (FieldPath::Record(Path::Timestamp), _) => record.timestamp().map(number),
+        })
     }
 }

@@ -121,7 +121,7 @@ impl ColumnConverter {
         times: Option<EpochUnitOption>,
     ) -> Self {
         let (detail, takes) = (table.detail(column), table.columns()[column].takes);
-        let class = detail.element.or(table.dialect().and_then(|_| table.class(column)));
+        let class = detail.element.or(table.class(column));
         let class = class.unwrap_or(match takes {
             AcceptedValueKind::Json => Class::Json,
             AcceptedValueKind::Bytes => Class::Bytes,

@@ -109,6 +109,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Like [`Mapping::compile`], but with all options that a configuration file can have.
+    /// [`TopicMappings::compile`](crate::plan::TopicMappings::compile) does this for all mappings of a sink.
     ///
     /// # Errors
     /// Fails like [`Mapping::compile`].
@@ -116,6 +117,7 @@ impl<T: Table> Mapping<T> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
             return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
         }
+        check_supported(&section, &*table)?;
         let naming = section.naming;
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
@@ -135,7 +137,7 @@ impl<T: Table> Mapping<T> {
             return Err(format!("key lists column {:?} twice", double.1));
         }
         if let Some(dialect) = table.dialect() {
-            capability::check(dialect, config.mode, &required_capabilities(config))?;
+            capability::check(dialect, config.mode, &required_capabilities(&section))?;
             key.iter().try_for_each(|index| check_key_column(&*table, dialect, *index))?;
         }
         if !key.is_empty() && section.write_mode != WriteMode::Replace {
@@ -192,6 +194,14 @@ impl<T: Table> Mapping<T> {
             table,
         };
         mapping.find_sources(&section)?;
+        // With `delete_when`, a soft delete does not need tombstones, which may be unable to name their row.
+        let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
+        if section.delete_when.is_some()
+            && section.soft.is_some()
+            && !key_sources.all(ColumnSource::is_outside_value)
+        {
+            mapping.tombstones = TombstonePolicy::Bad;
+        }
         mapping.check_sources()?;
         mapping.apply_value_options()?;
         mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
@@ -374,10 +384,31 @@ impl<T: Table> Mapping<T> {
     }
 }
 
+/// Refuses the options that a connector would otherwise ignore, so that it wrote wrong rows.
+fn check_supported<T: Table>(section: &TableMappingSection, table: &T) -> Result<(), String> {
+    let merges = table.applies_updates_and_merges();
+    refuse_options(&[
+        ("sql", section.sql.is_some() && table.dialect().is_none()),
+        ("mode = \"skip\"", section.write_mode == WriteMode::Skip),
+        ("add", !merges && section.columns.values().any(|options| options.value.add)),
+        ("newer", !merges && section.newer.is_some()),
+        ("soft deletes", !merges && section.soft.is_some()),
+    ])
+}
+
+/// Fails for the first of these options that is used.
+pub(crate) fn refuse_options(options: &[(&str, bool)]) -> Result<(), String> {
+    match options.iter().find(|(_, is_used)| *is_used) {
+        Some((option, _)) => Err(format!("this connector does not support {option}; remove that option")),
+        None => Ok(()),
+    }
+}
+
 /// Returns the capabilities that the options require of the database.
-fn required_capabilities(config: &TableConfig) -> Vec<OptionalFeature> {
+fn required_capabilities(section: &TableMappingSection) -> Vec<OptionalFeature> {
+    let config = &section.config;
     [
-        (config.delete == Some(TombstoneAction::Tombstone), OptionalFeature::Tombstone),
+        (section.has_deleting_records(), OptionalFeature::Tombstone),
         (!config.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),
         (matches!(config.unknown_fields, UnknownFields::Column(_)), OptionalFeature::ExtraColumn),
         (config.zone.is_some(), OptionalFeature::Zone),

@@ -102,7 +102,10 @@ impl<'b> RowBuilder<'b> {
         let writes = step.action == RowAction::Write;
         // Values from outside the rows are looked up only for the first row of a record.
         let is_first = step.element.is_none_or(|nth| nth == 0);
-        let needs_fields = writes || mapping.merge.version.is_some() || mapping.deletes_by_before;
+        let needs_fields = writes
+            || mapping.merge.version.is_some()
+            || mapping.deletes_by_before
+            || mapping.section.delete_when.is_some();
         self.read_fields(step, step.location.filter(|_| needs_fields)).map_err(reject)?;
         if mapping.reads_key {
             step.check_key_is_readable().map_err(reject)?;
@@ -357,7 +360,8 @@ impl<'b> RowBuilder<'b> {
                 None => Err(Box::new(mapping.column_error(record, column, Reason::MissingField, why))),
             };
         }
-        let is_from_before = mapping.sources[column].as_ref().is_some_and(ColumnSource::is_in_row);
+        let is_from_before = mapping.section.is_debezium
+            && mapping.sources[column].as_ref().is_some_and(ColumnSource::is_in_row);
         if self.version.as_ref().is_none_or(|version| is_from_before && version.is_placeholder()) {
             (self.version, self.cells[column]) = (None, None);
         }

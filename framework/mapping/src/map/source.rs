@@ -8,7 +8,7 @@ use super::matcher::NameMatcher;
 use super::projection::Projection;
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::KeyFrom;
-use crate::config::{ColumnOptions, FieldPath, TableMappingSection};
+use crate::config::{ColumnOptions, FieldPath, RecordFilter, TableMappingSection};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
@@ -190,7 +190,7 @@ impl<T: Table> Mapping<T> {
         self.projections = used.into_iter().filter(|(_, used)| *used != Projection::All).collect();
         self.reads_key = self.key_projection != Projection::default();
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
-        for place in section.when.places() {
+        for place in section.filters().flat_map(RecordFilter::places) {
             match place {
                 FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
                 _ => {}
@@ -348,6 +348,11 @@ impl<T: Table> Mapping<T> {
         }
     }
 
+    /// Returns whether a key column comes from the row.
+    pub(crate) fn has_key_in_row(&self) -> bool {
+        self.key.iter().flat_map(|column| &self.sources[*column]).any(ColumnSource::is_in_row)
+    }
+
     /// Returns whether any column has this source.
     pub(crate) fn has(&self, wanted: &ColumnSource) -> bool {
         self.sources.iter().flatten().any(|source| source.each().contains(wanted))
@@ -371,7 +376,7 @@ impl<T: Table> Mapping<T> {
         };
         self.has(&whole)
             && self.sources.iter().zip(self.table.columns()).all(needs_no_parsing)
-            && !(section.is_debezium || section.manages() || section.when.reads_value())
+            && !(section.is_debezium || section.manages() || section.tests_value())
             && section.rows.is_none()
             && section.text.is_none()
             && self.deleted_field.is_none()

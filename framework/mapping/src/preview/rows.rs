@@ -6,7 +6,6 @@ use crate::batch::encode::TopicMappings;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::dialect::capability::Class;
-use crate::map::mapping::TombstonePolicy;
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::table::column::Table;
@@ -73,7 +72,7 @@ impl<T: Table> TopicMappings<T> {
                 whole.get_or_insert(Touches::Unknown);
             } else if row.version.is_some()
                 && !mapping.has_source_version()
-                && mapping.tombstones != TombstonePolicy::Delete
+                && !mapping.section.has_deleting_records()
                 && topic.sections.len() == 1
             {
                 // The order does not matter, because the stored version decides and no delete or snapshot can

@@ -37,6 +37,8 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     pub(super) topic: &'i TopicRoutes<T>,
     /// The indices of the mappings that take the value.
     pub(super) matched: &'i [usize],
+    /// The number of mappings at the front of `matched` whose `delete_when` the value meets.
+    pub(super) deleting: usize,
     pub(crate) record: &'i Record<'b>,
     /// This is `None` for a tombstone.
     pub(crate) value: Option<&'i Document<'b>>,
@@ -73,7 +75,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         &self,
         take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
-        for (section, mapping) in self.mappings() {
+        for (position, (section, mapping)) in self.mappings().enumerate() {
             let mut step = |(action, location): ActionWithRow<'b>, element| {
                 take(&RowStep { input: self, section, mapping, action, location, element })
             };
@@ -92,6 +94,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     if let Some(before) = self.row_with_old_key(mapping, event, action) {
                         step((RowAction::Delete, Some(RowLocation::Nested(before))), None)?;
                     }
+                }
+                (Some(value), _) if position < self.deleting => {
+                    self.for_each_delete(mapping, value, &mut step)?
                 }
                 (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
                 (Some(value), Some(path)) => self.for_each_nested_row(mapping, value, path, &mut step)?,
@@ -184,11 +189,40 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 let mut elements = rows.elements().map_err(reject)?.into_iter().enumerate();
                 elements.try_for_each(|(nth, row)| step(write(RowLocation::Nested(row)), Some(nth)))
             }
-            _ => {
-                let path = Path::Value(path.to_vec());
-                let message = format!("rows = \"{path}\": that field is neither an object nor an array");
-                Err(reject(RecordError::new(Reason::WrongType, message)))
+            _ => Err(reject(not_rows(path))),
+        }
+    }
+
+    /// Takes the steps of a value that meets `delete_when`, which delete the rows that it would write.
+    fn for_each_delete(
+        &self,
+        mapping: &Mapping<T>,
+        value: &Document<'b>,
+        step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
+    ) -> RecordResult {
+        let reject = |error| Box::new(mapping.reject(self.record, error, None));
+        let delete = |row| (RowAction::Delete, row);
+        let Some(path) = &mapping.section.rows else {
+            return step(delete(Some(RowLocation::TopLevel)), None);
+        };
+
+        // A value without rows still deletes by a key from elsewhere. If it has none, it is a bad record.
+        let rows = value.at(path).map_err(reject)?;
+        let Some(rows) = rows.filter(|rows| rows.raw != "null" && !mapping.replaces()) else {
+            return step(delete(None), None);
+        };
+        match rows.raw.as_bytes() {
+            [b'{', ..] if path.is_empty() => step(delete(Some(RowLocation::TopLevel)), None),
+            [b'{', ..] => step(delete(Some(RowLocation::Nested(rows))), None),
+            [b'[', ..] => {
+                let elements = rows.elements().map_err(reject)?;
+                if elements.is_empty() && !mapping.has_key_in_row() {
+                    return step(delete(None), None);
+                }
+                let mut elements = elements.into_iter().enumerate();
+                elements.try_for_each(|(nth, row)| step(delete(Some(RowLocation::Nested(row))), Some(nth)))
             }
+            _ => Err(reject(not_rows(path))),
         }
     }
 
@@ -233,7 +267,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.mappings().any(|(_, other)| std::ptr::eq(other, mapping))
     }
 
-    /// Returns whether a `when`, or a mapping whose rows are nested, reads this top-level field of the value.
+    /// Returns whether a condition, or a mapping whose rows are nested, reads this top-level field of the value.
     fn reads_outside_rows(&self, field: &str) -> bool {
         let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
         self.topic.conditions().any(begins_with_field)
@@ -265,6 +299,14 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         }
         Some(outer)
     }
+}
+
+fn not_rows(path: &[String]) -> RecordError {
+    let path = Path::Value(path.to_vec());
+    RecordError::new(
+        Reason::WrongType,
+        format!("rows = \"{path}\": that field is neither an object nor an array"),
+    )
 }
 
 /// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept

@@ -8,7 +8,7 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::step::{RecordResult, RoutedValue, RowStep};
-use crate::config::{FieldPath, RecordFilter};
+use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::ChangeEvent;
@@ -61,9 +61,18 @@ impl<T: Table> TopicRoutes<T> {
         self.sections.iter().filter_map(TableRoute::mapping)
     }
 
-    /// Returns the field paths that any `when` tests.
+    fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
+        let deletes = self.mappings().flat_map(|mapping| &mapping.section.delete_when);
+        self.sections.iter().map(TableRoute::when).chain(deletes)
+    }
+
+    /// Returns the field paths that any `when` or `delete_when` tests.
     pub(super) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
-        self.sections.iter().flat_map(|section| section.when().places())
+        self.filters().flat_map(RecordFilter::places)
+    }
+
+    fn is_debezium(&self) -> bool {
+        self.mappings().any(|mapping| mapping.section.is_debezium)
     }
 
     fn has_condition_on_key(&self) -> bool {
@@ -126,7 +135,7 @@ impl<T: Table> TopicRoutes<T> {
     fn plain_decoder(&self) -> Option<TextDecoder<'_>> {
         let reads_no_field = self.mappings().next().is_some()
             && self.mappings().all(Mapping::takes_any_value)
-            && !self.sections.iter().any(|section| section.when().reads_value());
+            && !self.filters().any(RecordFilter::reads_value);
         reads_no_field.then(|| TextDecoder {
             optional_values: 0,
             format: &TextFormat::Whole,
@@ -146,16 +155,15 @@ impl<T: Table> TopicRoutes<T> {
     /// Handles a value that cannot be decoded. That is not an error if the record is skipped before any
     /// mapping needs its value.
     #[cold]
-    fn skip_or_reject(
+    fn skip_or_reject<'b>(
         &self,
-        record: &Record<'_>,
-        key: &Result<RecordKey<'_>, RecordError>,
+        record: &Record<'b>,
+        key: &Result<RecordKey<'b>, RecordError>,
         error: RecordError,
     ) -> RecordResult {
-        match self.sections.iter().find(|section| section.when().fits(record, None, key) != Ok(false)) {
-            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(record, None, key).is_ok() => {
-                Ok(())
-            }
+        let input = FilterInput { record, value: None, key, is_debezium: self.is_debezium() };
+        match self.sections.iter().find(|section| section.when().fits(input) != Ok(false)) {
+            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input).is_ok() => Ok(()),
             _ => Err(self.reject(record, error)),
         }
     }
@@ -168,12 +176,13 @@ impl<T: Table> TopicRoutes<T> {
         value: Option<&Document<'b>>,
         key: Option<&RecordKey<'b>>,
     ) -> RecordResult {
-        if self.mappings().any(|mapping| mapping.section.is_debezium)
+        if self.is_debezium()
             && value.is_some_and(|value| matches!(ChangeEvent::read(value, key), Ok(ChangeEvent::Other)))
         {
             return Ok(());
         }
-        let places: std::collections::BTreeSet<String> = self.conditions().map(ToString::to_string).collect();
+        let places = self.sections.iter().flat_map(|section| section.when().places());
+        let places: std::collections::BTreeSet<String> = places.map(ToString::to_string).collect();
         let message = format!(
             "it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
              a final one with mode = \"skip\" for all other records",
@@ -186,7 +195,7 @@ impl<T: Table> TopicRoutes<T> {
 /// Returns whether a mapping uses a record's value as anything other than its bytes.
 fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
     let mut sources = mapping.sources.iter().zip(mapping.table.columns());
-    mapping.section.when.reads_value()
+    mapping.section.tests_value()
         || mapping.has(&ColumnSource::Row)
         || sources.any(|(source, column)| {
             column.takes != AcceptedValueKind::Bytes
@@ -208,6 +217,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     takes_keys_raw: bool,
     /// Whether a value that is an array stands for several values, instead of the `rows` of one.
     splits_arrays: bool,
+    is_debezium: bool,
+    has_delete_conditions: bool,
     /// The indices of the mappings that take the current value.
     matched: Vec<usize>,
 }
@@ -227,6 +238,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             splits_arrays: !topic.mappings().any(|mapping| {
                 mapping.section.rows.as_ref().is_some_and(Vec::is_empty) || mapping.stores_arrays_whole()
             }),
+            is_debezium: topic.is_debezium(),
+            has_delete_conditions: topic.mappings().any(|mapping| mapping.section.delete_when.is_some()),
             matched: Vec::new(),
         }
     }
@@ -296,6 +309,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
+        let input = FilterInput { record, value, key, is_debezium: self.is_debezium };
+
         self.matched.clear();
         for (index, section) in topic.sections.iter().enumerate() {
             let when = section.when();
@@ -306,8 +321,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
                     && section.mapping().is_none_or(|mapping| mapping.tombstones == TombstonePolicy::Bad)
             };
             if when.is_empty()
-                || (!ignores_record()
-                    && when.fits(record, value, key).map_err(|error| topic.reject(record, error))?)
+                || (!ignores_record() && when.fits(input).map_err(|error| topic.reject(record, error))?)
             {
                 self.matched.push(index);
                 if section.mapping().is_none() {
@@ -323,10 +337,30 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         {
             text.refuse_header(value).map_err(|error| topic.reject(record, error))?;
         }
+
+        let mut deleting = 0;
         if value.is_none() {
             // Child rows are deleted before their parents.
             self.matched.reverse();
+        } else if self.has_delete_conditions {
+            deleting = self.put_deletes_first(input).map_err(|error| topic.reject(record, error))?;
         }
-        RoutedValue { topic, matched: &self.matched, record, value, key, nth }.for_each_step(take)
+        RoutedValue { topic, matched: &self.matched, deleting, record, value, key, nth }.for_each_step(take)
+    }
+
+    /// Moves the mappings whose `delete_when` matches to the front, and returns their number. They are put in
+    /// reverse order, so that child rows are deleted before their parents.
+    fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
+        let mut deleting = 0;
+        for position in 0..self.matched.len() {
+            let mapping = self.topic.sections[self.matched[position]].mapping();
+            if let Some(condition) = mapping.and_then(|mapping| mapping.section.delete_when.as_ref())
+                && condition.fits(input)?
+            {
+                self.matched[..=position].rotate_right(1);
+                deleting += 1;
+            }
+        }
+        Ok(deleting)
     }
 }

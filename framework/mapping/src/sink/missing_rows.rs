@@ -18,7 +18,8 @@ const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debe
 
 impl<T: Table> TopicMappings<T> {
     /// Adds to each error about the missing row of an upsert why the record could not insert that row.
-    pub(super) fn explain_missing_rows(&self, batch: &Batch, bad: &mut [BadRecord]) {
+    /// Call it with the result of [`missing_rows`](crate::plan::missing_rows).
+    pub fn explain_missing_rows(&self, batch: &Batch, bad: &mut [BadRecord]) {
         for part in batch.parts() {
             let mut missing: HashMap<i64, &mut BadRecord> = bad
                 .iter_mut()

@@ -179,10 +179,17 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     }
 
     /// Returns the class of a column's type. An unsupported type has no class, and a type that the database
-    /// parses may have none. This is called only if [`Table::target`] returns a database.
+    /// parses may have none. The class decides how times, decimals and other encoded values are converted.
     fn class(&self, column: usize) -> Option<Class> {
         let _ = column;
         None
+    }
+
+    /// Returns whether the connector writes [`Changes::updates`](crate::plan::Changes::updates), and applies
+    /// the sums and the version of [`Changes::merge`](crate::plan::Changes::merge). If it does not, `add`,
+    /// `newer` and soft deletes are refused, and an upsert must have all required columns.
+    fn applies_updates_and_merges(&self) -> bool {
+        self.dialect().is_some()
     }
 
     /// Appends a value in the connector's own encoding. After an error, the caller removes what was appended.

@@ -138,6 +138,19 @@ impl<'t> Decimal<'t> {
         Some(text)
     }
 
+    /// Compares the values of two decimals.
+    pub(crate) fn compare(&self, other: &Self) -> std::cmp::Ordering {
+        let sign = |number: &Self| i8::from(!number.is_zero()) * if number.negative { -1 } else { 1 };
+        let magnitude = self.integer_digits().cmp(&other.integer_digits()).then_with(|| {
+            let high = self.integer_digits().unwrap_or_default();
+            let low = self.fraction_digits().max(other.fraction_digits()).unwrap_or_default();
+            let powers = (low.saturating_neg()..high).rev();
+            powers.clone().map(|power| self.digit(power)).cmp(powers.map(|power| other.digit(power)))
+        });
+
+        sign(self).cmp(&sign(other)).then(if self.negative { magnitude.reverse() } else { magnitude })
+    }
+
     /// Returns the digit (0 to 9) at a power of ten.
     pub fn digit(&self, power: i64) -> u8 {
         let index = self.point().saturating_sub(1).saturating_sub(power);

@@ -50,6 +50,7 @@ macro_rules! cases {
 
 mod absent;
 mod collected;
+mod conditions;
 mod csv;
 mod deletes;
 mod flattened;

@@ -18,6 +18,7 @@ use futures_util::{FutureExt, StreamExt, stream};
 use oncesink_test_support::postgres::Schema;
 
 use self::case::Case;
+use self::trial::Connector;
 use crate::harness::{Mysql, Sqlite, TestDatabase};
 
 /// A trial mostly waits, and has a dozen connections to a server that other tests use too.
@@ -27,9 +28,25 @@ const GOOD_TOGETHER: usize = 24;
 /// Fewer with bad records, for each of which it reads its tables again.
 const BAD_TOGETHER: usize = 6;
 
-async fn all_cases<H: TestDatabase>() {
+/// The cases that the outside connector refuses at startup, each with a part of its message.
+const REFUSED_OUTSIDE: [(&str, &str); 7] = [
+    ("add-column", "does not support unknown_fields = \"add\""),
+    ("avro-schema-defaults", "does not support convert_like"),
+    ("connect-omitted-fields", "does not support convert_like"),
+    ("debezium-truncate", "does not support truncate"),
+    ("debezium-truncate-of-two-partitions", "does not support truncate"),
+    ("round-sums", "adds only integers exactly"),
+    ("sums-and-statements", "does not support sql"),
+];
+
+fn refusal_outside(case: &Case) -> Option<&'static str> {
+    REFUSED_OUTSIDE.iter().find(|(name, _)| *name == case.name).map(|(_, message)| *message)
+}
+
+async fn all_cases<H: TestDatabase>(connector: Connector) {
     let mut cases = case::chosen();
     cases.retain(|case| case.ddl.contains_key(H::KIND));
+    cases.retain(|case| connector == Connector::Bundled || refusal_outside(case).is_none());
     // Together, so that few sinks wait for the registry to start.
     cases.sort_by_key(|case| case.schemas.is_empty());
     let apart = [case::ONLY, "ONCESINK_TEST_EVERYTHING"].iter().any(|name| std::env::var_os(name).is_some());
@@ -39,7 +56,7 @@ async fn all_cases<H: TestDatabase>() {
     let (good, bad): (Vec<_>, Vec<_>) = sharing.into_iter().partition(|case| case.bad.is_none());
     let mut failed = Vec::new();
     let companies = stream::iter(good.chunks(GOOD_TOGETHER).chain(bad.chunks(BAD_TOGETHER)));
-    let trials = companies.map(async |company| (company, attempt::<H>(company).await));
+    let trials = companies.map(async |company| (company, attempt::<H>(connector, company).await));
     for (company, outcome) in trials.buffer_unordered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
         failed.extend(outcome.unwrap_or_else(|why| {
             alone.extend(company);
@@ -47,7 +64,7 @@ async fn all_cases<H: TestDatabase>() {
         }));
     }
     let trials = stream::iter(alone).map(async |case| {
-        attempt::<H>(&[case]).await.unwrap_or_else(|why| vec![format!("== {}\n{why}", case.name)])
+        attempt::<H>(connector, &[case]).await.unwrap_or_else(|why| vec![format!("== {}\n{why}", case.name)])
     });
     failed.extend(trials.buffer_unordered(SIDE_BY_SIDE).concat().await);
     failed.sort();
@@ -60,24 +77,40 @@ async fn all_cases<H: TestDatabase>() {
     );
 }
 
-async fn attempt<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>, String> {
-    let outcome = AssertUnwindSafe(trial::run::<H>(cases)).catch_unwind().await;
+async fn attempt<H: TestDatabase>(connector: Connector, cases: &[&Case]) -> Result<Vec<String>, String> {
+    let outcome = AssertUnwindSafe(trial::run::<H>(connector, cases)).catch_unwind().await;
     outcome.unwrap_or_else(|_| Err("panicked, see above".to_owned()))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_become_their_rows_on_postgres() {
-    all_cases::<Schema>().await;
+    all_cases::<Schema>(Connector::Bundled).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn records_become_their_rows_on_mysql() {
-    all_cases::<Mysql>().await;
+    all_cases::<Mysql>(Connector::Bundled).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn records_become_their_rows_on_sqlite() {
-    all_cases::<Sqlite>().await;
+    all_cases::<Sqlite>(Connector::Bundled).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn outside_connector_writes_the_same_rows() {
+    all_cases::<Sqlite>(Connector::Outside).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn outside_connector_refuses_the_other_cases_at_startup() {
+    for case in case::chosen() {
+        let Some(expected) = refusal_outside(&case) else { continue };
+        let (code, log) = trial::start_outside(&case).await;
+        assert!(code != 0 && log.contains(expected), "{}: {log}", case.name);
+    }
 }

@@ -18,7 +18,7 @@ use serde_json::Value;
 use super::case::Case;
 use super::names::Named;
 use super::{schemas, verdict};
-use crate::harness::{PATIENCE, TestDatabase};
+use crate::harness::{PATIENCE, Sqlite, TestDatabase};
 
 const WHOLE: &str = "whole";
 const ONE_BY_ONE: &str = "one_by_one";
@@ -27,7 +27,16 @@ const KILLED: &str = "killed";
 /// Each record of a committed transaction is counted as one of these.
 const FATES: [&str; 5] = ["written", "collapsed", "deleted", "skipped", "dead_lettered"];
 
+/// The connector that writes the rows.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Connector {
+    Bundled,
+    /// The example `table_connector`, which writes to SQLite.
+    Outside,
+}
+
 struct Trial<'a> {
+    connector: Connector,
     cases: Vec<Named<'a>>,
     database: &'static str,
     kafka: &'static Kafka,
@@ -42,8 +51,11 @@ struct Trial<'a> {
 }
 
 /// A text for each case that ends otherwise than it says; an error if the end is not reached.
-pub(super) async fn run<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>, String> {
-    let trial = Trial::new(cases, H::KIND, Servers::shared().await.kafka()).await;
+pub(super) async fn run<H: TestDatabase>(
+    connector: Connector,
+    cases: &[&Case],
+) -> Result<Vec<String>, String> {
+    let trial = Trial::new(connector, cases, H::KIND, Servers::shared().await.kafka()).await;
     let (whole, one_by_one, killed) = tokio::join!(H::make(WHOLE), H::make(ONE_BY_ONE), H::make(KILLED));
     let ways = [(WHOLE, whole.url()), (ONE_BY_ONE, one_by_one.url()), (KILLED, killed.url())];
     let mut sessions = trial.prepare(&ways).await?;
@@ -77,8 +89,21 @@ pub(super) async fn run<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>,
             failed.push(format!("== {name}: {idea}\n{told}{log}").replace(&named.suffix, ""));
         }
     }
-    failed.extend(trial.verify_and_repair(&ways[1], &mut sessions[1]).await.err());
+    if connector == Connector::Bundled {
+        failed.extend(trial.verify_and_repair(&ways[1], &mut sessions[1]).await.err());
+    }
     Ok(failed)
+}
+
+/// Starts the outside connector with a case, and returns its exit code and its log.
+pub(super) async fn start_outside(case: &Case) -> (i32, String) {
+    let trial = Trial::new(Connector::Outside, &[case], Sqlite::KIND, Servers::shared().await.kafka()).await;
+    let database = Sqlite::make(WHOLE).await;
+    let ways = [(WHOLE, database.url())];
+    trial.prepare(&ways).await.unwrap();
+
+    let process = trial.command("run", &ways).arg("--until-end").start();
+    (process.wait_exit(PATIENCE).await, process.text())
 }
 
 /// The counters of records of one process, each with its fate.
@@ -110,7 +135,12 @@ impl Counts {
 }
 
 impl<'a> Trial<'a> {
-    async fn new(cases: &[&'a Case], database: &'static str, kafka: &'static Kafka) -> Self {
+    async fn new(
+        connector: Connector,
+        cases: &[&'a Case],
+        database: &'static str,
+        kafka: &'static Kafka,
+    ) -> Self {
         let registry = schemas::section(cases).await;
         let named = cases
             .iter()
@@ -126,7 +156,7 @@ impl<'a> Trial<'a> {
             }
         }
         let topics = cases.iter().flat_map(Named::topics).collect();
-        Self { cases, database, kafka, topics, halves, group: unique(""), registry }
+        Self { connector, cases, database, kafka, topics, halves, group: unique(""), registry }
     }
 
     /// Makes tables and topics; gives a session in the place of each way.
@@ -222,6 +252,10 @@ impl<'a> Trial<'a> {
             self.kafka.bootstrap()
         );
         file += &self.registry;
+        let (program, kind) = match self.connector {
+            Connector::Bundled => (env!("CARGO_BIN_EXE_oncesink").into(), self.database),
+            Connector::Outside => (crate::example::example("table_connector"), "tables"),
+        };
         let topics: Vec<&String> = self.topics.keys().collect();
         let keys: String = self.cases.iter().map(Named::keys).collect();
         for &(way, url) in ways {
@@ -235,9 +269,9 @@ impl<'a> Trial<'a> {
                 "[sinks.{way}]\ntopics = {topics:?}\ngroup = \"{way}{}\"\nwriters = 1\nbatch = {{ rows = {rows}, linger = \"500 ms\" }}\n\
                  on_bad_record = \"dead-letter\"\ninto_rows = \"accept\"\n\
                  target = {{ kind = {:?}, url = {url:?} }}\n{keys}",
-                self.group, self.database,
+                self.group, kind,
             );
         }
-        Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file).arg(verb)
+        Launch::new(program).file("oncesink.toml", &file).arg(verb)
     }
 }

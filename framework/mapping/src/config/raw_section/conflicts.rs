@@ -4,7 +4,7 @@ use super::{DeleteOption, RawSection, UnknownFieldsOption};
 use crate::config::FieldPath;
 use crate::config::format::ValueFormat;
 use crate::config::table_config::TombstoneAction;
-use crate::config::{TruncateAction, WriteMode};
+use crate::config::{RecordFilter, TruncateAction, WriteMode};
 use crate::convert::options::EpochUnitOption;
 use oncesink_engine::internal::path::Path;
 
@@ -34,7 +34,21 @@ impl RawSection {
         let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
         let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
         let computes = self.columns.values().any(|column| column.value.sql.is_some());
+        let delete_when = self.delete_when.as_ref();
         let conflicts = [
+            (
+                delete_when.is_some_and(RecordFilter::is_empty),
+                "delete_when has no condition, so every record would delete its row; write for instance \
+                 delete_when = { \"value.type\" = \"delete\" }",
+            ),
+            (
+                delete_when.is_some() && (sql || !(by_key || write_mode == WriteMode::Replace)),
+                "delete_when requires mode = \"upsert\", \"update\" or \"replace\", and cannot be used with sql",
+            ),
+            (
+                delete_when.is_some() && debezium,
+                "format = \"debezium\" recognizes deletes by itself; remove delete_when",
+            ),
             (
                 computes && sql,
                 "a parameter of a statement cannot have an expression; write the expression into the statement",

@@ -128,6 +128,7 @@ pub(super) struct RawSection {
     rows: Option<FieldPath>,
     #[serde(default)]
     when: RecordFilter,
+    delete_when: Option<RecordFilter>,
     truncate: Option<TruncateAction>,
     flattened: Option<FlattenedRecordOption>,
     delete_events: Option<DeleteEventAction>,
@@ -199,7 +200,8 @@ impl RawSection {
     /// Returns whether the options make sense only for writes by key, so that `mode` and `delete` can be
     /// omitted.
     fn implies_upsert(&self) -> bool {
-        self.sql.is_none() && (self.is_debezium() || self.newer.is_some() || self.adds())
+        self.sql.is_none()
+            && (self.is_debezium() || self.newer.is_some() || self.adds() || self.delete_when.is_some())
     }
 }
 
@@ -293,6 +295,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             flatten: written.flatten,
             rows,
             when,
+            delete_when: written.delete_when,
             soft,
             truncate,
             events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },

@@ -29,11 +29,13 @@ impl<'b> RowBuilder<'b> {
                 return Err(Box::new(missing_key_error(mapping, record, *column, cell.is_some())));
             }
         }
+        if writes || mapping.section.delete_when.is_some() {
+            for (column, slot) in &mapping.key_fields_in_value {
+                self.check_key_field_in_value(step, *column, *slot)?;
+            }
+        }
         if !writes {
             return Ok(());
-        }
-        for (column, slot) in &mapping.key_fields_in_value {
-            self.check_key_field_in_value(step, *column, *slot)?;
         }
         mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
         for column in &mapping.constrained {
@@ -120,8 +122,8 @@ impl<'b> RowBuilder<'b> {
                 Reason::NullInNotNull,
                 "is NOT NULL, but the field is null",
             )),
-            // A connector without a dialect need not write `Changes::updates`, so it gets only whole rows.
-            None if mapping.mode == Mode::Upsert && mapping.table.dialect().is_some() => None,
+            // A connector that does not write `Changes::updates` gets only whole rows.
+            None if mapping.mode == Mode::Upsert && mapping.table.applies_updates_and_merges() => None,
             None if column.required
                 && mapping.mode != Mode::Update
                 && !(self.is_partial && mapping.mode.folds()) =>

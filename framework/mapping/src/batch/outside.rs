@@ -1,0 +1,94 @@
+//! The table mappings of a connector that is not part of oncesink.
+//!
+//! Invariant: every option either has the same effect as in a bundled connector, or is refused at startup.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use oncesink_engine::Failure;
+
+use super::encode::TopicMappings;
+use crate::config::template::TableName;
+use crate::config::{TableMappingSection, TableSinkConfig, TruncateAction, WriteMode};
+use crate::dialect::capability::Class;
+use crate::map::mapping::{Mapping, refuse_options};
+use crate::route::topic::TableRoute;
+use crate::table::column::{AcceptedValueKind, Table};
+
+impl<T: Table> TopicMappings<T> {
+    /// Compiles all table mappings of these topics. `tables` has a table for each of
+    /// [`TableSinkConfig::table_names`], and must implement [`Table::class`].
+    ///
+    /// The options that need a bundled connector are refused. They are `sql`, `create`, `convert_like`,
+    /// `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and the values `add` and
+    /// `merge:...` of `unknown_fields`.
+    ///
+    /// # Errors
+    /// Returns a configuration error that names the mapping, the option and the fix.
+    pub fn compile(
+        config: &impl TableSinkConfig,
+        topics: &[String],
+        tables: &HashMap<TableName, Arc<T>>,
+    ) -> Result<Self, Failure> {
+        if let Some(option) = config.session_option() {
+            let message = format!("this connector does not support {option}; remove that option");
+            return Err(Failure::configuration(format!("[{}.target]: {message}", Failure::SINK_SECTION)));
+        }
+
+        // The connector decides whether an update finds its row.
+        let mut mappings = Self::default();
+        mappings.deletes_may_fail = true;
+        for topic in topics {
+            let routes = config.sections(topic).into_iter().map(|(name, section)| {
+                route(section, topic, tables).map_err(|why| Failure::configuration(format!("{name}: {why}")))
+            });
+            mappings.add_sections(topic, routes.collect::<Result<_, _>>()?);
+        }
+        Ok(mappings)
+    }
+}
+
+fn route<T: Table>(
+    section: TableMappingSection,
+    topic: &str,
+    tables: &HashMap<TableName, Arc<T>>,
+) -> Result<TableRoute<T>, String> {
+    if section.write_mode == WriteMode::Skip {
+        return Ok(TableRoute::Skip(section.when));
+    }
+    refuse_options(&[
+        ("sql", section.sql.is_some()),
+        ("create", section.creates),
+        ("unknown_fields = \"add\"", section.adds_columns),
+        // Only a bundled store can tell whether other partitions have written to the table.
+        ("truncate = \"apply\"", section.truncate == Some(TruncateAction::Apply)),
+    ])?;
+
+    let name = section.table(topic)?;
+    let table =
+        tables.get(&name).ok_or_else(|| format!("the connector has not read table {}", name.display()))?;
+    check_classes(&**table)?;
+
+    // Text versions have an order of their own, which only the bundled connectors implement.
+    let mapping = Mapping::of(section, Arc::clone(table))?;
+    let has_text_version =
+        mapping.merge.version.is_some_and(|column| table.class(column) == Some(Class::Text));
+    refuse_options(&[("newer with a text column", has_text_version)])?;
+    Ok(TableRoute::Write(Box::new(mapping)))
+}
+
+/// Without its class, a column would store the encoded form of a time or a decimal.
+fn check_classes(table: &impl Table) -> Result<(), String> {
+    for (index, column) in table.columns().iter().enumerate() {
+        let is_written =
+            !matches!(column.takes, AcceptedValueKind::Unsupported | AcceptedValueKind::Generated);
+        if is_written && table.class(index).is_none() && !table.detail(index).is_parsed {
+            return Err(format!(
+                "the connector gives no class for column {}.{}; its author must implement Table::class",
+                table.display(),
+                column.name
+            ));
+        }
+    }
+    Ok(())
+}

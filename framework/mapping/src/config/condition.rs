@@ -1,0 +1,171 @@
+//! One condition of `when` or `delete_when`, which tests the value at one field path.
+//!
+//! Invariant: a value that cannot be compared with a numeric bound is an error, and not a mismatch. A record
+//! could otherwise be dropped because its producer has changed the type of a field.
+
+use std::borrow::Cow;
+use std::cmp::Ordering;
+
+use regex::Regex;
+use serde_json::{Map, Value};
+
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::dialect::capability::Class;
+use crate::value::{self, Decimal};
+
+/// The name of each numeric bound, and the results of a comparison with it that meet it.
+const BOUNDS: [(&str, &[Ordering]); 4] = [
+    ("greater_than", &[Ordering::Greater]),
+    ("at_least", &[Ordering::Greater, Ordering::Equal]),
+    ("less_than", &[Ordering::Less]),
+    ("at_most", &[Ordering::Less, Ordering::Equal]),
+];
+
+const FORMS: &str = "expected a value, a list of values, or a table with exists, matches, greater_than, \
+                     at_least, less_than or at_most; put the field path in quotes, as in { \"value.type\" = \
+                     \"paid\" }";
+
+#[derive(Clone, Debug)]
+pub(super) enum Condition {
+    OneOf(Vec<AcceptedValue>),
+    /// The field is present and not null, or the opposite.
+    Exists(bool),
+    Matches(Regex),
+    /// The field is a number whose comparison with this one has one of these results.
+    Bound(String, &'static [Ordering]),
+}
+
+/// A value that a condition accepts. It is compared as text, because headers have no types.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct AcceptedValue {
+    text: String,
+    is_number: bool,
+}
+
+/// What a record has at a field path. It is never null.
+pub(super) enum FoundField<'b> {
+    Json(JsonNode<'b>),
+    Text(Cow<'b, str>),
+}
+
+impl Condition {
+    /// Parses what the configuration says about one field path. A table can have several conditions.
+    pub(super) fn parse_all(written: &Value) -> Result<Vec<Self>, String> {
+        let values = match written {
+            Value::Object(tests) => return Self::parse_table(tests),
+            Value::Array(values) => values,
+            value => std::slice::from_ref(value),
+        };
+
+        let accepted: Option<Vec<_>> = values.iter().map(AcceptedValue::parse).collect();
+        match accepted {
+            Some(accepted) if !accepted.is_empty() => Ok(vec![Self::OneOf(accepted)]),
+            _ => Err(FORMS.to_owned()),
+        }
+    }
+
+    fn parse_table(tests: &Map<String, Value>) -> Result<Vec<Self>, String> {
+        if tests.is_empty() {
+            return Err(FORMS.to_owned());
+        }
+        if tests.len() > 1 && tests.get("exists") == Some(&Value::Bool(false)) {
+            return Err("exists = false excludes every other test of the same field; remove one".to_owned());
+        }
+        tests.iter().map(|(name, argument)| Self::parse_test(name, argument)).collect()
+    }
+
+    fn parse_test(name: &str, argument: &Value) -> Result<Self, String> {
+        if let Some((_, results)) = BOUNDS.iter().find(|(bound, _)| *bound == name) {
+            let number = argument.as_str().map_or_else(|| argument.to_string(), str::to_owned);
+            if Decimal::parse(&number).is_none() {
+                return Err(format!("{name} needs a number, as in {name} = 100"));
+            }
+            return Ok(Self::Bound(number, results));
+        }
+
+        match (name, argument) {
+            ("exists", Value::Bool(exists)) => Ok(Self::Exists(*exists)),
+            ("exists", _) => Err("exists must be true or false".to_owned()),
+            ("matches", Value::String(pattern)) => Regex::new(pattern).map(Self::Matches).map_err(|_| {
+                format!(
+                    "matches = {pattern:?} is not a valid regular expression. Look-around and backreferences \
+                     are not supported"
+                )
+            }),
+            ("matches", _) => Err("matches needs a regular expression, as in matches = '^order'".to_owned()),
+            _ => Err(format!("unknown test {name:?}; {FORMS}")),
+        }
+    }
+
+    /// Returns the accepted values, if the condition lists them.
+    pub(super) fn values(&self) -> Option<&[AcceptedValue]> {
+        if let Self::OneOf(values) = self { Some(values) } else { None }
+    }
+
+    /// Returns whether a field meets the condition, or `None` if it should be a number and is not.
+    pub(super) fn is_met_by(&self, found: Option<&FoundField<'_>>, is_debezium: bool) -> Option<bool> {
+        let Some(found) = found else { return Some(matches!(self, Self::Exists(false))) };
+        Some(match self {
+            Self::OneOf(values) => {
+                found.text().is_some_and(|text| values.iter().any(|value| value.is(&text)))
+            }
+            Self::Exists(exists) => *exists,
+            Self::Matches(pattern) => found.text().is_some_and(|text| pattern.is_match(&text)),
+            Self::Bound(bound, results) => {
+                let number = found.number(is_debezium)?;
+                results.contains(&Decimal::parse(&number)?.compare(&Decimal::parse(bound)?))
+            }
+        })
+    }
+}
+
+impl AcceptedValue {
+    fn parse(written: &Value) -> Option<Self> {
+        match written {
+            Value::String(text) => Some(Self { text: text.clone(), is_number: false }),
+            Value::Number(_) | Value::Bool(_) => {
+                Some(Self { text: written.to_string(), is_number: written.is_number() })
+            }
+            _ => None,
+        }
+    }
+
+    fn is(&self, text: &str) -> bool {
+        self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
+    }
+}
+
+impl<'b> FoundField<'b> {
+    pub(super) fn of_node(node: JsonNode<'b>) -> Option<Self> {
+        (!value::is_null(node.raw)).then_some(Self::Json(node))
+    }
+
+    /// Returns the text of a string, a number or a boolean.
+    fn text(&self) -> Option<Cow<'_, str>> {
+        match self {
+            Self::Text(text) => Some(Cow::Borrowed(text)),
+            Self::Json(node) => match node.raw.as_bytes().first()? {
+                b'"' => value::unescape(node.raw).ok(),
+                b'{' | b'[' => None,
+                _ => Some(node.raw.into()),
+            },
+        }
+    }
+
+    /// Returns the text that a decimal column would receive. A decimal with a schema is often Base64.
+    fn number(&self, is_debezium: bool) -> Option<Cow<'_, str>> {
+        let node = match self {
+            Self::Json(node) if node.raw.starts_with(['"', '{']) => *node,
+            _ => return self.text(),
+        };
+
+        let arena = RecordArena::default();
+        let source = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
+        let converter = ColumnConverter::for_class(Class::Decimal);
+        let converted = converter.convert(&node.into(), ConversionContext { source, arena: &arena });
+        let (json, _) = converter.json_and_form(converted, &arena)?;
+        Some(value::number(json).ok()?.into_owned().into())
+    }
+}
