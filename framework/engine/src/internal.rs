@@ -2,6 +2,7 @@
 
 #[cfg(feature = "sqlx")]
 pub use crate::clients::ca_file;
+pub use crate::clients::credentials::aws::RdsIamLogin;
 pub use crate::clients::diagnose;
 pub use crate::model::custom_sink;
 pub use crate::model::error::FailureCause;

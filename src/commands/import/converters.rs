@@ -57,7 +57,8 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
                 key,
                 format!(
                     "{class}: this converter is not supported. The supported converters are JsonConverter, \
-                     StringConverter, and Confluent's converters for Avro, Protobuf and JSON Schema"
+                     StringConverter, Confluent's converters for Avro, Protobuf and JSON Schema, and AWS Glue's \
+                     for Avro and JSON Schema"
                 ),
             );
             return settings.replace_all(&format!("{key}."), &format!("see {key}"));

@@ -12,6 +12,27 @@ const CONVERTERS: [&str; 3] = [
     "io.confluent.connect.json.JsonSchemaConverter",
 ];
 
+const GLUE_CONVERTERS: [&str; 2] = [
+    "com.amazonaws.services.schemaregistry.kafkaconnect.AWSKafkaAvroConverter",
+    "com.amazonaws.services.schemaregistry.kafkaconnect.jsonschema.JsonSchemaConverter",
+];
+
+/// The settings of Glue's converters that apply only to producers or do not affect any row.
+const GLUE_UNNEEDED: [&str; 12] = [
+    "avroRecordType",
+    "cacheSize",
+    "compatibility",
+    "compression",
+    "dataFormat",
+    "description",
+    "registry.name",
+    "schemaAutoRegistrationEnabled",
+    "schemaName",
+    "schemaNameGenerationClass",
+    "schemas.enable",
+    "timeToLiveMillis",
+];
+
 /// The prefixes of settings that apply only to producers or do not affect any row.
 const UNNEEDED: [&str; 11] = [
     "auto.register.",
@@ -31,18 +52,29 @@ const UNNEEDED: [&str; 11] = [
 type RegistryOptions = BTreeMap<String, String>;
 
 pub(super) fn is_converter(class: &str) -> bool {
-    CONVERTERS.contains(&class)
+    CONVERTERS.contains(&class) || GLUE_CONVERTERS.contains(&class)
 }
 
 /// `converter` is `key.converter` or `value.converter`.
 pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, converter: &str) {
     let (prefix, mut keys) = (format!("{converter}."), RegistryOptions::new());
+    let is_glue = settings.get(converter).is_some_and(|class| GLUE_CONVERTERS.contains(&&*class));
     for key in settings.unhandled(&prefix) {
-        let name = key.trim_start_matches(&prefix).trim_start_matches("schema.registry.");
-        setting(settings, &mut keys, &key, name);
+        let name = key.trim_start_matches(&prefix);
+        if is_glue {
+            glue_setting(settings, &mut keys, &key, name);
+        } else {
+            setting(settings, &mut keys, &key, name.trim_start_matches("schema.registry."));
+        }
     }
-    if !keys.contains_key("url") {
-        settings.refuse(&format!("{prefix}schema.registry.url"), "is missing");
+    if let Some(region) = keys.get("glue_region").cloned() {
+        let china = if region.starts_with("cn-") { ".cn" } else { "" };
+        keys.entry("url".to_owned()).or_insert(format!("https://glue.{region}.amazonaws.com{china}"));
+    }
+
+    let (option, required) = if is_glue { ("glue_region", "region") } else { ("url", "schema.registry.url") };
+    if !keys.contains_key(option) {
+        settings.refuse(&format!("{prefix}{required}"), "is missing");
     } else if !draft.registry.is_empty() && draft.registry != keys {
         settings.refuse(converter, "keys and values must have the same registry and login");
     }
@@ -51,6 +83,19 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
         "the format is detected automatically; null is not replaced by the field's default",
     );
     draft.registry = keys;
+}
+
+fn glue_setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &str, name: &str) {
+    let Some(value) = settings.get(key) else { return };
+    let ours = match name {
+        "region" => "glue_region",
+        "endpoint" => "url",
+        "assumeRoleArn" => "glue_role",
+        _ if GLUE_UNNEEDED.contains(&name) => return settings.replace(key, "not needed"),
+        _ => return settings.refuse(key, "is not supported in [schema_registry]"),
+    };
+    keys.insert(ours.to_owned(), value);
+    settings.take(key, format!("{ours} in [schema_registry]"));
 }
 
 fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &str, name: &str) {

@@ -7,6 +7,7 @@
 //!
 //! This is test code: it panics where a test should fail.
 
+pub mod aws;
 mod cache;
 mod child;
 mod clock;

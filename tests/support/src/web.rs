@@ -16,6 +16,8 @@ pub struct Request {
     pub route: String,
     /// The raw query string, without the `?`.
     pub query: String,
+    /// The body, as text.
+    pub body: String,
     /// The query and form parameters, and the headers with lower-case names.
     fields: HashMap<String, String>,
 }
@@ -34,15 +36,17 @@ impl Request {
         let (route, query) = target.split_once('?').unwrap_or((target, ""));
         let headers = head.iter().filter_map(|line| line.split_once(": "));
         let fields = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
-        let (mut request, mut form) =
-            (Self { route: route.to_owned(), query: query.to_owned(), fields }, String::new());
+        let (mut request, mut form) = (
+            Self { route: route.to_owned(), query: query.to_owned(), body: String::new(), fields },
+            String::new(),
+        );
         reader.take(request.get("content-length").parse().unwrap_or(0)).read_to_string(&mut form).ok()?;
         for (name, value) in query.split('&').chain(form.split('&')).filter_map(|pair| pair.split_once('=')) {
             let value = value.replace('+', " ");
             let value = percent_encoding::percent_decode_str(&value).decode_utf8_lossy();
             request.fields.insert(name.to_owned(), value.into_owned());
         }
-        Some(request)
+        Some(Self { body: form, ..request })
     }
 }
 

@@ -26,6 +26,7 @@ pub(super) fn servers(config: &MysqlConfig) -> Result<Vec<MySqlConnectOptions>, 
     let url = read(&config.url)?;
     let password = config.password.as_ref().map(read).transpose()?;
     let servers = parse(&url).map_err(|flaw| Failure::fatal(format!("the url of the database: {flaw}")))?;
+    parameters(config)?.iam.refuse_password(password.is_some()).map_err(Failure::configuration)?;
     let pinned = servers.into_iter().map(|options| {
         let options = match &password {
             Some(password) => options.password(password),
@@ -65,12 +66,16 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
     if !SCHEMES.contains(&parts.scheme) {
         return Err(format!("this is not a MySQL or MariaDB URL; write {FORM}"));
     }
-    let url = ParsedUrl::parse(url)?.for_driver();
+    let parsed = ParsedUrl::parse(url)?;
+
     // Drop the driver's message. It may quote the URL, and adds nothing to our description of the format.
-    let servers = hosts::split_url(&url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
-    servers
-        .collect::<Result<_, _>>()
-        .map_err(|_| format!("this is not of the form {FORM}; {}", address::ESCAPING_FIX))
+    let servers = hosts::split_url(&parsed.for_driver()).into_iter().map(|url| {
+        let options = MySqlConnectOptions::from_str(&url)
+            .map_err(|_| format!("this is not of the form {FORM}; {}", address::ESCAPING_FIX))?;
+        parsed.iam.check(options.get_host())?;
+        Ok(options)
+    });
+    servers.collect()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use oncesink_engine::internal::RdsIamLogin;
 use oncesink_engine::internal::config::address;
 use oncesink_sql::internal::time_zone::SessionZone;
 use oncesink_sql::internal::url_parameters::{self, boolean};
@@ -105,6 +106,7 @@ pub(super) struct ParsedUrl {
     jdbc_zone: Option<(String, String)>,
     /// The value of `forceConnectionTimeZoneToSession`.
     forces_jdbc_zone: bool,
+    pub(super) iam: RdsIamLogin,
     /// The names of the parameters that have no effect.
     pub(super) unused: Vec<String>,
 }
@@ -123,12 +125,21 @@ impl ParsedUrl {
             if !parsed.add(&name, &value)? {
                 return Err(format!(
                     "the url has an unknown parameter {name:?}; expected one of: ssl-mode, ssl-ca, ssl-cert, \
-                     ssl-key, socket, connect-timeout, time-zone (the character set and modes of a session are \
-                     set by oncesink)"
+                     ssl-key, socket, connect-timeout, time-zone, aws_iam, aws_region, aws_role (the character \
+                     set and modes of a session are set by oncesink)"
                 ));
             }
         }
         parsed.apply_jdbc_zone()?;
+        if parsed.iam.is_enabled {
+            parsed.iam.refuse_password(address::has_password(url))?;
+            if parsed.mode.is_some_and(|mode| mode != TlsMode::VerifyIdentity) {
+                return Err(
+                    "aws_iam=true needs ssl-mode=VERIFY_IDENTITY; set that, or remove ssl-mode".to_owned()
+                );
+            }
+            parsed.imply(Some(TlsMode::VerifyIdentity));
+        }
 
         // As in the mysql client, a CA file turns verification on unless the mode says otherwise.
         let has_ca = parsed.for_driver.iter().any(|(name, _)| name == "ssl-ca");
@@ -181,6 +192,9 @@ impl ParsedUrl {
         };
         let if_true = |mode| boolean(name, value).map(|is_true| is_true.then_some(mode));
         match (&*normalize(name), &*normalize(value)) {
+            ("awsiam", _) => self.iam.is_enabled = boolean(name, value)?,
+            ("awsregion", _) => self.iam.region = Some(value.to_owned()),
+            ("awsrole", _) => self.iam.role = Some(value.to_owned()),
             ("sslmode", mode) => self.mode = Some(TlsMode::parse(name, mode)?),
             ("ssl" | "tls" | "sslaccept", mode) => self.imply(Some(TlsMode::parse(name, mode)?)),
             ("usessl", _) => self.imply(if_true(TlsMode::Required)?.or(Some(TlsMode::Disabled))),

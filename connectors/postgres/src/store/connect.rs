@@ -102,15 +102,17 @@ impl Postgres {
     }
 
     async fn open(&self, server: usize, direct: &PgConnectOptions) -> Result<NewConnection, Failure> {
-        if !self.is_pooled()
-            && let Some(opened) = self.in_time(direct, self.open_direct(direct)).await?
-        {
-            return Ok(opened);
+        if !self.is_pooled() {
+            let direct = &url::with_token(&self.config, direct).await?;
+            if let Some(opened) = self.in_time(direct, self.open_direct(direct)).await? {
+                return Ok(opened);
+            }
         }
+
         let settings = self.enter_pooled_mode()?;
         let servers = url::servers_in_mode(&self.config, &self.group, true)?;
         let changed = || Failure::new(Class::Transient, "the target's url has just changed");
-        let options = servers.get(server).ok_or_else(changed)?;
+        let options = &url::with_token(&self.config, servers.get(server).ok_or_else(changed)?).await?;
         self.in_time(options, self.open_pooled(options, settings)).await
     }
 
@@ -162,7 +164,10 @@ impl Postgres {
         let timeout = self.config.timeouts.connect;
         match tokio::time::timeout(timeout, attempt).await {
             Ok(Ok(opened)) => Ok(opened),
-            Ok(Err(error)) => Err(connect_failure(error, options).await),
+            Ok(Err(error)) => {
+                let failure = connect_failure(error, options).await;
+                Err(url::parse(&self.config)?.iam.explain(failure))
+            }
             Err(_) => Err(Failure::new(
                 Class::Transient,
                 format!(

@@ -44,6 +44,7 @@ pub(super) fn servers_in_mode(
         parsed.for_driver(&parsed.options)
     };
     let password = config.password.as_ref().map(Secret::current).transpose().map_err(Failure::fatal)?;
+    parsed.iam.refuse_password(password.is_some()).map_err(Failure::configuration)?;
     let options = hosts::split_url(&url).into_iter().map(|url| {
         // The driver's message names the problem without quoting the URL.
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
@@ -66,19 +67,34 @@ pub(super) fn servers_in_mode(
     options.collect()
 }
 
+/// Returns the options for one connection, with a new IAM token as their password if the URL asks for one.
+pub(super) async fn with_token(
+    config: &PostgresConfig,
+    options: &PgConnectOptions,
+) -> Result<PgConnectOptions, Failure> {
+    let token =
+        parse(config)?.iam.token(options.get_host(), options.get_port(), options.get_username()).await?;
+    Ok(match token {
+        Some(token) => options.clone().password(&token),
+        None => options.clone(),
+    })
+}
+
 /// Validates a URL without connecting, so that an error can be reported with the configuration.
 ///
 /// # Errors
 /// Returns a description of the problem that does not quote the URL.
 pub fn check_url(url: &str) -> Result<(), String> {
-    for url in hosts::split_url(&ParsedUrl::parse(url)?.for_driver(&[])) {
-        PgConnectOptions::from_str(&url).map_err(|_| {
+    let parsed = ParsedUrl::parse(url)?;
+    for url in hosts::split_url(&parsed.for_driver(&[])) {
+        let options = PgConnectOptions::from_str(&url).map_err(|_| {
             format!(
                 "this is not of the form postgres://user@host:port/database?sslmode=... or, for several \
                  servers, postgres://user@host:port,host:port/database; {}",
                 address::ESCAPING_FIX
             )
         })?;
+        parsed.iam.check(options.get_host())?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use oncesink_engine::internal::RdsIamLogin;
 use oncesink_engine::internal::config::address;
 use oncesink_sql::internal::url_parameters::{self, boolean};
 
@@ -128,6 +129,7 @@ pub(super) struct ParsedUrl {
     pub(super) connect_timeout: Option<Duration>,
     /// Whether the URL says that it points to a pooler.
     pub(super) is_pooled: bool,
+    pub(super) iam: RdsIamLogin,
     /// The names of the parameters that have no effect.
     pub(super) unused: Vec<String>,
     /// The parameters that imply an `sslmode`, each with the modes that satisfy it.
@@ -150,10 +152,14 @@ impl ParsedUrl {
             if !parsed.add(&name, &value)? {
                 return Err(format!(
                     "the url has an unknown parameter {name:?}; expected one of: {}, options, \
-                     target_session_attrs, connect_timeout",
+                     target_session_attrs, connect_timeout, aws_iam, aws_region, aws_role",
                     DRIVER.join(", ")
                 ));
             }
+        }
+        if parsed.iam.is_enabled {
+            parsed.implied_modes.push(("aws_iam=true", &ENCRYPTED[2..]));
+            parsed.iam.refuse_password(address::has_password(url))?;
         }
         parsed.apply_implied_modes()?;
         Ok(parsed)
@@ -202,6 +208,9 @@ impl ParsedUrl {
                             url, and convert the key with: openssl pkcs8 -topk8 -nodes -in KEY"
                     .to_owned());
             }
+            ("aws_iam", _) => self.iam.is_enabled = boolean(name, value)?,
+            ("aws_region", _) => self.iam.region = Some(value.to_owned()),
+            ("aws_role", _) => self.iam.role = Some(value.to_owned()),
             ("sslrootcert", "system") => self.implied_modes.push(("sslrootcert=system", &ENCRYPTED[2..])),
             // A direct handshake only saves a round trip.
             ("sslnegotiation", "direct") => self.implied_modes.push(("sslnegotiation=direct", &ENCRYPTED)),

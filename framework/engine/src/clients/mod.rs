@@ -3,6 +3,7 @@
 #[cfg(feature = "sqlx")]
 #[doc(hidden)]
 pub mod ca_file;
+pub(crate) mod credentials;
 #[doc(hidden)]
 pub mod diagnose;
 pub(crate) mod http;

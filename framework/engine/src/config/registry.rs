@@ -9,6 +9,7 @@ use super::tree::{ConfigNode, Value};
 use crate::clients::schemas::{RegistrySettings, Schemas};
 
 const LOGIN: [&str; 3] = ["username", "password", "token"];
+const GLUE: [&str; 2] = ["glue_region", "glue_role"];
 const FILES: [&str; 3] = ["ca", "certificate", "key"];
 
 pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
@@ -21,6 +22,8 @@ pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
         section::duration(node, Duration::ZERO, RegistrySettings::WAIT_MAX)
     });
     let ignored = section.optional("ignore_rules", section::strings).unwrap_or_default();
+    let [glue_region, glue_role] =
+        GLUE.map(|key| section.optional(key, |node| section::non_empty(node).map(str::to_owned)));
     // An option that could not be read must not also be reported as missing.
     let is_flawed =
         LOGIN.iter().chain(&FILES).any(|key| section.problems.is_invalid(&format!("schema_registry.{key}")));
@@ -28,6 +31,8 @@ pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
         [settings.username, settings.password, settings.token] = login;
         [settings.ca, settings.certificate, settings.key] = files;
         settings.headers = headers;
+        settings.glue_region = glue_region.or(settings.glue_region);
+        settings.glue_role = glue_role;
         settings.unknown_schema_wait = wait.unwrap_or(settings.unknown_schema_wait);
         settings.ignore_rules = ignored.into_iter().map(|(_, name)| name).collect();
         Schemas::registry(settings)

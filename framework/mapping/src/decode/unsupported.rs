@@ -21,15 +21,15 @@ pub(super) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
     {
         let message = format!(
             "not plain JSON: it begins with a schema id ({id}), as Avro, Protobuf and JSON Schema records do, \
-             but no schema registry is configured; set url in [schema_registry]"
+             but no schema registry with Confluent's API is configured; set url in [schema_registry]"
         );
         return Some(RecordError { message, ..not_json(bytes, "") });
     }
     let what = match bytes {
         // A Glue frame has a version, a compression method and a UUID.
         [3, 0 | 5, ..] if bytes.len() >= 18 => {
-            "it begins like a record of the AWS Glue Schema Registry, which is not supported. Let the producer use a \
-             registry with Confluent's API"
+            "it begins like a record of the AWS Glue Schema Registry, which is not configured. Set url = \
+             \"https://glue.REGION.amazonaws.com\" in [schema_registry]"
         }
         [0, 0, 0, 0, 0, _, _, _, _, ..] => &format!(
             "it begins with a schema id of eight bytes, as Apicurio's serializers write it. {APICURIO_FIX}"

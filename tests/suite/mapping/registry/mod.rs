@@ -1,6 +1,7 @@
 //! Avro records with a real schema registry, behind a proxy that injects failures.
 
 mod contexts;
+mod glue;
 mod outages;
 mod verbs;
 

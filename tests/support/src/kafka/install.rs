@@ -50,7 +50,7 @@ pub fn installed_version() -> String {
 }
 
 /// Downloads the jars that the POM in this folder of the package lists.
-pub(super) fn fetch_jars(folder: &str, place: &Path) {
+pub(crate) fn fetch_jars(folder: &str, place: &Path) {
     eprintln!("{folder}: fetching the jars by Maven, once");
     let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join("pom.xml");
     programs::run_maven(|maven| {
@@ -61,7 +61,7 @@ pub(super) fn fetch_jars(folder: &str, place: &Path) {
 }
 
 /// Lists every jar in sorted order, because the archive is valid for exactly one class path.
-pub(super) fn class_path(jars: &Path) -> String {
+pub(crate) fn class_path(jars: &Path) -> String {
     let mut paths: Vec<String> = fs::read_dir(jars)
         .expect("reading the folder of jars")
         .map(|entry| entry.expect("reading the folder of jars").path().display().to_string())

@@ -86,6 +86,6 @@ pub use crate::released::kafka::*;
 ///
 /// The threads of librdkafka take random numbers from OpenSSL even without TLS, and a client may still be
 /// closing when the process exits. The exit handler would free the state that those threads use.
-fn keep_openssl_at_exit() {
+pub(super) fn keep_openssl_at_exit() {
     openssl::init();
 }

@@ -10,10 +10,14 @@ use serde::de::IgnoredAny;
 
 use super::http::{FORBIDDEN, HttpClient, RegistryReply, TIMEOUT, escaped};
 use super::references::{ReferenceResolver, SchemaResponse};
-use super::{FetchedSchema, RegistrySettings, SchemaId, SchemaKey, contexts};
+use super::{FetchedSchema, RegistrySettings, SchemaId, SchemaKey, contexts, glue};
+use crate::clients::credentials::aws::AwsIdentity;
 
 /// An id that no registry has assigned.
 const UNUSED: SchemaKey = SchemaKey { id: SchemaId::Number(i32::MAX.unsigned_abs()), subject: None };
+
+const LOST: &str = "has lost schemas that it returned earlier. Restore them under their old ids, or restart \
+                    oncesink if they were deleted on purpose";
 
 /// A short-lived client for a series of requests to the schema registry.
 pub(super) struct RegistryClient<'c> {
@@ -57,6 +61,10 @@ impl<'c> RegistryClient<'c> {
     /// a sink does.
     pub(super) fn probe(settings: &RegistrySettings, url: &str) -> Result<(), String> {
         let client = RegistryClient::new(HttpClient::new(settings, TIMEOUT)?, settings, 0, Vec::new());
+        if let Some(identity) = settings.glue_identity() {
+            return glue::schema(&client.http, url, &identity, SchemaId::Guid(uuid::Uuid::new_v4()))
+                .map(drop);
+        }
         match client.stored(url, &UNUSED)? {
             // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login
             // works.
@@ -81,6 +89,9 @@ impl<'c> RegistryClient<'c> {
     }
 
     fn schema_at(&mut self, url: &'c str, lookup: &SchemaKey) -> Result<Option<FetchedSchema>, String> {
+        if let Some(identity) = self.settings.glue_identity() {
+            return self.schema_in_glue(url, &identity, lookup.id);
+        }
         match self.stored(url, lookup)? {
             RegistryReply::Found(stored) => return self.complete(url, lookup, stored).map(Some),
             RegistryReply::Forbidden if !self.hides_unknown_ids(url)? => return Err(FORBIDDEN.to_owned()),
@@ -91,6 +102,26 @@ impl<'c> RegistryClient<'c> {
             self.trusted_urls.insert(url);
         }
         Ok(None)
+    }
+
+    /// An ID is unique in its account and region, so Glue needs no subject.
+    fn schema_in_glue(
+        &self,
+        url: &str,
+        identity: &AwsIdentity,
+        id: SchemaId,
+    ) -> Result<Option<FetchedSchema>, String> {
+        let found = glue::schema(&self.http, url, identity, id)?;
+        if found.is_some() || self.witnesses.is_empty() {
+            return Ok(found);
+        }
+
+        for witness in &self.witnesses {
+            if glue::schema(&self.http, url, identity, witness.id)?.is_some() {
+                return Ok(None);
+            }
+        }
+        Err(LOST.to_owned())
     }
 
     /// Asks with the subject, by which the registry chooses the context, and then without it, because
@@ -152,11 +183,7 @@ impl<'c> RegistryClient<'c> {
             return Err(FORBIDDEN.to_owned());
         }
         if !self.witnesses.is_empty() {
-            return Err(
-                "has lost schemas that it returned earlier. Restore them under their old ids, or restart \
-                        oncesink if they were deleted on purpose"
-                    .to_owned(),
-            );
+            return Err(LOST.to_owned());
         }
         match self.subjects(url) {
             Ok(0) => {

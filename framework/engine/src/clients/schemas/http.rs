@@ -1,5 +1,4 @@
-//! Sends GET requests to a registry, with the credentials and certificates that their files hold at that
-//! time.
+//! Sends requests to a registry, with the credentials and certificates that their files hold at that time.
 //!
 //! It must not follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo
 //! them.
@@ -11,10 +10,10 @@ use openssl::pkey::PKey;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use ureq::Agent;
 use ureq::http::header::{ACCEPT, AUTHORIZATION};
-use ureq::http::{HeaderMap, HeaderName, HeaderValue};
+use ureq::http::{HeaderMap, HeaderName, HeaderValue, Response};
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, TlsProvider, parse_pem};
+use ureq::{Agent, Body};
 
 use super::RegistrySettings;
 use crate::clients::http::client_config;
@@ -101,15 +100,36 @@ impl HttpClient {
     }
 
     fn exchange(&self, url: &str, path: &str) -> Result<(u16, Vec<u8>), ureq::Error> {
-        let (_, agent) = self.agents.iter().find(|(its, _)| its == url).ok_or(ureq::Error::HostNotFound)?;
-        let mut request = agent.get(format!("{url}{path}"));
+        let mut request = self.agent(url)?.get(format!("{url}{path}"));
         for (name, value) in &self.headers {
             request = request.header(name, value);
         }
-        let mut answer = request.call()?;
-        let body = answer.body_mut().with_config().limit(BYTES_MAX as u64).read_to_vec()?;
-        Ok((answer.status().as_u16(), body))
+        status_and_body(request.call()?)
     }
+
+    /// Sends a POST request that has only these headers. Returns the status and the body of the response.
+    pub(super) fn post(
+        &self,
+        url: &str,
+        headers: &[(&str, String)],
+        body: &str,
+    ) -> Result<(u16, Vec<u8>), String> {
+        let answer = self.agent(url).and_then(|agent| {
+            let request = agent.post(format!("{url}/"));
+            headers.iter().fold(request, |request, (name, value)| request.header(*name, value)).send(body)
+        });
+        answer.and_then(status_and_body).map_err(|error| unanswered(&error))
+    }
+
+    fn agent(&self, url: &str) -> Result<&Agent, ureq::Error> {
+        let found = self.agents.iter().find(|(its, _)| its == url);
+        found.map(|(_, agent)| agent).ok_or(ureq::Error::HostNotFound)
+    }
+}
+
+fn status_and_body(mut answer: Response<Body>) -> Result<(u16, Vec<u8>), ureq::Error> {
+    let body = answer.body_mut().with_config().limit(BYTES_MAX as u64).read_to_vec()?;
+    Ok((answer.status().as_u16(), body))
 }
 
 fn unanswered(error: &ureq::Error) -> String {

@@ -10,6 +10,7 @@ pub(crate) mod comments;
 mod contexts;
 mod fetch;
 mod files;
+mod glue;
 mod http;
 mod missing;
 mod references;
@@ -62,7 +63,7 @@ impl Schemas {
     /// Returns a message about settings that are invalid or conflict with each other.
     pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
         settings.check()?;
-        let cache = Arc::new(SchemaCache::for_registry());
+        let cache = Arc::new(SchemaCache::for_registry(settings.glue_identity().is_some()));
         Ok(Self(Arc::new(SchemaSource { cache, registry: Some(settings), ..SchemaSource::default() }), None))
     }
 

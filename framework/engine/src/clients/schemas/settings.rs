@@ -6,6 +6,7 @@ use std::time::Duration;
 use ureq::http::Uri;
 
 use super::http;
+use crate::clients::credentials::aws::{self, AwsIdentity};
 use crate::util::secret::Secret;
 
 /// The options of `[schema_registry]`. Secrets and files are read again whenever the registry is contacted.
@@ -32,6 +33,10 @@ pub struct RegistrySettings {
     /// The names of schema rules that are not a reason to refuse records. Encrypted fields are then stored as
     /// ciphertext.
     pub ignore_rules: Vec<String>,
+    /// The AWS region, if the registry is AWS Glue. It is taken from a URL in `amazonaws.com`.
+    pub glue_region: Option<String>,
+    /// The ARN of a role to assume before asking AWS Glue.
+    pub glue_role: Option<String>,
 }
 
 impl RegistrySettings {
@@ -54,8 +59,12 @@ impl RegistrySettings {
                     .to_owned(),
             );
         }
+        let first_host = urls[0].parse::<Uri>().ok().and_then(|uri| Some(uri.host()?.to_ascii_lowercase()));
+        let glue_region = first_host.and_then(|host| Some(aws::region_in_host(&host, "glue")?.to_owned()));
         Ok(Self {
             urls,
+            glue_region,
+            glue_role: None,
             username: None,
             password: None,
             token: None,
@@ -68,12 +77,24 @@ impl RegistrySettings {
         })
     }
 
+    /// Returns whose credentials sign the requests, if the registry is AWS Glue.
+    pub(super) fn glue_identity(&self) -> Option<AwsIdentity> {
+        let region = self.glue_region.clone()?;
+        Some(AwsIdentity {
+            region,
+            role: self.glue_role.clone(),
+            role_option: "schema_registry.glue_role",
+            ca: None,
+        })
+    }
+
     /// Returns whether requests may identify a user. Any extra header can hold a credential.
     pub(super) fn may_log_in(&self) -> bool {
         self.username.is_some()
             || self.token.is_some()
             || self.certificate.is_some()
             || !self.headers.is_empty()
+            || self.glue_region.is_some()
     }
 
     pub(super) fn check(&self) -> Result<(), String> {
@@ -90,7 +111,31 @@ impl RegistrySettings {
                 return Err(mistake("it is given twice, because header names are not case-sensitive"));
             }
         }
+        self.check_glue()?;
         Ok(self.check_options()?)
+    }
+
+    fn check_glue(&self) -> Result<(), &'static str> {
+        let has_other_login = self.username.is_some() || self.token.is_some() || !self.headers.is_empty();
+        let has_path = |url: &String| url.parse::<Uri>().is_ok_and(|uri| uri.path() != "/");
+
+        match (self.glue_region.as_deref(), self.glue_role.as_deref()) {
+            (None, None) => Ok(()),
+            (None, Some(_)) => Err("glue_role needs a url of AWS Glue, or glue_region"),
+            (Some(region), _) if !aws::is_region(region) => {
+                Err("glue_region must be a region such as \"eu-west-1\"")
+            }
+            (_, Some(role)) if !aws::is_role(role) => {
+                Err("glue_role must have the form arn:aws:iam::ACCOUNT:role/NAME")
+            }
+            _ if has_other_login => {
+                Err("AWS Glue uses AWS credentials; remove username, password, token and headers")
+            }
+            _ if self.urls.iter().any(has_path) => Err(
+                "the url of AWS Glue has no path; write for instance \"https://glue.eu-west-1.amazonaws.com\"",
+            ),
+            _ => Ok(()),
+        }
     }
 
     fn check_options(&self) -> Result<(), &'static str> {

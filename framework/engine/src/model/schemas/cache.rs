@@ -25,8 +25,7 @@ impl fmt::Display for SchemaKey {
 #[derive(Clone, Debug)]
 pub(crate) struct FetchedSchema {
     pub(crate) schema: Arc<RegisteredSchema>,
-    /// Describes the first rule that a reader would have to apply, and that the configuration does not
-    /// ignore.
+    /// Says why the schema's records cannot be read, for example because a reader would have to apply a rule.
     pub(crate) rule: Option<String>,
 }
 
@@ -36,14 +35,16 @@ pub(crate) struct SchemaCache {
     known: RwLock<BTreeMap<SchemaKey, FetchedSchema>>,
     /// Whether a schema that is not in the cache can still be fetched.
     pub(crate) has_registry: bool,
+    /// Whether the registry is AWS Glue, whose records name their schemas in another way.
+    pub(crate) is_glue: bool,
     /// Whether the registry's answer for an unknown schema can also mean a missing permission.
     pub(crate) may_hide_schemas: AtomicBool,
 }
 
 impl SchemaCache {
     /// Creates the empty cache of a registry.
-    pub(crate) fn for_registry() -> Self {
-        Self { has_registry: true, ..Self::default() }
+    pub(crate) fn for_registry(is_glue: bool) -> Self {
+        Self { has_registry: true, is_glue, ..Self::default() }
     }
 
     pub(crate) fn insert(&self, key: SchemaKey, schema: FetchedSchema) {

@@ -1,10 +1,11 @@
-//! Reads the schema id of a key or value, from a header or from its first five bytes.
+//! Reads the schema id of a key or value, from a header or from its first bytes.
 
 use std::fmt;
 
 use uuid::Uuid;
 
 use super::files::{KEY_FILE, VALUE_FILE};
+use super::glue;
 use crate::Record;
 
 const VALUE_HEADER: &str = "__value_schema_id";
@@ -15,7 +16,7 @@ const KEY_HEADER: &str = "__key_schema_id";
 pub enum SchemaId {
     /// A numeric id, which is always positive.
     Number(u32),
-    /// A GUID. It occurs only in headers.
+    /// A GUID from a header, or the ID of a schema version in AWS Glue.
     Guid(Uuid),
 }
 
@@ -36,11 +37,12 @@ pub type FramedPayload<'a> = (SchemaId, &'a [u8]);
 impl<'a> Record<'a> {
     /// Returns the value's schema id and its payload without the id. Returns `None` for plain JSON, text and
     /// tombstones. If the sink has the option `value_schema`, the payload is the whole value, and the id is
-    /// one that is reserved for that schema.
+    /// one that is reserved for that schema. A compressed payload of AWS Glue is decompressed.
     ///
     /// # Errors
     ///
-    /// Fails if the schema id header is malformed. Pass the message to [`invalid`](super::invalid).
+    /// Fails if the schema id header or a frame of AWS Glue is malformed. Pass the message to
+    /// [`invalid`](super::invalid).
     #[inline]
     pub fn framed_value(&self) -> Result<Option<FramedPayload<'a>>, String> {
         self.framed(self.value, VALUE_HEADER, VALUE_FILE)
@@ -89,6 +91,12 @@ impl<'a> Record<'a> {
                 }
                 None => {}
             }
+        }
+        if self.lookups.served.get().is_some_and(|(cache, _)| cache.is_glue) {
+            let offsets = self.siblings.iter().map(|entry| entry.offset);
+            return glue::frame(bytes, || {
+                self.lookups.inflated.place(offsets, self.offset, file == KEY_FILE)
+            });
         }
         let Some(header) = self.headers.last(name) else { return Ok(number(bytes)) };
         match number_or_guid(header) {

@@ -4,6 +4,7 @@
 mod cache;
 mod files;
 mod frame;
+mod glue;
 mod lookups;
 mod registered;
 

@@ -136,10 +136,8 @@ impl<'f> TypeResolver<'f> {
 
     fn own(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let parameters = tree.get("connect.parameters").and_then(|tree| serde_json::from_str(tree.raw).ok());
-        let logical = Schema::from_logical_name(
-            &tree.text("title").unwrap_or_default(),
-            &parameters.unwrap_or_default(),
-        )?;
+        let logical =
+            Schema::from_logical_name(&name_of(tree).unwrap_or_default(), &parameters.unwrap_or_default())?;
         let hint = tree.text("connect.type").unwrap_or_default();
         if let Some(schema) = logical.or_else(|| Schema::primitive(&hint)) {
             return Ok(titled(schema, tree));
@@ -236,8 +234,13 @@ fn plain(of: LogicalType) -> Schema {
     Schema::new(Encoding::Plain, of)
 }
 
+/// Returns the name of a type. AWS Glue's converter writes it as `connect.name`, and Confluent's as `title`.
+fn name_of(tree: &SchemaTree<'_>) -> Option<String> {
+    tree.text("connect.name").or_else(|| tree.text("title")).map(Into::into)
+}
+
 fn titled(schema: Schema, tree: &SchemaTree<'_>) -> PartType {
-    PartType::Type(Arc::new(schema.named(tree.text("title").as_deref())))
+    PartType::Type(Arc::new(schema.named(name_of(tree).as_deref())))
 }
 
 fn types(parts: &[PartType]) -> Vec<Arc<Schema>> {

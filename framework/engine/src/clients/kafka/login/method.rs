@@ -7,10 +7,12 @@
 use std::ffi::CString;
 use std::time::Duration;
 
-use super::aws::{self, MskLogin};
-use super::http;
+use super::msk;
 use super::oidc::{ClientCredential, OidcIssuer};
-use super::token::{Token, TokenError};
+use super::token::Token;
+use crate::clients::credentials::TokenError;
+use crate::clients::credentials::aws::{self, AwsIdentity};
+use crate::clients::credentials::http::{self, CA};
 
 pub(crate) const METHOD: &str = "sasl.oauthbearer.method";
 pub(super) const URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -19,8 +21,7 @@ pub(super) const SECRET: &str = "sasl.oauthbearer.client.secret";
 pub(super) const ASSERTION: &str = "sasl.oauthbearer.client.assertion.file";
 pub(super) const SCOPE: &str = "sasl.oauthbearer.scope";
 pub(super) const TOKEN_FILE: &str = "sasl.oauthbearer.token.file";
-pub(super) const ROLE: &str = "sasl.oauthbearer.aws.role.arn";
-pub(super) const CA: &str = "https.ca.location";
+const ROLE: &str = "sasl.oauthbearer.aws.role.arn";
 const REGION: &str = "sasl.oauthbearer.aws.region";
 const EXTENSIONS: &str = "sasl.oauthbearer.extensions";
 const PROTOCOL: &str = "security.protocol";
@@ -61,7 +62,7 @@ pub(crate) struct TokenLogin {
 enum TokenSource {
     Issuer(OidcIssuer),
     File(String),
-    Msk(MskLogin),
+    Msk(AwsIdentity),
 }
 
 impl TokenLogin {
@@ -92,7 +93,7 @@ impl TokenLogin {
         match &self.source {
             TokenSource::Issuer(issuer) => issuer.token(),
             TokenSource::File(path) => Token::from_file(path),
-            TokenSource::Msk(msk) => msk.token(),
+            TokenSource::Msk(identity) => msk::token(identity),
         }
     }
 
@@ -155,7 +156,7 @@ fn issuer(get: &OptionLookup<'_>) -> Result<TokenSource, LoginOptionError> {
 }
 
 fn msk(get: &OptionLookup<'_>) -> Result<TokenSource, LoginOptionError> {
-    let Some(region) = get(REGION).or_else(|| aws::region_of(get("bootstrap.servers")?)) else {
+    let Some(region) = get(REGION).or_else(|| msk::region_of(get("bootstrap.servers")?)) else {
         return Err(mistake(
             METHOD,
             format!("the region cannot be derived from the broker names; set {REGION}"),
@@ -168,7 +169,7 @@ fn msk(get: &OptionLookup<'_>) -> Result<TokenSource, LoginOptionError> {
         return Err(mistake(ROLE, "write arn:aws:iam::ACCOUNT:role/NAME"));
     }
     let [role, ca] = [ROLE, CA].map(|key| get(key).map(str::to_owned));
-    Ok(TokenSource::Msk(MskLogin { region: region.to_owned(), role, ca }))
+    Ok(TokenSource::Msk(AwsIdentity { region: region.to_owned(), role, role_option: ROLE, ca }))
 }
 
 /// Parses SASL extensions. Returns `None` if RFC 7628 does not allow them.

@@ -4,9 +4,8 @@
 //! Invariant: [`create`] creates every client for the user's brokers. No message may contain a token or a
 //! secret.
 
-mod aws;
-mod http;
 mod method;
+mod msk;
 mod oidc;
 mod refresher;
 mod token;
@@ -21,8 +20,8 @@ use rdkafka::{ClientConfig, ClientContext};
 pub(crate) use self::method::{KEYS, METHOD, MSK, TokenLogin};
 use self::refresher::TokenRefresher;
 pub(super) use self::refresher::renew_all;
-pub(super) use self::token::TokenError;
 use super::ffi::{NativeClient, WithTokenHandle};
+pub(super) use crate::clients::credentials::TokenError;
 
 /// A client that is supplied with tokens for as long as it lives, if its login needs them.
 pub(super) struct AuthenticatedClient<T> {

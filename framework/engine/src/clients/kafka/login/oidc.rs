@@ -5,9 +5,10 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
 use ureq::http::Method;
 
-use super::http::{self, HttpRequest};
 use super::method::{ASSERTION, CLIENT, SCOPE, SECRET, URL};
-use super::token::{self, Token, TokenError};
+use super::token::{self, Token};
+use crate::clients::credentials::http::{self, HttpRequest};
+use crate::clients::credentials::{self, TokenError};
 
 /// The maximum number of characters that are quoted from an issuer's error message.
 const QUOTED_MAX: usize = 300;
@@ -52,7 +53,7 @@ impl OidcIssuer {
                 self.post(Some(("Authorization", &format!("Basic {basic}"))), &[], &[&basic, secret], SECRET)
             }
             ClientCredential::AssertionFile(path) => {
-                let assertion = token::read(ASSERTION, path)?;
+                let assertion = credentials::read(ASSERTION, path)?;
                 let proof = [
                     ("client_id", self.client.as_str()),
                     ("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"),

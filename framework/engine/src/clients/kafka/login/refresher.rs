@@ -7,9 +7,9 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::sync::{Arc, Condvar, Mutex, Weak};
 use std::time::Duration;
 
-use super::http;
 use super::method::TokenLogin;
-use super::token::{Token, TokenError};
+use super::token::Token;
+use crate::clients::credentials::{TokenError, http};
 use crate::clients::kafka::ffi::TokenHandle;
 use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::secrets;

@@ -8,28 +8,7 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 
 use super::method::TOKEN_FILE;
-
-#[derive(Clone, Debug, thiserror::Error)]
-#[error("no token: {why}")]
-pub(in crate::clients::kafka) struct TokenError {
-    pub(super) why: String,
-    /// Whether the request was rejected, so that a retry is unlikely to help.
-    pub(in crate::clients::kafka) is_refusal: bool,
-}
-
-impl TokenError {
-    pub(super) fn transient(why: String) -> Self {
-        Self { why, is_refusal: false }
-    }
-
-    pub(super) fn refused(why: String) -> Self {
-        Self { why, is_refusal: true }
-    }
-
-    pub(super) fn with_hint(self, what: &str) -> Self {
-        Self { why: format!("{}. Check {what}", self.why), ..self }
-    }
-}
+use crate::clients::credentials::{TokenError, read};
 
 pub(super) struct Token {
     pub(super) text: CString,
@@ -74,18 +53,4 @@ pub(super) fn expiry(token: &str) -> Option<Timestamp> {
     let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?.trim_end_matches('=')).ok()?;
     let claims: serde_json::Value = serde_json::from_slice(&claims).ok()?;
     Timestamp::from_second(claims["exp"].as_f64()? as i64).ok()
-}
-
-/// Reads a file that another program writes, possibly only after we have started. `key` is the option or
-/// variable that names the file.
-pub(super) fn read(key: &str, path: &str) -> Result<String, TokenError> {
-    let flaw = |flaw: &str| format!("{key} = {path}: {flaw}");
-    let bytes = std::fs::read(path)
-        .map_err(|error| TokenError::transient(flaw(&format!("cannot be read: {error}"))))?;
-    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| TokenError::refused(flaw("not UTF-8 text; save it as UTF-8")))?;
-    match text.trim_start_matches('\u{feff}').trim() {
-        "" => Err(TokenError::transient(flaw("it is empty"))),
-        text => Ok(text.to_owned()),
-    }
 }

@@ -6,17 +6,15 @@ use jiff::Timestamp;
 use ureq::http::Method;
 
 use super::credentials::AwsCredentials;
-use super::signature::UnsignedRequest;
-use super::{MskLogin, variable};
-use crate::clients::kafka::login::http::{self, HttpRequest};
-use crate::clients::kafka::login::method::ROLE;
-use crate::clients::kafka::login::token::{self, TokenError};
+use super::{AwsIdentity, AwsService, variable};
+use crate::clients::credentials::http::{self, HttpRequest};
+use crate::clients::credentials::{TokenError, read};
 
 pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 const VERSION: (&str, &str) = ("Version", "2011-06-15");
 
 /// Exchanges the token of a Kubernetes service account for credentials.
-pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<AwsCredentials, TokenError> {
+pub(super) fn by_web_identity(identity: &AwsIdentity, file: &str) -> Result<AwsCredentials, TokenError> {
     let role = variable("AWS_ROLE_ARN");
     let role =
         role.ok_or_else(|| TokenError::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
@@ -24,27 +22,36 @@ pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<AwsCredentia
         ("Action", "AssumeRoleWithWebIdentity"),
         ("RoleArn", &role),
         ("RoleSessionName", &session_name()),
-        ("WebIdentityToken", &token::read(WEB_IDENTITY, file)?),
+        ("WebIdentityToken", &read(WEB_IDENTITY, file)?),
         VERSION,
     ];
     ask(&HttpRequest {
         method: Method::POST,
-        url: &endpoint(msk),
+        url: &endpoint(identity),
         header: None,
         form: &form,
-        ca: msk.ca.as_deref(),
+        ca: identity.ca.as_deref(),
     })
     .map_err(|error| error.with_hint("AWS_ROLE_ARN and the trust policy of that role"))
 }
 
-pub(super) fn assume(msk: &MskLogin, role: &str, own: &AwsCredentials) -> Result<AwsCredentials, TokenError> {
-    let endpoint = endpoint(msk);
+pub(super) fn assume(
+    identity: &AwsIdentity,
+    role: &str,
+    own: &AwsCredentials,
+) -> Result<AwsCredentials, TokenError> {
+    let endpoint = endpoint(identity);
     let host = endpoint.split('/').nth(2).unwrap_or_default();
     let query = [("Action", "AssumeRole"), ("RoleArn", role), ("RoleSessionName", &session_name()), VERSION];
-    let request = UnsignedRequest { host, region: &msk.region, service: "sts", query: &query };
-    let url = format!("{}/?{}", endpoint.trim_end_matches('/'), request.signed(own, Timestamp::now())?);
-    ask(&HttpRequest { url: &url, ca: msk.ca.as_deref(), ..HttpRequest::default() })
-        .map_err(|error| error.with_hint(&format!("{ROLE} and the trust policy of that role")))
+    let service = AwsService { host, region: &identity.region, name: "sts" };
+    let url = format!(
+        "{}/?{}",
+        endpoint.trim_end_matches('/'),
+        service.signed_query(&query, own, Timestamp::now())?
+    );
+    ask(&HttpRequest { url: &url, ca: identity.ca.as_deref(), ..HttpRequest::default() }).map_err(|error| {
+        error.with_hint(&format!("{} and the trust policy of that role", identity.role_option))
+    })
 }
 
 /// Returns the role session name. It is constant because it is part of the principal, which must not change
@@ -53,10 +60,10 @@ fn session_name() -> String {
     variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "oncesink".to_owned())
 }
 
-fn endpoint(msk: &MskLogin) -> String {
+fn endpoint(identity: &AwsIdentity) -> String {
     variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL")).unwrap_or_else(|| {
-        let china = if msk.region.starts_with("cn-") { ".cn" } else { "" };
-        format!("https://sts.{}.amazonaws.com{china}/", msk.region)
+        let china = if identity.region.starts_with("cn-") { ".cn" } else { "" };
+        format!("https://sts.{}.amazonaws.com{china}/", identity.region)
     })
 }
 

@@ -9,17 +9,18 @@ use std::path::Path;
 use jiff::Timestamp;
 use ureq::http::Method;
 
-use super::{MskLogin, sts, variable};
-use crate::clients::kafka::login::http::{self, HttpRequest};
-use crate::clients::kafka::login::token::{self, TokenError};
+use super::{AwsIdentity, sts, variable};
+use crate::clients::credentials::http::{self, HttpRequest};
+use crate::clients::credentials::{TokenError, read};
 
 const SOURCES: &str = "AWS_ACCESS_KEY_ID, AWS_PROFILE, or the role of the service account, task or instance";
 
-pub(super) struct AwsCredentials {
+#[derive(Clone)]
+pub(crate) struct AwsCredentials {
     pub(super) id: String,
     pub(super) secret: String,
     pub(super) session: Option<String>,
-    pub(super) expires: Timestamp,
+    pub(crate) expires: Timestamp,
 }
 
 impl AwsCredentials {
@@ -47,13 +48,13 @@ impl AwsCredentials {
     }
 }
 
-pub(super) fn find(msk: &MskLogin) -> Result<AwsCredentials, TokenError> {
+pub(super) fn find(identity: &AwsIdentity) -> Result<AwsCredentials, TokenError> {
     if variable("AWS_ACCESS_KEY_ID").or_else(|| variable("AWS_SECRET_ACCESS_KEY")).is_some() {
         let half = || TokenError::refused("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
         return AwsCredentials::written(variable).ok_or_else(half);
     }
     if let Some(file) = variable(sts::WEB_IDENTITY) {
-        return sts::by_web_identity(msk, &file);
+        return sts::by_web_identity(identity, &file);
     }
     if let Some(credentials) = from_profile()? {
         return Ok(credentials);
@@ -73,7 +74,7 @@ fn from_profile() -> Result<Option<AwsCredentials>, TokenError> {
     const FILE: &str = "AWS_SHARED_CREDENTIALS_FILE";
     let usual =
         || Some(format!("{}/.aws/credentials", variable("HOME")?)).filter(|file| Path::new(file).exists());
-    let text = variable(FILE).or_else(usual).map(|file| token::read(FILE, &file)).transpose()?;
+    let text = variable(FILE).or_else(usual).map(|file| read(FILE, &file)).transpose()?;
     let named = variable("AWS_PROFILE");
     let name = named.as_deref().unwrap_or("default");
     let keys = section(&text.unwrap_or_default(), name);
@@ -100,7 +101,7 @@ fn section(text: &str, name: &str) -> HashMap<String, String> {
 /// Fetches the credentials of an ECS task or of EKS Pod Identity.
 fn from_container(url: &str) -> Result<AwsCredentials, TokenError> {
     const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
-    let pass = variable(FILE).map(|file| token::read(FILE, &file)).transpose()?;
+    let pass = variable(FILE).map(|file| read(FILE, &file)).transpose()?;
     let pass = pass.or_else(|| variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
     fetch(url, pass.as_deref().map(|pass| ("Authorization", pass)))
 }

@@ -9,38 +9,39 @@ use ureq::Agent;
 use ureq::http::{Method, Request, Uri};
 use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
 
-use super::method::CA;
-use super::token::{self, TokenError};
+use super::{TokenError, read};
 use crate::clients::http::client_config;
 
-pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
+/// The option of `[kafka]` with the CA certificates for these requests.
+pub(crate) const CA: &str = "https.ca.location";
 const BODY_MAX: u64 = 1 << 20;
 
 /// Every character except those that RFC 3986 calls unreserved. AWS signatures need exactly this set.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Default)]
-pub(super) struct HttpRequest<'c> {
-    pub(super) method: Method,
-    pub(super) url: &'c str,
-    pub(super) header: Option<(&'c str, &'c str)>,
-    pub(super) form: &'c [(&'c str, &'c str)],
+pub(crate) struct HttpRequest<'c> {
+    pub(crate) method: Method,
+    pub(crate) url: &'c str,
+    pub(crate) header: Option<(&'c str, &'c str)>,
+    pub(crate) form: &'c [(&'c str, &'c str)],
     /// A file of CA certificates that replaces those of the system.
-    pub(super) ca: Option<&'c str>,
+    pub(crate) ca: Option<&'c str>,
 }
 
 impl HttpRequest<'_> {
     /// Sends the request, and returns the body of a successful response. For an error response, `quote`
     /// selects the part of the body that may be shown.
-    pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, TokenError> {
+    pub(crate) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, TokenError> {
         let place = place(self.url);
         if parse(self.url).is_none() {
             return Err(TokenError::refused("the address is not a valid HTTP URL".to_owned()));
         }
         let (status, body) = self.exchange(&self.agent()?).map_err(|error| match error.to_string() {
             words if words.contains("certificate verify failed") => TokenError::refused(format!(
-                "the certificate of {place} is not trusted; set {CA} to a file with its CA certificate \
-                 ({words})"
+                "the certificate of {place} is not trusted; set {CA} to a file with its CA certificate, or \
+                 SSL_CERT_FILE if the login is not for Kafka ({words})"
             )),
             words => TokenError::transient(format!("{place} does not answer ({words})")),
         })?;
@@ -74,18 +75,18 @@ impl HttpRequest<'_> {
 }
 
 /// Parses an HTTP or HTTPS URL, and rejects one that contains a user name.
-pub(super) fn parse(url: &str) -> Option<Uri> {
+pub(crate) fn parse(url: &str) -> Option<Uri> {
     let uri: Uri = url.parse().ok()?;
     (matches!(uri.scheme_str()?, "http" | "https") && !uri.authority()?.as_str().contains('@')).then_some(uri)
 }
 
 /// Returns a URL without its query string, so that it is safe to show.
-pub(super) fn place(url: &str) -> &str {
+pub(crate) fn place(url: &str) -> &str {
     url.split_once('?').map_or(url, |(place, _)| place)
 }
 
 /// Encodes pairs as a form body or a query string.
-pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
+pub(crate) fn encoded(pairs: &[(&str, &str)]) -> String {
     let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
     Vec::from_iter(pairs).join("&")
 }
@@ -93,7 +94,7 @@ pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
 fn authorities(file: Option<&str>) -> Result<RootCerts, TokenError> {
     // "probe" is librdkafka's value for the system's CA certificates.
     let Some(file) = file.filter(|file| *file != "probe") else { return Ok(RootCerts::PlatformVerifier) };
-    let pem = token::read(CA, file).map_err(|error| TokenError::refused(error.why))?;
+    let pem = read(CA, file).map_err(|error| TokenError::refused(error.why))?;
     let found =
         Vec::from_iter(parse_pem(pem.as_bytes()).map_while(Result::ok).filter_map(|item| match item {
             PemItem::Certificate(certificate) => Some(certificate),
