@@ -31,7 +31,7 @@ fn examples(lines: &[&str]) -> String {
 #[command(name = "oncesink", version = VERSION, max_term_width = 110)]
 #[command(after_help = examples(&["init orders --target postgres://app@localhost/shop --create", "run"]))]
 pub(crate) struct CliArguments {
-    /// The configuration file
+    /// The configuration file, or a directory of such files
     #[arg(long, global = true, value_name = "FILE", default_value = oncesink::internal::command_hints::DEFAULT_CONFIG)]
     #[arg(display_order = 100)]
     pub(crate) config: PathBuf,

@@ -46,7 +46,7 @@ use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsA
 use oncesink::entries::EntryStore;
 use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase};
 use oncesink::internal::HandlerSink;
-use oncesink::internal::config::ResolvedConfig;
+use oncesink::internal::config::{ConfigFiles, ResolvedConfig};
 
 use crate::arguments::{CliArguments, CliCommand};
 use crate::commands::CommandContext;
@@ -196,15 +196,15 @@ impl Command {
             _ => {}
         }
         // The configuration file is read only once, because it may be a pipe.
-        let (text, name) = read_config(self.config_text, &path, &command)?;
-        let config = Config::parse_with(&text, &name, &environment, &known, !command.needs_connector())?;
+        let files = read_config(self.config_text, &path, &command)?;
+        let config = Config::parse_files(&files, &environment, &known, !command.needs_connector())?;
         self.registry.check(&config)?;
         oncesink::internal::command_hints::name_implied_sinks(
             partition_selector::implied_sinks(&config),
             config.sinks.len() == 1,
         );
         if let CliCommand::Config { .. } = command {
-            let mut resolved = ResolvedConfig::parse(&text, &name, &environment, &known)?;
+            let mut resolved = ResolvedConfig::parse_files(&files, &environment, &known)?;
             for sink in &config.sinks {
                 if let Some(remark) = self.registry.connector(sink)?.left_open(sink, &environment) {
                     let [top, database] = sink.keys_in_file();
@@ -215,7 +215,7 @@ impl Command {
         }
         // `run --until-end` may run next to a regular sink that already listens on the default port.
         let any_port = matches!(command, CliCommand::Run { until_end: true })
-            && ResolvedConfig::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
+            && ResolvedConfig::parse_files(&files, &environment, &known)?.is_default(&["http", "listen"]);
         let context = CommandContext { config, registry: self.registry, output: ResultPrinter { json } };
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .enable_all()
@@ -225,29 +225,27 @@ impl Command {
     }
 }
 
-/// Returns the text of the configuration, and its name for messages.
+/// Reads the configuration, unless the program has one in its code.
 fn read_config(
     in_code: Option<Result<String, ConsumerError>>,
     path: &Path,
     command: &CliCommand,
-) -> Result<(String, String), CliError> {
+) -> Result<ConfigFiles, CliError> {
     if let Some(text) = in_code {
         if path != Path::new(oncesink::internal::command_hints::DEFAULT_CONFIG) {
             return Err(CliError::configuration("this program is configured in its code; remove --config"));
         }
-        return Ok((
-            text.map_err(|error| CliError::configuration(error.to_string()))?,
-            "consumer".to_owned(),
-        ));
+        let text = text.map_err(|error| CliError::configuration(error.to_string()))?;
+        return Ok(ConfigFiles::of_text(&text, "consumer"));
     }
-    let text = Config::text(path).map_err(CliError::from).map_err(|mut failed| {
+
+    ConfigFiles::read(path).map_err(CliError::from).map_err(|mut failed| {
         if matches!(command, CliCommand::Status(_)) {
             failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
                                \"oncesink monitor\"";
         }
         failed
-    })?;
-    Ok((text, path.display().to_string()))
+    })
 }
 
 async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) -> Result<Exit, CliError> {

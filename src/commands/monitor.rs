@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use oncesink::config::{Config, Environment, SupportedKindsAndProperties};
-use oncesink::internal::config::ResolvedConfig;
+use oncesink::internal::config::{ConfigFiles, ResolvedConfig};
 use oncesink::internal::offline::toml_string;
 use oncesink::store::operator_rules::OffsetMeaning;
 
@@ -75,20 +75,20 @@ pub(crate) fn configure(
     known: &SupportedKindsAndProperties<'_>,
     registry: &ConnectorRegistry,
 ) -> Result<(Config, SocketAddr), CliError> {
-    let (text, name, environment) = match &monitor.target {
+    let (files, environment) = match &monitor.target {
         Some(url) => {
             let text = configuration(monitor, &TargetOption::from_url(url, registry)?.given);
-            (text, "the command line".to_owned(), without_overrides(monitor))
+            (ConfigFiles::of_text(&text, "the command line"), without_overrides(monitor))
         }
         None => {
             let missing =
                 |error| CliError::configuration(format!("{error}. To monitor without a file, use --target"));
-            (Config::text(path).map_err(missing)?, path.display().to_string(), environment)
+            (ConfigFiles::read(path).map_err(missing)?, environment)
         }
     };
-    let config = Config::parse(&text, &name, &environment, known)?;
+    let config = Config::parse_files(&files, &environment, known, false)?;
     let is_default =
-        ResolvedConfig::parse(&text, &name, &environment, known)?.is_default(&["http", "listen"]);
+        ResolvedConfig::parse_files(&files, &environment, known)?.is_default(&["http", "listen"]);
     let listen =
         monitor.listen.unwrap_or(if is_default { DEFAULT_LISTEN.into() } else { config.http.listen });
     Ok((config, listen))

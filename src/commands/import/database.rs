@@ -101,7 +101,7 @@ fn target(
 
     let mut url = match (user, address.strip_prefix("//")) {
         (Some((key, user)), Some(server)) if is_reference(&user) => {
-            format!("{kind}://{}@{server}", settings.secret(key, &user, "DATABASE_USER"))
+            format!("{kind}://{}@{server}", settings.secret(key, &user, &draft.variable("DATABASE_USER")))
         }
         (Some((key, user)), Some(server)) => {
             settings.take(key, "in the url of the target");
@@ -120,7 +120,8 @@ fn target(
 
     draft.target.set("url", url);
     if let Some((key, password)) = password {
-        draft.target.set("password", settings.secret(key, &password, "DATABASE_PASSWORD"));
+        let password = settings.secret(key, &password, &draft.variable("DATABASE_PASSWORD"));
+        draft.target.set("password", password);
     }
     Ok(())
 }

@@ -21,6 +21,8 @@ impl TomlSectionLines {
 #[derive(Default)]
 pub(super) struct ConfigDraft {
     pub(super) name: String,
+    /// Whether the file is written into a directory, which it shares with other sinks.
+    pub(super) is_in_directory: bool,
     pub(super) kind: &'static str,
     pub(super) kafka: TomlSectionLines,
     pub(super) registry: BTreeMap<String, String>,
@@ -35,6 +37,15 @@ pub(super) struct ConfigDraft {
 }
 
 impl ConfigDraft {
+    /// Returns the name of the environment variable for a secret that is this sink's own.
+    pub(super) fn variable(&self, secret: &str) -> String {
+        if self.is_in_directory {
+            format!("{}_{secret}", self.name.to_uppercase())
+        } else {
+            secret.to_owned()
+        }
+    }
+
     pub(super) fn text(&self) -> String {
         let Self {
             name,

@@ -59,7 +59,10 @@ pub(crate) fn run(
     if let Some(worker) = &import.worker {
         settings.inherit(read::file(worker, ConnectFileRole::Worker)?);
     }
-    let text = translate(&mut settings, import.brokers.as_deref(), registry)?;
+    let mut draft = ConfigDraft { is_in_directory: path.is_dir(), ..ConfigDraft::default() };
+    let text = translate(&mut settings, &mut draft, import.brokers.as_deref(), registry)?;
+
+    let path = &super::new_config_file(path, &draft.name);
     create(path, &format!("{}{text}", schema::DIRECTIVE))?;
     let schema =
         schema::write_beside(path).map(|schema| format!("wrote {} for your editor\n", schema.display()));
@@ -79,17 +82,17 @@ pub(crate) fn run(
 /// Converts the settings into the text of a configuration file, and validates that text.
 fn translate(
     settings: &mut ConnectorSettings,
+    draft: &mut ConfigDraft,
     brokers: Option<&str>,
     registry: &ConnectorRegistry,
 ) -> Result<String, CliError> {
     let vendor = vendor(settings).ok_or_else(|| settings.refusals())?;
-    let mut draft = ConfigDraft::default();
-    kafka::translate(settings, &mut draft, brokers);
-    database::translate(settings, &mut draft, &registry.kinds());
+    kafka::translate(settings, draft, brokers);
+    database::translate(settings, draft, &registry.kinds());
     let chain = transforms::read(settings, draft.kind);
-    tables::translate(settings, &mut draft, vendor, &chain);
-    values::translate(settings, &mut draft, vendor, &chain);
-    rows::translate(settings, &mut draft, vendor, chain);
+    tables::translate(settings, draft, vendor, &chain);
+    values::translate(settings, draft, vendor, &chain);
+    rows::translate(settings, draft, vendor, chain);
     remaining::translate(settings, vendor);
     if settings.is_refused() {
         return Err(settings.refusals());

@@ -15,7 +15,12 @@ fn imported(more: &str) -> Result<(String, String), String> {
         .replace("@Unwrap", unwrap::CLASS)
         .replace("type=@", "type=org.apache.kafka.connect.transforms.");
     let mut settings = read::text(&format!("{BASE}{more}"), "c.properties", ConnectFileRole::Connector)?;
-    let text = translate(&mut settings, Some("k:9092"), &crate::Command::bundled().registry);
+    let text = translate(
+        &mut settings,
+        &mut ConfigDraft::default(),
+        Some("k:9092"),
+        &crate::Command::bundled().registry,
+    );
     Ok((text.map_err(|failed| failed.message)?, json!(settings.outcomes()).to_string()))
 }
 
@@ -256,7 +261,9 @@ fn the_brokers_can_refer_to_environment_variables() {
         let file = format!("{BASE}consumer.override.bootstrap.servers={brokers}");
         let mut settings = read::text(&file, "c.properties", ConnectFileRole::Connector).unwrap();
 
-        let text = translate(&mut settings, None, &crate::Command::bundled().registry).unwrap();
+        let text =
+            translate(&mut settings, &mut ConfigDraft::default(), None, &crate::Command::bundled().registry)
+                .unwrap();
         assert!(text.contains(&format!("brokers = {brokers:?}")), "{text}");
     }
 }
@@ -362,7 +369,7 @@ fn the_worker_says_what_the_connector_does_not() {
         let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
         let mut settings = read::text(&format!("{BASE}{more}"), "c", ConnectFileRole::Connector).unwrap();
         settings.inherit(read::text(worker, "w", ConnectFileRole::Worker).unwrap());
-        translate(&mut settings, None, &crate::Command::bundled().registry)
+        translate(&mut settings, &mut ConfigDraft::default(), None, &crate::Command::bundled().registry)
     };
     assert!(with_worker("").unwrap_err().message.contains("w:4: value.converter"));
     let text = with_worker("value.converter=org.apache.kafka.connect.json.JsonConverter").unwrap();
@@ -454,7 +461,8 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
     let import = |connector: &str, worker: &str| {
         let mut settings = read::text(connector, "c", ConnectFileRole::Connector).unwrap();
         settings.inherit(read::text(worker, "w", ConnectFileRole::Worker).unwrap());
-        translate(&mut settings, None, &crate::Command::bundled().registry).map_err(|failed| failed.message)
+        translate(&mut settings, &mut ConfigDraft::default(), None, &crate::Command::bundled().registry)
+            .map_err(|failed| failed.message)
     };
     let confluent = format!(
         "apiVersion: platform.confluent.io/v1beta1\nkind: Connector\nmetadata:\n  name: other\n\

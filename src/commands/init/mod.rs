@@ -87,6 +87,7 @@ pub(crate) fn run(
     registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
+    let path = &super::new_config_file(path, init.topics.first().map_or("", String::as_str));
     let sql_path = tables_beside(path);
     let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
     if earlier.is_none() {

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
+use oncesink::internal::config::ConfigFiles;
 use oncesink::internal::offline::{self, DeclaredTable};
 use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
@@ -75,14 +76,15 @@ pub(crate) fn run(
     registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
-    let text = secrets::with_placeholders(&Config::text(path)?, known);
-    let config = Config::parse(&text, &path.display().to_string(), environment, known)?;
+    let files = ConfigFiles::read(path)?.map_texts(|text| secrets::with_placeholders(text, known));
+    let config = Config::parse_files(&files, environment, known, false)?;
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink = partition_selector::sink(test.sink.as_deref(), &config)
         .map_err(|failed| CliError::configuration(failed.message))?;
     let dialect = registry.offline(sink)?.dialect();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
-    let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
+    let beside_sink = || super::init::tables_beside(files.file_of_sink(&sink.name).unwrap_or(path));
+    let sql = test.tables.clone().unwrap_or_else(beside_sink);
     let tables = offline::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;
     let entries = json_file::read(&test.records, "--records")?;

@@ -5,6 +5,8 @@ mod advertised_listeners;
 mod advice;
 mod collected_fields;
 mod column_changes;
+mod conditional_deletes;
+mod config_directory;
 mod configuration;
 mod conversion_advice;
 mod demo;

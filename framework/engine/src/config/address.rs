@@ -151,6 +151,12 @@ pub(crate) fn without_user(url: &str, is_scheme: impl Fn(&str) -> bool) -> Optio
     Some(format!("{scheme}://{}", rest.rsplit_once('@')?.1))
 }
 
+/// Returns whether a URL has a password, either after its user name or as a parameter.
+pub fn has_password(url: &str) -> bool {
+    UrlParts::split(url)
+        .is_some_and(|parts| parts.password.is_some() || parts.parameter("password").is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

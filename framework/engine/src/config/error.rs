@@ -36,6 +36,12 @@ impl Location {
         *self == Self::line(file, self.line)
     }
 
+    /// Returns whether the two are lines of different files.
+    pub(crate) fn is_in_another_file(&self, other: &Self) -> bool {
+        let file = |location: &Self| location.label.rsplit_once(':').map(|(file, _)| file.to_owned());
+        !self.is_variable() && !other.is_variable() && file(self) != file(other)
+    }
+
     pub(crate) const fn is_variable(&self) -> bool {
         self.line == 0
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::error::{Location, hint};
+use super::files::describe_conflict;
 use super::section::SectionReader;
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::kafka::GroupProtocol;
@@ -149,6 +150,12 @@ pub(crate) fn read(
         let name = if ALIASES.contains(&written.as_str()) { BROKERS.to_owned() } else { written.clone() };
         match given.get(&name) {
             Some((_, other)) if other.at.is_variable() && !node.at.is_variable() => {}
+            Some((_, other)) if other.at.is_in_another_file(&node.at) => {
+                if other.value != node.value {
+                    let message = describe_conflict(&["kafka".to_owned(), name.clone()], &other.at);
+                    section.problems.add(&node.at, message);
+                }
+            }
             Some((first, other)) if other.at.is_variable() == node.at.is_variable() => {
                 let and =
                     if *first == written { String::new() } else { format!(" as {first:?} and {written:?}") };

@@ -11,6 +11,7 @@ use figment::{Error, Figment, Metadata, Profile, Provider};
 use toml::de::{DeTable, DeValue};
 
 use super::error::{ConfigError, ConfigProblems, Location};
+use super::files::ConfigFiles;
 use super::tree::{self, ConfigNode, ConfigTable};
 use super::{environment, text};
 use crate::util::environment::Environment;
@@ -24,14 +25,14 @@ const FILE: &str = "file";
 /// same key for serde.
 const TIME: &str = "$__toml_private_datetime";
 
-/// The line number of each option's path. A list element has its index as the last part of its path.
-pub(super) type LineNumbers = BTreeMap<Vec<String>, usize>;
+/// The file and the line of each option's path. A list element has its index as the last part of its path.
+pub(super) type OptionLocations = BTreeMap<Vec<String>, Location>;
 
 /// The merged layers of a configuration.
 pub(crate) struct ConfigLayers {
     merged: Figment,
     file: String,
-    lines: LineNumbers,
+    lines: OptionLocations,
 }
 
 /// One layer of the configuration. Its name is `file`, `default`, or the name of a variable.
@@ -51,17 +52,16 @@ impl Provider for ConfigLayer {
 }
 
 impl ConfigLayers {
-    /// Parses the file's text, and merges the environment variables over it.
+    /// Parses the files, and merges the environment variables over them.
     pub(crate) fn read(
-        text: &str,
-        file: &str,
+        files: &ConfigFiles,
         environment: &Environment,
         problems: &mut ConfigProblems,
     ) -> Result<Self, ConfigError> {
-        let (keys, lines) = parse(text, file, problems)?;
+        let (keys, lines) = files.merge(problems)?;
         let merged = Figment::from(ConfigLayer { name: FILE.to_owned(), keys });
         let merged = environment::overlay(merged, environment, problems);
-        Ok(Self { merged, file: file.to_owned(), lines })
+        Ok(Self { merged, file: files.name.clone(), lines })
     }
 
     /// Adds a layer of defaults below the others.
@@ -142,9 +142,7 @@ impl ConfigLayers {
         let layer = self.merged.get_metadata(value.tag()).map_or(FILE, |metadata| &*metadata.name);
         let line = self.lines.get(path);
         match (layer, line) {
-            (_, Some(line)) if layer == FILE || value.as_dict().is_some() => {
-                Location::line(&self.file, *line)
-            }
+            (_, Some(line)) if layer == FILE || value.as_dict().is_some() => line.clone(),
             (FILE, _) => Location::file(&self.file),
             (DEFAULT, _) => Location::line(DEFAULT, 0),
             (variable, _) => Location::variable(variable),
@@ -163,7 +161,7 @@ pub(super) fn parse(
     text: &str,
     file: &str,
     problems: &mut ConfigProblems,
-) -> Result<(Dict, LineNumbers), ConfigError> {
+) -> Result<(Dict, OptionLocations), ConfigError> {
     let text = text::without_bom(text);
     let starts: Vec<usize> = text.match_indices('\n').map(|(at, _)| at + 1).collect();
     let line = |offset: usize| 1 + starts.partition_point(|start| *start <= offset);
@@ -174,7 +172,7 @@ pub(super) fn parse(
         let message = message.unwrap_or_else(|| error.message().lines().collect::<Vec<_>>().join(", "));
         ConfigError::one(&at, format!("invalid TOML: {message}"))
     })?;
-    let mut reader = TomlConverter { file, line: &line, lines: LineNumbers::new(), problems };
+    let mut reader = TomlConverter { file, line: &line, lines: OptionLocations::new(), problems };
     let keys = reader.table(root.get_ref(), &mut Vec::new());
     Ok((keys, reader.lines))
 }
@@ -183,7 +181,7 @@ pub(super) fn parse(
 struct TomlConverter<'r> {
     file: &'r str,
     line: &'r dyn Fn(usize) -> usize,
-    lines: LineNumbers,
+    lines: OptionLocations,
     problems: &'r mut ConfigProblems,
 }
 
@@ -201,7 +199,7 @@ impl TomlConverter<'_> {
     }
 
     fn value(&mut self, value: &DeValue<'_>, line: usize, path: &mut Vec<String>) -> Option<Value> {
-        self.lines.insert(path.clone(), line);
+        self.lines.insert(path.clone(), Location::line(self.file, line));
         Some(match value {
             DeValue::String(text) => Value::from(text.as_ref()),
             DeValue::Integer(number) => {

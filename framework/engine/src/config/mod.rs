@@ -1,4 +1,4 @@
-//! Loads the configuration from one file and the environment variables, and reports every error with its
+//! Loads the configuration from its files and the environment variables, and reports every error with its
 //! location.
 //!
 //! figment first merges the file and the variables. The result becomes a tree whose values have their line
@@ -15,6 +15,7 @@ mod choice;
 mod de;
 mod environment;
 mod error;
+pub(crate) mod files;
 mod handover;
 mod http;
 mod kafka;
@@ -60,6 +61,7 @@ pub use crate::util::secret::Secret;
 pub(crate) use crate::util::spelling::nearest;
 
 use error::{ConfigProblems, Location};
+use files::ConfigFiles;
 use layers::ConfigLayers;
 use section::SectionReader;
 use tree::{ConfigNode, ConfigTable, Value};
@@ -98,7 +100,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// Reads a configuration file, and applies the environment variables over it.
+    /// Reads a configuration file, or all TOML files of a directory, and applies the environment variables.
     ///
     /// # Errors
     /// Returns all errors that can be found in one pass, one per line.
@@ -107,8 +109,7 @@ impl Config {
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
-        let name = path.display().to_string();
-        Self::parse(&Self::text(path)?, &name, environment, known)
+        Self::parse_files(&ConfigFiles::read(path)?, environment, known, false)
     }
 
     /// Reads the text of a file. Use this to parse a file more than once, because it may be a pipe.
@@ -136,21 +137,21 @@ impl Config {
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
-        Self::parse_with(text, name, environment, known, false)
+        Self::parse_files(&ConfigFiles::of_text(text, name), environment, known, false)
     }
 
     /// Parses like [`Config::parse`]. With `any_kind`, a sink of an unknown kind gets the store that its URL
     /// belongs to, which is enough for the commands that write no records.
     #[doc(hidden)]
-    pub fn parse_with(
-        text: &str,
-        name: &str,
+    pub fn parse_files(
+        files: &ConfigFiles,
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
         any_kind: bool,
     ) -> Result<Self, ConfigError> {
         let mut problems = ConfigProblems::default();
-        let layers = ConfigLayers::read(text, name, environment, &mut problems)?;
+        let name = files.name.as_str();
+        let layers = ConfigLayers::read(files, environment, &mut problems)?;
         let root = layers.tree(environment, &mut problems);
 
         let node = ConfigNode { at: Location::file(name), path: String::new(), value: Value::Table(root) };
@@ -168,11 +169,10 @@ impl Config {
         };
         let kafka = kafka::read(SectionReader::new(section(kafka, "kafka"), &mut problems), known.kafka);
         let http = http::read(SectionReader::new(section(http, "http"), &mut problems));
-        let directory = Path::new(name).parent().unwrap_or(Path::new(""));
         let mut read = Vec::new();
         for (sink, mut node) in SectionReader::new(section(sinks, "sinks"), &mut problems).rest() {
             let lacks_connector = any_kind && target::replace_unknown_kind(&mut node, known.kinds).is_some();
-            if let Some(mut sink) = sink::read(&sink, node, known.kinds, directory, &mut problems) {
+            if let Some(mut sink) = sink::read(&sink, node, known.kinds, &files.directory, &mut problems) {
                 sink.target.lacks_connector = lacks_connector;
                 read.push(sink);
             }

@@ -10,6 +10,7 @@ use std::path::Path;
 use figment::value::Dict;
 
 use super::error::{ConfigError, ConfigProblems, Location};
+use super::files::ConfigFiles;
 use super::layers::{self, ConfigLayers, DEFAULT};
 use super::redact::redacted;
 use super::tree::{ConfigNode, ConfigTable, Value};
@@ -53,8 +54,7 @@ impl ResolvedConfig {
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
-        let name = path.display().to_string();
-        Self::parse(&Config::text(path)?, &name, environment, known)
+        Self::parse_files(&ConfigFiles::read(path)?, environment, known)
     }
 
     /// Resolves the text of a configuration. `name` is the file's name in messages.
@@ -67,15 +67,28 @@ impl ResolvedConfig {
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
-        let config = Config::parse(text, name, environment, known)?;
+        Self::parse_files(&ConfigFiles::of_text(text, name), environment, known)
+    }
+
+    /// Does the same as [`ResolvedConfig::parse`] for files that have been read.
+    ///
+    /// # Errors
+    /// Fails like [`Config::parse`].
+    pub fn parse_files(
+        files: &ConfigFiles,
+        environment: &Environment,
+        known: &SupportedKindsAndProperties<'_>,
+    ) -> Result<Self, ConfigError> {
+        let config = Config::parse_files(files, environment, known, false)?;
         let (nobody, mut problems) = (Environment::default(), ConfigProblems::default());
         let examples = [REFERENCE, RELAY_REFERENCE].concat();
         let (reference, _) = layers::parse(&examples, DEFAULT, &mut problems)?;
         let layers =
-            ConfigLayers::read(text, name, environment, &mut problems)?.over(defaults(reference, &config));
+            ConfigLayers::read(files, environment, &mut problems)?.over(defaults(reference, &config));
         let root = layers.tree(environment, &mut problems);
         let reference =
-            ConfigLayers::read(&examples, DEFAULT, &nobody, &mut problems)?.tree(&nobody, &mut problems);
+            ConfigLayers::read(&ConfigFiles::of_text(&examples, DEFAULT), &nobody, &mut problems)?
+                .tree(&nobody, &mut problems);
         let mut keys = Vec::new();
         let mut printer = ResolvedPrinter { reference: &reference, kinds: known.kinds, keys: &mut keys };
         printer.kafka(table_in(&root, &["kafka"]).clone(), &config);
