@@ -16,12 +16,15 @@ use oncesink::TopicPartition;
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::store::{Claim, Claimed, Fence, Starts, Step, TopicIdentity, Wanted};
 
+/// Returns the identity of a topic, with the topic ID `id of {name}`.
 fn topic(name: &str) -> TopicIdentity {
     TopicIdentity { name: name.into(), id: format!("id of {name}").into(), target: "s: public.rows".into() }
 }
 
-fn starts(name: &str, count: i32, at: i64) -> Starts {
-    let offsets = vec![at; usize::try_from(count).unwrap()];
+/// Returns the initial offsets of `count` partitions. The start policy gives `offset` for each of them, and
+/// each log begins at 0.
+fn starts(name: &str, count: i32, offset: i64) -> Starts {
+    let offsets = vec![offset; usize::try_from(count).unwrap()];
     Starts {
         topic: topic(name),
         policy: StartPolicy::Latest,
@@ -30,19 +33,22 @@ fn starts(name: &str, count: i32, at: i64) -> Starts {
     }
 }
 
+/// Returns a request to claim one partition.
 fn wanted(name: &str, partition: i32) -> Wanted {
     Wanted { place: TopicPartition::new(name, partition), topic: topic(name) }
 }
 
+/// Returns the details of a successful claim, and panics for any other result.
 #[track_caller]
+#[deprecated = "RENAME expect_claimed"]
 fn claimed(claim: &Claim) -> Claimed {
     match claim {
         Claim::Claimed(claimed) => claimed.clone(),
-        other => panic!("not claimed: {other:?}"),
+        other => panic!("the partition was not claimed: {other:?}"),
     }
 }
 
-/// A step of topic `t`.
+/// Returns a step that advances a partition of topic `t` from offset `from` to offset `to`.
 fn step(partition: i32, fence: Fence, from: i64, to: i64) -> Step {
     Step {
         place: TopicPartition::new("t", partition),
@@ -52,6 +58,7 @@ fn step(partition: i32, fence: Fence, from: i64, to: i64) -> Step {
     }
 }
 
+#[deprecated = "RENAME topic_names"]
 fn names(topics: &[&str]) -> Vec<Arc<str>> {
     topics.iter().map(|topic| Arc::from(*topic)).collect()
 }

@@ -13,7 +13,8 @@ use sqlx::{Connection, Executor};
 
 use super::{StoreFixture, starts, wanted};
 
-const RECIPE: &str = "
+/// An offsets table as an application that predates oncesink would have created it.
+const LEGACY_TABLE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
     INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
 
@@ -22,6 +23,7 @@ async fn a_migration_waits_for_the_lock_of_another() {
     let fixture = StoreFixture::empty("migrate_lock").await;
     let store = fixture.store();
     let mut other = fixture.schema.connection().await;
+
     other.execute("DO GET_LOCK(CONCAT('oncesink_migrations/', CRC32(DATABASE())), 0)").await.unwrap();
 
     let release = async {
@@ -35,10 +37,12 @@ async fn a_migration_waits_for_the_lock_of_another() {
 }
 
 #[tokio::test]
-async fn applied_once_and_again_does_nothing() {
+async fn second_migration_does_nothing() {
     let fixture = StoreFixture::empty("migrate_again").await;
     let store = fixture.store();
+
     assert_eq!(store.pending().await.unwrap(), [1, 2]);
+
     let table = format!("{}.kafka_offsets", fixture.schema.name());
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
@@ -46,6 +50,7 @@ async fn applied_once_and_again_does_nothing() {
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {table} (version 2)")]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
+
     let after = store.preflight().await.unwrap();
     assert_eq!(after.problems, Vec::<String>::new());
     assert_eq!((after.offsets, after.encryption.as_deref()), (table, Some("not encrypted")));
@@ -54,8 +59,9 @@ async fn applied_once_and_again_does_nothing() {
 }
 
 #[tokio::test]
-async fn many_at_once_create_one() {
+async fn concurrent_migrations_create_the_tables_once() {
     let fixture = StoreFixture::empty("migrate_race").await;
+
     let runs = (0..8).map(|_| {
         let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
@@ -64,38 +70,45 @@ async fn many_at_once_create_one() {
     for run in futures_util::future::join_all(runs).await {
         created += run.unwrap().unwrap().len();
     }
+
     assert_eq!(created, 1);
 }
 
 #[tokio::test]
-async fn a_dba_can_apply_what_is_printed() {
+async fn printed_migration_can_be_applied_by_hand() {
     let fixture = StoreFixture::empty("migrate_print").await;
     let store = fixture.store();
+
     let text = store.print();
     assert!(text.contains(&format!("`{}`.`kafka_offsets`", fixture.schema.name())), "{text}");
-    assert!(!text.contains('@'), "a placeholder is left: {text}");
+    assert!(!text.contains('@'), "the SQL still contains a placeholder: {text}");
+
     fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 }
 
 #[tokio::test]
-async fn two_tables_of_offsets_may_stand_in_one_database() {
+async fn two_offsets_tables_can_share_a_database() {
     let fixture = StoreFixture::new("migrate_two").await;
     let second = format!("{}.Other offsets", fixture.schema.name());
     let store =
         Mysql::new(MysqlConfig::new(fixture.schema.url()).with_offsets(&second), &fixture.group).unwrap();
+
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 2)")]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
+
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
     assert_eq!(fixture.schema.count("`Other offsets`").await, 1);
 }
 
-async fn is_adopted(fixture: &StoreFixture, store: &Mysql, expected: [i64; 2]) {
+/// Asserts that the legacy offsets were adopted with these values, and that the legacy table was kept.
+async fn assert_adopted(fixture: &StoreFixture, store: &Mysql, expected: [i64; 2]) {
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, expected);
+
     let old: Vec<i64> = fixture
         .schema
         .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
@@ -106,10 +119,10 @@ async fn is_adopted(fixture: &StoreFixture, store: &Mysql, expected: [i64; 2]) {
 }
 
 #[tokio::test]
-async fn the_old_recipes_table_is_asked_about_and_taken_over() {
+async fn legacy_offsets_table_is_adopted_only_on_request() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let fixture = StoreFixture::empty("migrate_adopt").await;
-        fixture.schema.execute(RECIPE).await;
+        fixture.schema.execute(LEGACY_TABLE).await;
         let store = fixture.store();
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
@@ -119,10 +132,15 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 
         let done = store.apply(Some(meaning)).await.unwrap();
         assert_eq!(done.len(), 3, "{done:?}");
-        is_adopted(&fixture, &store, expected).await;
-        assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
+        assert_adopted(&fixture, &store, expected).await;
+        assert_eq!(
+            store.apply(Some(meaning)).await.unwrap_err().class,
+            Class::Fatal,
+            "a second adoption must fail"
+        );
 
-        // The adopted rows are claimed where they stand; partition 2, unknown to the recipe, begins by the policy.
+        // The adopted partitions are claimed at their offsets. Partition 2 was not in the legacy table, so
+        // the start policy applies to it.
         store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
             .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
@@ -133,54 +151,63 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
     }
 }
 
-/// These servers commit with each table that they make. Cut off anywhere, what is there is never taken for whole, and running it again makes it so.
+/// MySQL and MariaDB commit after each CREATE TABLE. Wherever a migration is interrupted, its partial result
+/// must not count as complete, and a second run must finish it.
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_migration_that_was_cut_off_is_run_again() {
-    let mut cuts = 0;
+async fn interrupted_migration_is_completed_by_a_second_run() {
+    let mut interruptions = 0;
     for round in 0..60 {
         let adopt = (round % 2 == 0).then_some(OffsetMeaning::Next);
         let fixture = StoreFixture::empty("migrate_cut").await;
         if adopt.is_some() {
-            fixture.schema.execute(RECIPE).await;
+            fixture.schema.execute(LEGACY_TABLE).await;
         }
         let store = fixture.store();
-        let patience = Duration::from_millis(5 + round);
-        let cut = tokio::time::timeout(patience, store.apply(adopt)).await;
-        if cut.is_err() {
-            cuts += 1;
-            // What the server was just doing may go on for a moment; no start, whatever stands there.
+        let limit = Duration::from_millis(5 + round);
+        let first_run = tokio::time::timeout(limit, store.apply(adopt)).await;
+        if first_run.is_err() {
+            interruptions += 1;
+
+            // The server may still be finishing the interrupted statement. The preflight check may pass only
+            // if the tables are usable.
             if store.preflight().await.unwrap().problems.is_empty() {
-                // Version 1 is whole by itself.
+                // Version 1 is usable without version 2.
                 assert!(!store.pending().await.unwrap().contains(&1));
             }
-            // MariaDB may stumble over a table that the cut-off session is just making ("Error on delete of ..."): then it is run once more.
-            let again = || async {
+
+            // MariaDB can fail with "Error on delete of ..." on a table that the interrupted session is still
+            // creating, so the migration is retried.
+            let retry = || async {
                 let done = store.apply(adopt).await.map(drop);
                 done.or_else(|failure| match failure.message.contains("nothing to adopt") {
                     true => Ok(()),
                     false => Err(failure.to_string()),
                 })
             };
-            eventually_within(Duration::from_secs(30), again, Result::is_ok).await.expect("a migration");
+            eventually_within(Duration::from_secs(30), retry, Result::is_ok)
+                .await
+                .expect("the migration should succeed");
         }
         match adopt {
-            Some(_) => is_adopted(&fixture, &store, [41, 0]).await,
+            Some(_) => assert_adopted(&fixture, &store, [41, 0]).await,
             None => assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new()),
         }
     }
-    assert!(cuts > 5, "only {cuts} were cut off");
+
+    assert!(interruptions > 5, "only {interruptions} migrations were interrupted");
 }
 
-/// The same at every step, by hand.
+/// Builds by hand the states that an interrupted adoption leaves, before and after it renames the legacy
+/// table.
 #[tokio::test]
-async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
+async fn interrupted_adoption_is_detected_and_completed() {
     for renamed in [false, true] {
         let fixture = StoreFixture::empty("migrate_half").await;
-        fixture.schema.execute(RECIPE).await;
+        fixture.schema.execute(LEGACY_TABLE).await;
         let store = fixture.store();
-        let bookkeeping = include_str!("../../../../../connectors/mysql/migrations/bookkeeping.sql");
-        fixture.schema.execute(&bookkeeping.replace("@migrations@", "oncesink_migrations")).await;
+        let migrations_ddl = include_str!("../../../../../connectors/mysql/migrations/bookkeeping.sql");
+        fixture.schema.execute(&migrations_ddl.replace("@migrations@", "oncesink_migrations")).await;
         fixture
             .schema
             .execute("INSERT INTO oncesink_migrations (offsets_table, version) VALUES ('kafka_offsets', 0)")
@@ -190,32 +217,37 @@ async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
         }
         let problems = store.preflight().await.unwrap().problems;
         assert!(problems.len() == 1 && problems[0].contains("was interrupted"), "{problems:?}");
+
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed"), "{failure}");
+
         store.apply(Some(OffsetMeaning::Next)).await.unwrap();
-        is_adopted(&fixture, &store, [41, 0]).await;
+        assert_adopted(&fixture, &store, [41, 0]).await;
     }
 }
 
 #[tokio::test]
-async fn a_failed_adoption_starts_nothing_and_is_finished_when_the_cause_is_gone() {
+async fn failed_adoption_blocks_startup_until_it_is_completed() {
     let fixture = StoreFixture::empty("migrate_failed").await;
-    fixture.schema.execute(RECIPE).await;
+    fixture.schema.execute(LEGACY_TABLE).await;
     fixture.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
     let store = fixture.store();
+
     store.apply(Some(OffsetMeaning::Next)).await.unwrap_err();
-    assert_eq!(fixture.schema.count("kafka_offsets").await, 0, "no part of them");
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 0, "no offset may be adopted");
     assert!(store.preflight().await.unwrap().problems[0].contains("was interrupted"));
+
     fixture.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
     store.apply(Some(OffsetMeaning::Next)).await.unwrap();
-    is_adopted(&fixture, &store, [41, 0]).await;
+    assert_adopted(&fixture, &store, [41, 0]).await;
 }
 
 #[tokio::test]
-async fn a_strangers_table_is_not_ours() {
+async fn unrelated_table_with_the_same_name_is_rejected() {
     let fixture = StoreFixture::empty("migrate_stranger").await;
     fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+
     for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
@@ -224,8 +256,9 @@ async fn a_strangers_table_is_not_ours() {
 }
 
 #[tokio::test]
-async fn each_problem_names_the_object_and_what_helps() {
+async fn each_preflight_problem_names_the_object_and_the_fix() {
     let fixture = StoreFixture::new("migrate_problems").await;
+
     let (url, account) = fixture.schema.unprivileged_account().await;
     let database = fixture.schema.name();
     fixture
@@ -244,17 +277,21 @@ async fn each_problem_names_the_object_and_what_helps() {
         format!("Run: GRANT INSERT, UPDATE ON `{database}`.`oncesink_completeness` TO {account}"),
     ];
     assert_eq!(found.problems.len(), expected.len(), "{found:?}");
+
     for (problem, expected) in found.problems.iter().zip(expected) {
-        assert!(problem.contains(&expected), "{problem} does not say {expected}");
+        assert!(problem.contains(&expected), "{problem} does not contain {expected}");
     }
-    // Each of these is a GRANT as it stands.
+
+    // Each suggested GRANT statement works exactly as it is printed.
     for problem in &found.problems {
         if let Some((_, grant)) = problem.split_once("Run: GRANT ") {
             fixture.schema.execute_as_root(&format!("GRANT {grant}")).await;
         }
     }
+
     fixture.schema.execute_as_root("ALTER TABLE oncesink_topics ENGINE = InnoDB").await;
     assert_eq!(fixture.store_at(&url).preflight().await.unwrap().problems, Vec::<String>::new());
+
     let other = Mysql::new(MysqlConfig::new(&*url).with_offsets(format!("{database}.more")), "g").unwrap();
     let failure = other.apply(None).await.unwrap_err();
     assert_eq!(failure.class, Class::Fatal, "{failure}");
@@ -262,7 +299,7 @@ async fn each_problem_names_the_object_and_what_helps() {
 }
 
 #[tokio::test]
-async fn targets_that_do_not_roll_back_are_known() {
+async fn non_transactional_target_tables_are_detected() {
     let fixture = StoreFixture::new("migrate_storage").await;
     let store = fixture.store();
     fixture
@@ -276,8 +313,10 @@ async fn targets_that_do_not_roll_back_are_known() {
              CREATE VIEW seen AS SELECT * FROM good",
         )
         .await;
+
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Known).await.unwrap();
     let database = fixture.schema.name();
+
     for (table, expected) in [
         ("good", None),
         ("parts", None),
@@ -289,6 +328,7 @@ async fn targets_that_do_not_roll_back_are_known() {
     ] {
         let storage = storage_of(&mut tx, database, table).await.unwrap();
         assert_eq!(storage == TableDurability::Permanent, expected.is_none());
+
         match (expected, storage.problem(database, table)) {
             (None, None) => {}
             (Some(expected), Some(problem)) => assert!(problem.contains(expected), "{table}: {problem}"),

@@ -45,27 +45,27 @@ struct StoreFixture {
 
 impl StoreFixture {
     /// Creates an empty database.
-    async fn empty(stem: &str) -> Self {
-        let schema = Servers::shared().await.mysql().await.database(stem).await;
-        Self { schema, group: format!("group of {stem}") }
+    async fn empty(name: &str) -> Self {
+        let schema = Servers::shared().await.mysql().await.database(name).await;
+        Self { schema, group: format!("group of {name}") }
     }
 
     /// Creates the internal tables and the trigger that guards the offsets.
-    async fn new(stem: &str) -> Self {
-        let fixture = Self::empty(stem).await;
+    async fn new(name: &str) -> Self {
+        let fixture = Self::empty(name).await;
         fixture.store().apply(None).await.unwrap();
         fixture.schema.guard_offsets().await;
         fixture
     }
 
     /// Like [`Self::registered`], and creates the table `items (n bigint)`. MySQL reserves the name `rows`.
-    async fn with_rows(stem: &str, count: i32) -> Self {
-        let fixture = Self::registered(stem, count).await;
+    async fn with_rows(name: &str, count: i32) -> Self {
+        let fixture = Self::registered(name, count).await;
         fixture.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
         fixture
     }
 
-    /// Whether the server is MariaDB; otherwise it is MySQL.
+    /// Returns whether the server is MariaDB rather than MySQL.
     async fn is_mariadb(&self) -> bool {
         self.schema.value::<String>("SELECT VERSION()").await.contains("MariaDB")
     }
@@ -84,15 +84,16 @@ impl StoreFixture {
     }
 
     /// Begins a transaction and advances partition 0 from offset 10 to 12.
-    async fn begun(&self, store: &Mysql, statements: oncesink::Statements) -> Tx {
+    async fn begin_and_advance(&self, store: &Mysql, statements: oncesink::Statements) -> Tx {
         let fence = self.claim(store, 0).await.fence;
         let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
         assert_eq!(store.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap(), [true]);
+
         tx
     }
 
     /// Returns the stored offset of partition 0 and the number of rows in `items`.
-    async fn target(&self) -> (i64, i64) {
+    async fn offset_and_row_count(&self) -> (i64, i64) {
         (self.offset(0).await, self.schema.count("items").await)
     }
 }

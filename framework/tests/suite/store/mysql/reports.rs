@@ -1,4 +1,4 @@
-//! Regression tests for bugs of the store that were found on a real server.
+//! Checks that bugs of the store that were found on a real server stay fixed.
 
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Statements};
@@ -6,29 +6,34 @@ use sqlx::Executor;
 
 use super::StoreFixture;
 
-/// MySQL lets few accounts ask for more warnings than it keeps by itself.
+/// The store reads the warnings of a statement with IGNORE. On MySQL, only privileged accounts may raise the
+/// number of warnings that the server keeps.
 #[tokio::test]
 async fn an_ordinary_account_may_run_a_statement_with_ignore() {
     let fixture = StoreFixture::with_rows("report_ignore", 1).await;
     let store = fixture.store();
-    let mut tx = fixture.begun(&store, Statements::Foreign).await;
+
+    let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
     tx.sql().execute("INSERT IGNORE INTO items VALUES (1), (1), (2)").await.unwrap();
     store.guard(&mut tx).await.unwrap();
     store.commit(tx).await.map_err(|_| "commit").unwrap();
-    assert_eq!(fixture.target().await, (12, 2));
+    assert_eq!(fixture.offset_and_row_count().await, (12, 2));
 }
 
-/// MySQL refuses them inside XA; by ordinary means nobody can change that for a session, so that trying again mends nothing.
+/// MySQL rejects temporary tables inside an XA transaction. An ordinary session cannot change that, so a
+/// retry would not help.
 #[tokio::test]
-async fn a_temporary_table_that_mysql_refuses_ends_the_sink_with_the_remedy() {
+async fn rejected_temporary_table_is_fatal_and_names_the_fix() {
     let fixture = StoreFixture::with_rows("guard_temporary", 1).await;
+
     if fixture.is_mariadb().await {
         return;
     }
     fixture.schema.execute("CREATE PROCEDURE makes() CREATE TEMPORARY TABLE passing (n int)").await;
     let store = fixture.store();
+
     for sql in ["CREATE TEMPORARY TABLE brief (n int)", "CALL makes()"] {
-        let mut tx = fixture.begun(&store, Statements::Foreign).await;
+        let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
         let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
         assert_eq!(failure.class, Class::Fatal, "{failure}");
         assert!(failure.message.contains("Use a permanent table"), "{failure}");
@@ -37,19 +42,20 @@ async fn a_temporary_table_that_mysql_refuses_ends_the_sink_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn an_account_that_may_not_come_in_is_told_why_and_what_lets_it_in() {
+async fn locked_or_expired_account_is_reported_with_the_fix() {
     let fixture = StoreFixture::empty("report_login").await;
-    for (bars, says, mends) in
+
+    for (restriction, expected_text, fix) in
         [("ACCOUNT LOCK", "is locked", "ACCOUNT UNLOCK"), ("PASSWORD EXPIRE", "password", "IDENTIFIED BY")]
     {
         let (url, account) = fixture.schema.unprivileged_account().await;
         let database = fixture.schema.name();
-        let sql = format!("GRANT ALL ON {database}.* TO {account}; ALTER USER {account} {bars}");
+        let sql = format!("GRANT ALL ON {database}.* TO {account}; ALTER USER {account} {restriction}");
         fixture.schema.execute_as_root(&sql).await;
-        let failure = fixture.store_at(&url).connect().await.err().expect(bars);
+        let failure = fixture.store_at(&url).connect().await.err().expect(restriction);
         assert_eq!(failure.class, Class::Fatal, "{failure}");
         assert!(
-            failure.message.to_lowercase().contains(says) && failure.message.contains(mends),
+            failure.message.to_lowercase().contains(expected_text) && failure.message.contains(fix),
             "{failure}"
         );
     }

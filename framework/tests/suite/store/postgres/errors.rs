@@ -13,19 +13,22 @@ const TABLES: &str = "
     CREATE TRIGGER refuse BEFORE INSERT ON guarded FOR EACH ROW EXECUTE FUNCTION refuse();
     INSERT INTO items VALUES (5550123, 1, 'a', now())";
 
-async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
+/// Runs `sql`, which must fail and leave its session usable, and returns the failure.
+async fn failure_of(fixture: &StoreFixture, sql: &str) -> Failure {
     let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}");
     assert!(store.rollback(tx).await.is_some(), "{sql}");
+
     failure
 }
 
 #[tokio::test]
-async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
+async fn data_errors_name_their_location_but_not_the_value() {
     let fixture = StoreFixture::with_rows("errors_data", 1).await;
     fixture.schema.execute(TABLES).await;
+
     let cases = [
         ("INSERT INTO items VALUES (5550123, 1, 'b')", "23505", Reason::Unique, "constraint items_pkey"),
         (
@@ -51,42 +54,45 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         ),
         ("INSERT INTO guarded VALUES (5550123)", "P0001", Reason::Trigger, "raised by a trigger"),
     ];
-    for (sql, state, reason, says) in cases {
-        let failure = failure(&fixture, sql).await;
+    for (sql, state, reason, expected_text) in cases {
+        let failure = failure_of(&fixture, sql).await;
         assert_eq!(
             (failure.class, failure.sql_state.as_deref()),
             (Class::BadRecord, Some(state)),
             "{sql}: {failure}"
         );
         assert_eq!(failure.data.as_ref().map(|data| data.reason), Some(reason), "{sql}");
-        assert!(failure.message.contains(says), "{sql}: {failure}");
-        assert!(!format!("{failure:?}").contains("55501"), "the value is told: {failure:?}");
+        assert!(failure.message.contains(expected_text), "{sql}: {failure}");
+        assert!(!format!("{failure:?}").contains("55501"), "the error reveals the value: {failure:?}");
     }
 }
 
 #[tokio::test]
-async fn what_is_raised_under_a_borrowed_state_keeps_its_words_to_itself() {
+async fn message_of_a_user_raised_error_is_not_revealed() {
     let fixture = StoreFixture::with_rows("errors_raised", 1).await;
+
     for (state, class) in
         [("55P03", Class::SickObject), ("40001", Class::Transient), ("ZZ001", Class::BadRecord)]
     {
         let sql = format!("DO $$ BEGIN RAISE EXCEPTION 'row 5550123' USING ERRCODE = '{state}'; END $$");
-        let failure = failure(&fixture, &sql).await;
+        let failure = failure_of(&fixture, &sql).await;
         assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{failure}");
-        assert!(!format!("{failure:?}").contains("5550123"), "the value is told: {failure:?}");
+        assert!(!format!("{failure:?}").contains("5550123"), "the error reveals the value: {failure:?}");
     }
 }
 
 #[tokio::test]
-async fn copy_tells_table_and_column() {
+async fn copy_error_names_the_table_and_column() {
     let fixture = StoreFixture::with_rows("errors_copy", 1).await;
     fixture.schema.execute(TABLES).await;
     let store = fixture.store();
+
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let mut copy = tx.sql().copy_in_raw("COPY items (id, amount, name) FROM STDIN").await.unwrap();
     copy.send(&b"1\t1\ta\n2\tsecret\tb\n"[..]).await.unwrap();
     let failure = Failure::from(copy.finish().await.unwrap_err());
     assert_eq!(failure.class, Class::BadRecord);
+
     let data = failure.data.as_ref().unwrap();
     assert_eq!((data.table.as_deref(), data.column.as_deref()), (Some("items"), Some("amount")));
     assert!(!format!("{failure:?}").contains("secret"), "{failure:?}");
@@ -94,8 +100,9 @@ async fn copy_tells_table_and_column() {
 }
 
 #[tokio::test]
-async fn what_is_not_data_has_its_own_class() {
+async fn other_errors_are_not_classified_as_bad_records() {
     let fixture = StoreFixture::with_rows("errors_other", 1).await;
+
     let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN; LOCK TABLE rows").await.unwrap();
     let cases = [
@@ -106,16 +113,17 @@ async fn what_is_not_data_has_its_own_class() {
         ("SET LOCAL transaction_read_only = on; DELETE FROM kafka_offsets", "25006", Class::WrongServer),
     ];
     for (sql, state, class) in cases {
-        let failure = failure(&fixture, sql).await;
+        let failure = failure_of(&fixture, sql).await;
         assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{sql}: {failure}");
         assert!(failure.data.is_none(), "{sql}");
     }
 }
 
 #[tokio::test]
-async fn a_session_that_the_server_ended_is_not_alive() {
+async fn terminated_session_is_not_reused() {
     let fixture = StoreFixture::with_rows("errors_ended", 1).await;
     let store = fixture.store();
+
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let error = tx.sql().execute("SELECT pg_terminate_backend(pg_backend_pid())").await.unwrap_err();
     let failure = Failure::from(error);

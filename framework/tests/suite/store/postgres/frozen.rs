@@ -11,18 +11,22 @@ use super::{StoreFixture, claimed, step, wanted};
 const DEADLINE: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_frozen_session_of_the_group_is_ended_by_the_claim() {
+async fn claim_terminates_a_frozen_session_of_its_group() {
     let fixture = StoreFixture::registered("frozen_own", 1).await;
-    let (frozen, claimer) = (fixture.store(), fixture.store());
+    let frozen = fixture.store();
+    let claimer = fixture.store();
     let fence = fixture.claim(&frozen, 0).await.fence;
+
     let mut tx = frozen.begin(frozen.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     frozen.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
 
     let identity = fixture.identity("next");
     let wanted = wanted("t", 0);
-    // Before the framework calls it frozen, it is only waited for.
+
+    // Without `end_frozen`, the claim only waits for the session.
     assert_eq!(claimer.claim_waiting(&identity, &wanted, false).await.unwrap(), Claim::Busy);
     assert_eq!(claimer.sessions_ended(), 0);
+
     let claim = eventually(DEADLINE, || async {
         let claim = claimer.claim_waiting(&identity, &wanted, true).await.unwrap();
         (claim != Claim::Busy).then_some(claim)
@@ -34,17 +38,20 @@ async fn a_frozen_session_of_the_group_is_ended_by_the_claim() {
 }
 
 #[tokio::test]
-async fn a_foreign_session_is_waited_for() {
+async fn claim_never_terminates_an_unrelated_session() {
     let fixture = StoreFixture::registered("frozen_foreign", 1).await;
     let claimer = fixture.store();
-    // Another group's name, and our name borne by another role.
+
+    // One session has the application name of another consumer group. The other has our application name, but
+    // a different role.
     let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
     let role = oncesink_test_support::unique("stranger");
     fixture.schema.execute(&format!("CREATE ROLE {role} LOGIN SUPERUSER")).await;
     let (before, after) =
         fixture.schema.url().split_once("postgres@").expect("the URL of the test server names its role");
-    let strangers_url = format!("{before}{role}@{after}");
-    for holder in [other.store(), fixture.store_at(&strangers_url)] {
+    let other_role_url = format!("{before}{role}@{after}");
+
+    for holder in [other.store(), fixture.store_at(&other_role_url)] {
         let mut tx =
             holder.begin(holder.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
         tx.sql().execute("SELECT FROM kafka_offsets FOR UPDATE").await.unwrap();
@@ -54,20 +61,23 @@ async fn a_foreign_session_is_waited_for() {
             assert_eq!(claim, Claim::Busy);
         }
         assert_eq!(claimer.sessions_ended(), 0);
-        assert!(holder.rollback(tx).await.is_some(), "the foreign session lives");
+        assert!(holder.rollback(tx).await.is_some(), "the unrelated session must still be usable");
     }
+
     fixture.schema.execute(&format!("DROP ROLE {role}")).await;
 }
 
 #[tokio::test]
-async fn an_abandoned_session_is_ended_by_its_identity() {
+async fn abandoned_session_is_terminated_by_id() {
     let fixture = StoreFixture::registered("frozen_abandoned", 1).await;
     let store = fixture.store();
+
     let session = store.connect().await.unwrap();
     let id = oncesink::postgres::Postgres::session_id(&session);
     let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(oncesink::postgres::Postgres::tx_session_id(&tx), id);
-    // Dropped in mid-statement: the server does not notice, and the row stays locked.
+
+    // The server does not notice that the connection is dropped during a statement, so the row stays locked.
     tx.sql().execute("SELECT FROM kafka_offsets FOR UPDATE").await.unwrap();
     let statement =
         tokio::time::timeout(Duration::from_millis(100), tx.sql().execute("SELECT pg_sleep(25)")).await;
@@ -77,54 +87,66 @@ async fn an_abandoned_session_is_ended_by_its_identity() {
     assert_eq!(claims, [Claim::Busy]);
 
     assert!(store.end_session(id).await.unwrap());
+
     let claim = store.claim_waiting(&fixture.identity("a"), &wanted("t", 0), false).await.unwrap();
     assert_eq!(claimed(&claim).offset, 10);
+
     let gone = eventually(DEADLINE, || async { (!store.end_session(id).await.unwrap()).then_some(true) });
-    assert!(gone.await, "a session that is gone is no error");
+    assert!(gone.await, "terminating a session that has ended must not fail");
 }
 
 #[tokio::test]
-async fn another_groups_session_is_not_ended_by_its_identity() {
+async fn session_of_another_group_cannot_be_terminated_by_id() {
     let fixture = StoreFixture::registered("frozen_identity", 1).await;
     let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
-    let (store, theirs) = (fixture.store(), other.store());
-    let session = theirs.connect().await.unwrap();
+    let store = fixture.store();
+    let other_store = other.store();
+
+    let session = other_store.connect().await.unwrap();
     let id = oncesink::postgres::Postgres::session_id(&session);
     assert!(!store.end_session(id).await.unwrap());
-    assert!(theirs.begin(session, oncesink::Statements::Foreign).await.is_ok());
+    assert!(other_store.begin(session, oncesink::Statements::Foreign).await.is_ok());
 }
 
 #[tokio::test]
-async fn a_session_of_the_group_that_is_only_busy_is_not_ended() {
+async fn claim_does_not_terminate_a_session_that_makes_progress() {
     let fixture = StoreFixture::registered("frozen_busy", 1).await;
-    let (busy, claimer) = (fixture.store(), fixture.store());
+    let busy = fixture.store();
+    let claimer = fixture.store();
     let fence = fixture.claim(&busy, 0).await.fence;
+
     let mut tx = busy.begin(busy.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     busy.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
     let committing = async {
-        // Long enough for the watch to look several times, well below what it calls frozen.
+        // This is long enough for the claim to check the session several times, but too short to count as
+        // frozen.
         tx.sql().execute("SELECT pg_sleep(0.4)").await.unwrap();
         busy.guard(&mut tx).await.unwrap();
         busy.commit(tx).await.map_err(|_| "commit").unwrap();
     };
-    let (identity, wanted) = (fixture.identity("next"), wanted("t", 0));
+    let identity = fixture.identity("next");
+    let wanted = wanted("t", 0);
     let (claim, ()) = tokio::join!(claimer.claim_waiting(&identity, &wanted, true), committing);
     assert_eq!(claimed(&claim.unwrap()).offset, 12);
     assert_eq!(claimer.sessions_ended(), 0);
 }
 
-/// In mid-COPY neither the statement's nor the idle limit of the server fires for a client that sends nothing.
+/// If a client stops sending during COPY, neither the server's statement timeout nor its idle timeout ends
+/// the session.
 #[tokio::test]
-async fn a_session_frozen_in_mid_copy_is_ended_by_the_claim() {
+async fn claim_terminates_a_session_frozen_during_copy() {
     let fixture = StoreFixture::with_rows("frozen_copy", 1).await;
-    let (frozen, claimer) = (fixture.store(), fixture.store());
+    let frozen = fixture.store();
+    let claimer = fixture.store();
     let fence = fixture.claim(&frozen, 0).await.fence;
+
     let mut tx = frozen.begin(frozen.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     frozen.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
     let mut copy = tx.sql().copy_in_raw("COPY rows FROM STDIN").await.unwrap();
     copy.send(&b"10\n"[..]).await.unwrap();
 
-    let (identity, wanted) = (fixture.identity("next"), wanted("t", 0));
+    let identity = fixture.identity("next");
+    let wanted = wanted("t", 0);
     let claim = eventually(DEADLINE, || async {
         let claim = claimer.claim_waiting(&identity, &wanted, true).await.unwrap();
         (claim != Claim::Busy).then_some(claim)

@@ -8,15 +8,18 @@ use sqlx::Executor;
 
 use super::{StoreFixture, starts, wanted};
 
-const RECIPE: &str = "
+/// An offsets table as an application that predates oncesink would have created it.
+const LEGACY_TABLE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
     INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
 
 #[tokio::test]
-async fn applied_once_and_again_does_nothing() {
+async fn second_migration_does_nothing() {
     let fixture = StoreFixture::empty("migrate_again").await;
     let store = fixture.store();
+
     assert_eq!(store.pending().await.unwrap(), [1, 2]);
+
     let table = format!("{}.kafka_offsets", fixture.schema.name());
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
@@ -24,6 +27,7 @@ async fn applied_once_and_again_does_nothing() {
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {table} (version 2)")]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
+
     let after = store.preflight().await.unwrap();
     assert_eq!(after.problems, Vec::<String>::new());
     assert_eq!(after.offsets, table);
@@ -31,8 +35,9 @@ async fn applied_once_and_again_does_nothing() {
 }
 
 #[tokio::test]
-async fn many_at_once_create_one() {
+async fn concurrent_migrations_create_the_tables_once() {
     let fixture = StoreFixture::empty("migrate_race").await;
+
     let runs = (0..8).map(|_| {
         let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
@@ -41,46 +46,52 @@ async fn many_at_once_create_one() {
     for run in futures_util::future::join_all(runs).await {
         created += run.unwrap().unwrap().len();
     }
+
     assert_eq!(created, 1);
 }
 
 #[tokio::test]
-async fn a_dba_can_apply_what_is_printed() {
+async fn printed_migration_can_be_applied_by_hand() {
     let fixture = StoreFixture::empty("migrate_print").await;
     let store = fixture.store();
+
     let text = store.print().await.unwrap();
     assert!(
         text.contains(&format!("CREATE TABLE IF NOT EXISTS \"{}\".\"kafka_offsets\"", fixture.schema.name())),
         "{text}"
     );
-    assert!(!text.contains('@'), "a placeholder is left: {text}");
+    assert!(!text.contains('@'), "the SQL still contains a placeholder: {text}");
+
     fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-    // With a schema named nothing is contacted.
+
+    // If the configuration names the schema, printing needs no connection.
     let config = PostgresConfig::new("postgres://nobody@127.0.0.1:1/x").with_offsets("Ops.offsets");
     let text = Postgres::new(config, "g").unwrap().print().await.unwrap();
     assert!(text.contains("CREATE TABLE IF NOT EXISTS \"Ops\".\"offsets\""), "{text}");
 }
 
 #[tokio::test]
-async fn two_tables_of_offsets_may_stand_in_one_schema() {
+async fn two_offsets_tables_can_share_a_schema() {
     let fixture = StoreFixture::new("migrate_two").await;
     let second = format!("{}.Other offsets", fixture.schema.name());
     let config = PostgresConfig::new(fixture.schema.url()).with_offsets(&second);
     let store = Postgres::new(config, &fixture.group).unwrap();
+
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 2)")]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
+
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
     assert_eq!(fixture.schema.count("\"Other offsets\"").await, 1);
 }
 
 #[tokio::test]
-async fn the_old_recipes_table_is_asked_about_and_taken_over() {
+async fn legacy_offsets_table_is_adopted_only_on_request() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let fixture = StoreFixture::empty("migrate_adopt").await;
-        fixture.schema.execute(RECIPE).await;
+        fixture.schema.execute(LEGACY_TABLE).await;
         let store = fixture.store();
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
@@ -90,9 +101,11 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 
         let done = store.apply(Some(meaning)).await.unwrap();
         assert_eq!(done.len(), 3, "{done:?}");
+
         let offsets: Vec<i64> =
             fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
         assert_eq!(offsets, expected);
+
         let old: Vec<i64> = fixture
             .schema
             .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
@@ -100,9 +113,14 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
         assert_eq!(old, [41, 0]);
         assert_eq!(fixture.events().await, ["adopted", "adopted"]);
         assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-        assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
+        assert_eq!(
+            store.apply(Some(meaning)).await.unwrap_err().class,
+            Class::Fatal,
+            "a second adoption must fail"
+        );
 
-        // The adopted rows are claimed where they stand; partition 2, unknown to the recipe, begins by the policy.
+        // The adopted partitions are claimed at their offsets. Partition 2 was not in the legacy table, so
+        // the start policy applies to it.
         store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
             .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
@@ -116,19 +134,22 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 #[tokio::test]
 async fn a_failed_adoption_leaves_everything_as_it_was() {
     let fixture = StoreFixture::empty("migrate_failed").await;
-    fixture.schema.execute(RECIPE).await;
+    fixture.schema.execute(LEGACY_TABLE).await;
     fixture.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
+
     fixture.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
     assert_eq!(fixture.schema.count("kafka_offsets").await, 3);
+
     let tables: i64 =
         fixture.schema.value("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()").await;
     assert_eq!(tables, 1);
 }
 
 #[tokio::test]
-async fn a_strangers_table_is_not_ours() {
+async fn unrelated_table_with_the_same_name_is_rejected() {
     let fixture = StoreFixture::empty("migrate_stranger").await;
     fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+
     for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
@@ -137,8 +158,9 @@ async fn a_strangers_table_is_not_ours() {
 }
 
 #[tokio::test]
-async fn each_problem_names_the_object_and_what_helps() {
+async fn each_preflight_problem_names_the_object_and_the_fix() {
     let fixture = StoreFixture::new("migrate_problems").await;
+
     let role = oncesink_test_support::unique("reader");
     let schema = fixture.schema.name();
     fixture
@@ -152,6 +174,7 @@ async fn each_problem_names_the_object_and_what_helps() {
     let url = fixture.schema.url().replacen("postgres@", &format!("{role}@"), 1);
     let found = fixture.store_at(&url).preflight().await.unwrap();
     assert_eq!(found.role.as_deref(), Some(&*role));
+
     let expected = [
         format!("Run: GRANT INSERT, UPDATE ON \"{schema}\".\"kafka_offsets\" TO \"{role}\""),
         format!("{schema}.oncesink_topics is UNLOGGED"),
@@ -160,23 +183,27 @@ async fn each_problem_names_the_object_and_what_helps() {
         format!("Run: GRANT INSERT, UPDATE ON \"{schema}\".\"oncesink_completeness\" TO \"{role}\""),
     ];
     assert_eq!(found.problems.len(), expected.len(), "{found:?}");
+
     for (problem, expected) in found.problems.iter().zip(expected) {
-        assert!(problem.contains(&expected), "{problem} does not say {expected}");
+        assert!(problem.contains(&expected), "{problem} does not contain {expected}");
     }
-    // After a DBA made the tables, nothing at all is granted.
+
+    // If an administrator has created the tables, the role may have no privileges on them at all.
     fixture.schema.execute(&format!("REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role}")).await;
     let found = fixture.store_at(&url).preflight().await.unwrap();
     let grant = format!("Run: GRANT SELECT ON \"{schema}\".\"oncesink_migrations\" TO \"{role}\"");
     assert!(found.problems.len() == 5 && found.problems[4].contains(&grant), "{found:?}");
+
     let other = Postgres::new(PostgresConfig::new(&url).with_offsets(format!("{schema}.more")), "g").unwrap();
     let failure = other.apply(None).await.unwrap_err();
     assert_eq!(failure.class, Class::Fatal);
     assert!(failure.message.contains("oncesink migrate --print"), "{failure}");
+
     fixture.schema.execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
 }
 
 #[tokio::test]
-async fn targets_that_lose_rows_in_a_crash_are_known() {
+async fn target_tables_that_are_not_crash_safe_are_detected() {
     use oncesink::internal::postgres::{TableDurability, storage_of};
     let fixture = StoreFixture::new("migrate_storage").await;
     let store = fixture.store();
@@ -211,6 +238,7 @@ async fn targets_that_lose_rows_in_a_crash_are_known() {
             (expected, problem) => panic!("{table}: {problem:?} instead of {expected:?}"),
         }
     }
+
     let temporary: String =
         sqlx::query_scalar("SELECT nspname::text FROM pg_namespace WHERE oid = pg_my_temp_schema()")
             .fetch_one(tx.sql())

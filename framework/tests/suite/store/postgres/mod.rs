@@ -47,14 +47,14 @@ struct StoreFixture {
 
 impl StoreFixture {
     /// Creates an empty schema.
-    async fn empty(stem: &str) -> Self {
-        let schema = Servers::shared().await.postgres().schema(stem).await;
-        Self { schema, group: format!("group of {stem}") }
+    async fn empty(name: &str) -> Self {
+        let schema = Servers::shared().await.postgres().schema(name).await;
+        Self { schema, group: format!("group of {name}") }
     }
 
     /// Like [`Self::with_rows`] with one partition, on a dedicated server.
-    async fn on(server: &PostgresServer, stem: &str) -> Self {
-        let fixture = Self { schema: server.schema(stem).await, group: format!("group of {stem}") };
+    async fn on_server(server: &PostgresServer, name: &str) -> Self {
+        let fixture = Self { schema: server.schema(name).await, group: format!("group of {name}") };
         fixture.store().apply(None).await.unwrap();
         fixture.schema.guard_offsets().await;
         fixture.store().register(&fixture.identity("setup"), &starts("t", 1, 10)).await.unwrap();
@@ -63,16 +63,16 @@ impl StoreFixture {
     }
 
     /// Creates the internal tables and the trigger that guards the offsets.
-    async fn new(stem: &str) -> Self {
-        let fixture = Self::empty(stem).await;
+    async fn new(name: &str) -> Self {
+        let fixture = Self::empty(name).await;
         fixture.store().apply(None).await.unwrap();
         fixture.schema.guard_offsets().await;
         fixture
     }
 
     /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
-    async fn with_rows(stem: &str, count: i32) -> Self {
-        let fixture = Self::registered(stem, count).await;
+    async fn with_rows(name: &str, count: i32) -> Self {
+        let fixture = Self::registered(name, count).await;
         fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
         fixture
     }

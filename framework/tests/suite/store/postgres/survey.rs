@@ -1,4 +1,4 @@
-//! What the status page reads from tables that are missing or are being changed.
+//! Tests what the status page reads from tables that are missing or are being changed.
 
 use std::time::Duration;
 
@@ -13,15 +13,19 @@ use super::StoreFixture;
 #[tokio::test]
 async fn a_missing_offsets_table_is_reported_with_the_command_that_creates_it() {
     let fixture = StoreFixture::empty("survey_missing").await;
+
     let failure = survey(&fixture.store(), None).await.unwrap_err();
     assert!(failure.message.ends_with("To create it, run: oncesink migrate"), "{failure}");
 }
 
 #[tokio::test]
-async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic() {
+async fn pause_during_a_survey_is_reported_for_row_and_topic() {
     let fixture = StoreFixture::registered("survey_pause", 1).await;
-    let (reader, operator, topic) = (fixture.store(), fixture.store(), [PauseScope::Topic("t".into())]);
-    // The lock holds the survey up just before it reads the rows.
+    let reader = fixture.store();
+    let operator = fixture.store();
+    let topic = [PauseScope::Topic("t".into())];
+
+    // The lock blocks the survey just before it reads the rows.
     let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN; LOCK TABLE oncesink_topics").await.unwrap();
     let pausing = async {
@@ -31,11 +35,13 @@ async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic(
         SqlOperatorControls(&operator).pause(&topic, &[], "migration").await.unwrap();
         holder.execute("COMMIT").await.unwrap();
     };
+
     // On a busy machine, an attempt can reach its lock timeout.
     let reading = eventually_within(Duration::from_secs(60), || survey(&reader, None), Result::is_ok);
     let found = tokio::join!(reading, pausing).0.unwrap();
 
     assert_eq!(found.rows[0].state.as_deref(), Some("paused"));
+
     let reason = found.pauses.get(&fixture.group).and_then(|pauses| pauses.reason(&topic[0]));
     assert_eq!(reason, found.rows[0].state_reason.as_deref());
 }

@@ -1,33 +1,41 @@
-//! Claims: who owns an offset row, and what is checked before its epoch is raised.
+//! Tests who owns an offset row after a claim, and what a claim checks before it raises the epoch.
 
 use oncesink::store::{Claim, Store, TopicIdentity, Wanted};
 
 use super::{StoreFixture, claimed, step, topic, wanted};
 
 #[tokio::test]
-async fn the_second_owner_claims_from_where_the_first_one_stands() {
+async fn second_owner_continues_at_the_first_owners_offset() {
     let fixture = StoreFixture::registered("claim_two", 2).await;
-    let (first, second) = (fixture.store(), fixture.store());
-    let one = fixture.claim(&first, 0).await;
-    assert_eq!((one.offset, one.fence.epoch, one.leader_epoch, one.paused), (10, 1, None, false));
+    let first = fixture.store();
+    let second = fixture.store();
+
+    let first_claim = fixture.claim(&first, 0).await;
+    assert_eq!(
+        (first_claim.offset, first_claim.fence.epoch, first_claim.leader_epoch, first_claim.paused),
+        (10, 1, None, false)
+    );
 
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
-    assert_eq!(first.advance(&mut tx, &[step(0, one.fence, 10, 15)]).await.unwrap(), [true]);
+    assert_eq!(first.advance(&mut tx, &[step(0, first_claim.fence, 10, 15)]).await.unwrap(), [true]);
+
     first.guard(&mut tx).await.unwrap();
     first.commit(tx).await.map_err(|_| "commit").unwrap();
 
-    let two = fixture.claim(&second, 0).await;
-    assert_eq!((two.offset, two.fence.epoch, two.leader_epoch), (15, 2, Some(7)));
-    assert_eq!(two.previous, one.fence);
-    assert_ne!(two.fence.token, one.fence.token);
-    // The other partition was not touched by any of this.
-    assert_eq!(fixture.stands(1).await, (0, 10));
+    let second_claim = fixture.claim(&second, 0).await;
+    assert_eq!((second_claim.offset, second_claim.fence.epoch, second_claim.leader_epoch), (15, 2, Some(7)));
+    assert_eq!(second_claim.previous, first_claim.fence);
+    assert_ne!(second_claim.fence.token, first_claim.fence.token);
+
+    // The other partition is unchanged.
+    assert_eq!(fixture.epoch_and_offset(1).await, (0, 10));
 }
 
 #[tokio::test]
-async fn answers_stand_in_the_order_asked_for() {
+async fn claims_are_returned_in_the_requested_order() {
     let fixture = StoreFixture::registered("claim_order", 4).await;
     let store = fixture.store();
+
     for partition in 0..4 {
         fixture
             .schema
@@ -37,6 +45,7 @@ async fn answers_stand_in_the_order_asked_for() {
             ))
             .await;
     }
+
     let order = [3, 0, 2, 1];
     let all: Vec<_> = order.iter().map(|partition| wanted("t", *partition)).collect();
     let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
@@ -45,7 +54,7 @@ async fn answers_stand_in_the_order_asked_for() {
 }
 
 #[tokio::test]
-async fn another_identity_is_refused_and_fences_nobody() {
+async fn claim_with_another_identity_is_refused_without_fencing() {
     let fixture = StoreFixture::registered("claim_refused", 1).await;
     let store = fixture.store();
     let owner = fixture.claim(&store, 0).await;
@@ -61,6 +70,7 @@ async fn another_identity_is_refused_and_fences_nobody() {
         ("sink", fixture.identity("b"), sink),
         ("topic id", fixture.identity("b"), recreated),
     ];
+
     for (what, identity, wanted) in attempts {
         for waiting in [false, true] {
             let claim = if waiting {
@@ -73,26 +83,29 @@ async fn another_identity_is_refused_and_fences_nobody() {
             assert_ne!(refusal.stored, refusal.here);
         }
     }
-    // The healthy owner's fence still holds.
+
+    // The owner's fence is still valid.
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step(0, owner.fence, 10, 11)]).await.unwrap(), [true]);
 }
 
 #[tokio::test]
-async fn a_refused_partition_does_not_hold_up_the_others() {
+async fn refused_partition_does_not_block_other_claims() {
     let fixture = StoreFixture::registered("claim_mixed", 2).await;
     fixture.schema.execute("UPDATE kafka_offsets SET sink = 'elsewhere' WHERE partition_id = 0").await;
+
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1)]).await.unwrap();
     assert!(matches!(&claims[0], Claim::Refused(refusal) if refusal.stored == "elsewhere"), "{claims:?}");
     assert_eq!(claimed(&claims[1]).fence.epoch, 1);
-    assert_eq!(fixture.stands(0).await, (0, 10));
+    assert_eq!(fixture.epoch_and_offset(0).await, (0, 10));
 }
 
 #[tokio::test]
-async fn what_the_row_does_not_know_yet_is_filled_in() {
+async fn claim_fills_in_missing_identity_columns() {
     let fixture = StoreFixture::registered("claim_fill", 1).await;
     fixture.schema.execute("UPDATE kafka_offsets SET cluster_id = NULL, topic_id = NULL, sink = NULL").await;
+
     fixture.claim(&fixture.store(), 0).await;
     let filled: String = fixture
         .schema
@@ -102,20 +115,22 @@ async fn what_the_row_does_not_know_yet_is_filled_in() {
 }
 
 #[tokio::test]
-async fn a_row_missing_below_the_count_is_an_impossible_position() {
+async fn deleted_offset_row_is_reported_as_missing() {
     let fixture = StoreFixture::registered("claim_missing", 2).await;
     fixture.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 1), wanted("t", 0)]).await.unwrap();
     assert_eq!(claims[0], Claim::Missing);
     assert_eq!(claimed(&claims[1]).offset, 10);
-    // Beyond the count it is only not registered yet, which registering mends.
+
+    // A partition beyond the recorded count is not missing. It only has to be registered.
     let failure = fixture.store().claim(&fixture.identity("a"), &[wanted("t", 2)]).await.unwrap_err();
     assert!(failure.message.contains("t/2 is not registered yet"), "{failure}");
 }
 
 #[tokio::test]
-async fn an_ordered_pause_is_obeyed_and_a_stop_is_tried_again() {
+async fn claim_keeps_a_pause_and_clears_a_stop() {
     let fixture = StoreFixture::registered("claim_paused", 2).await;
     fixture
         .schema
@@ -125,24 +140,28 @@ async fn an_ordered_pause_is_obeyed_and_a_stop_is_tried_again() {
         .schema
         .execute("UPDATE kafka_offsets SET state = 'stopped', state_reason = 'bad' WHERE partition_id = 1")
         .await;
+
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1)]).await.unwrap();
     assert!(claimed(&claims[0]).paused && !claimed(&claims[1]).paused);
+
     let states: Vec<String> = fixture
         .schema
         .column("SELECT state || ' ' || COALESCE(state_reason, '-') FROM kafka_offsets ORDER BY partition_id")
         .await;
     assert_eq!(states, ["paused by hand", "running -"]);
+
     for (partition, reason) in [(0, Some("by hand")), (1, None), (2, None)] {
-        let told = fixture.store().state_reason(&wanted("t", partition).place).await.unwrap();
-        assert_eq!(told.as_deref(), reason, "{partition}");
+        let stored_reason = fixture.store().state_reason(&wanted("t", partition).place).await.unwrap();
+        assert_eq!(stored_reason.as_deref(), reason, "{partition}");
     }
 }
 
 #[tokio::test]
-async fn topics_that_differ_in_case_only_are_two() {
+async fn topic_names_are_case_sensitive() {
     let fixture = StoreFixture::registered("claim_case", 1).await;
     let store = fixture.store();
+
     store.register(&fixture.identity("a"), &super::starts("T", 1, 20)).await.unwrap();
     let upper = super::wanted("T", 0);
     let claims = store.claim(&fixture.identity("a"), &[wanted("t", 0), upper]).await.unwrap();
@@ -151,24 +170,28 @@ async fn topics_that_differ_in_case_only_are_two() {
 }
 
 #[tokio::test]
-async fn a_stored_topic_id_is_never_left_uncompared_and_a_missing_one_is_filled() {
+async fn stored_topic_id_must_be_compared_and_missing_id_is_filled() {
     let fixture = StoreFixture::registered("claim_untold", 1).await;
     let store = fixture.store();
-    let id = || fixture.schema.value::<Option<String>>("SELECT topic_id FROM kafka_offsets");
-    let untold = {
-        let want = wanted("t", 0);
-        Wanted { topic: TopicIdentity { id: "".into(), ..want.topic }, ..want }
-    };
-    // Brokers that tell no id now: nothing is touched, and nothing is said to differ.
-    let claims = store.claim(&fixture.identity("a"), std::slice::from_ref(&untold)).await.unwrap();
-    assert!(matches!(&claims[0], Claim::Refused(refusal) if refusal.is_unknown()), "{claims:?}");
-    assert_eq!((fixture.stands(0).await, id().await.as_deref()), ((0, 10), Some("id of t")));
 
-    // Brokers that never told one: claimed, and the first claim that knows the id writes it down.
+    let id = || fixture.schema.value::<Option<String>>("SELECT topic_id FROM kafka_offsets");
+    let without_id = {
+        let request = wanted("t", 0);
+        Wanted { topic: TopicIdentity { id: "".into(), ..request.topic }, ..request }
+    };
+
+    // An ID is stored, but the brokers report none. The claim is refused because the ID is unknown, not
+    // because it differs, and the row is unchanged.
+    let claims = store.claim(&fixture.identity("a"), std::slice::from_ref(&without_id)).await.unwrap();
+    assert!(matches!(&claims[0], Claim::Refused(refusal) if refusal.is_unknown()), "{claims:?}");
+    assert_eq!((fixture.epoch_and_offset(0).await, id().await.as_deref()), ((0, 10), Some("id of t")));
+
+    // If no ID is stored either, the claim succeeds. The first claim that knows the ID stores it.
     fixture.schema.execute("UPDATE kafka_offsets SET topic_id = NULL").await;
-    let claims = store.claim(&fixture.identity("a"), &[untold]).await.unwrap();
+    let claims = store.claim(&fixture.identity("a"), &[without_id]).await.unwrap();
     assert_eq!(claimed(&claims[0]).fence.epoch, 1);
     assert_eq!(id().await, None);
+
     fixture.claim(&store, 0).await;
     assert_eq!(id().await.as_deref(), Some("id of t"));
 }

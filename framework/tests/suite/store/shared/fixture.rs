@@ -6,8 +6,8 @@ use super::{Db, StoreFixture, claimed, starts, wanted};
 
 impl StoreFixture {
     /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
-    pub(super) async fn registered(stem: &str, count: i32) -> Self {
-        let fixture = Self::new(stem).await;
+    pub(super) async fn registered(name: &str, count: i32) -> Self {
+        let fixture = Self::new(name).await;
         fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
         fixture
     }
@@ -28,7 +28,7 @@ impl StoreFixture {
     }
 
     /// Returns the owner epoch and the stored offset of a partition of topic `t`.
-    pub(super) async fn stands(&self, partition: i32) -> (i64, i64) {
+    pub(super) async fn epoch_and_offset(&self, partition: i32) -> (i64, i64) {
         let sql =
             format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
         let epoch = self.schema.value(&sql).await;

@@ -5,15 +5,18 @@ use oncesink::store::{Claim, Store};
 use super::{StoreFixture, claimed, names, starts, wanted};
 
 #[tokio::test]
-async fn the_first_claim_decides_and_later_ones_change_nothing() {
+async fn only_the_first_registration_sets_the_initial_offsets() {
     let fixture = StoreFixture::new("register_once").await;
     let store = fixture.store();
     let identity = fixture.identity("a");
+
     assert_eq!(store.recorded(&names(&["t", "u"])).await.unwrap(), [None, None]);
+
     store.register(&identity, &starts("t", 3, 100)).await.unwrap();
     store.register(&identity, &starts("t", 3, 999)).await.unwrap();
     store.register(&identity, &starts("t", 2, 999)).await.unwrap();
     assert_eq!(store.recorded(&names(&["u", "t"])).await.unwrap(), [None, Some(3)]);
+
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [100, 100, 100]);
@@ -24,10 +27,11 @@ async fn the_first_claim_decides_and_later_ones_change_nothing() {
 }
 
 #[tokio::test]
-async fn partitions_that_come_later_begin_at_their_beginning() {
+async fn added_partitions_start_at_the_beginning_of_their_log() {
     let fixture = StoreFixture::new("register_growth").await;
     let store = fixture.store();
     let identity = fixture.identity("a");
+
     store.register(&identity, &starts("t", 2, 100)).await.unwrap();
     let mut grown = starts("t", 4, 555);
     grown.beginning = vec![1, 2, 3, 4];
@@ -36,22 +40,25 @@ async fn partitions_that_come_later_begin_at_their_beginning() {
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [100, 100, 3, 4]);
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(4)]);
+
     let claims = store.claim(&identity, &[wanted("t", 3)]).await.unwrap();
     assert_eq!(claimed(&claims[0]).offset, 4);
 }
 
 #[tokio::test]
-async fn a_topic_that_does_not_exist_yet_begins_at_its_beginning_later() {
+async fn topic_created_after_registration_starts_at_its_beginning() {
     let fixture = StoreFixture::new("register_absent").await;
     let store = fixture.store();
     let identity = fixture.identity("a");
+
     let mut absent = starts("t", 0, 0);
     absent.topic.id = "".into();
     store.register(&identity, &absent).await.unwrap();
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(0)]);
-    let mut born = starts("t", 2, 500);
-    born.beginning = vec![0, 7];
-    store.register(&identity, &born).await.unwrap();
+
+    let mut created = starts("t", 2, 500);
+    created.beginning = vec![0, 7];
+    store.register(&identity, &created).await.unwrap();
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [0, 7]);
@@ -59,15 +66,19 @@ async fn a_topic_that_does_not_exist_yet_begins_at_its_beginning_later() {
 }
 
 #[tokio::test]
-async fn racing_first_claims_agree_on_one_start() {
+async fn concurrent_registrations_agree_on_the_initial_offsets() {
     let fixture = StoreFixture::new("register_race").await;
+
     let racers = (0..8).map(|racer| {
-        let (store, identity) = (fixture.patient_store(), fixture.identity(&racer.to_string()));
+        let store = fixture.patient_store();
+        let identity = fixture.identity(&racer.to_string());
         tokio::spawn(async move { store.register(&identity, &starts("t", 50, 1000 + racer)).await })
     });
+
     for racer in futures_util::future::join_all(racers).await {
         racer.unwrap().unwrap();
     }
+
     let starts: Vec<i64> = fixture.schema.column("SELECT DISTINCT last_offset FROM kafka_offsets").await;
     assert_eq!(starts.len(), 1, "{starts:?}");
     assert_eq!(fixture.schema.count("kafka_offsets").await, 50);
@@ -77,10 +88,12 @@ async fn racing_first_claims_agree_on_one_start() {
 async fn a_recreated_topic_gets_no_rows_and_is_refused() {
     let fixture = StoreFixture::registered("register_recreated", 2).await;
     let store = fixture.store();
+
     let mut recreated = starts("t", 4, 0);
     recreated.topic.id = "another id".into();
     store.register(&fixture.identity("a"), &recreated).await.unwrap();
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
+
     let wanted: Vec<_> = [0, 3]
         .map(|partition| oncesink::store::Wanted { topic: recreated.topic.clone(), ..wanted("t", partition) })
         .into();
@@ -92,7 +105,7 @@ async fn a_recreated_topic_gets_no_rows_and_is_refused() {
 }
 
 #[tokio::test]
-async fn rows_that_exist_are_never_touched() {
+async fn registration_keeps_existing_offset_rows() {
     let fixture = StoreFixture::new("register_exists").await;
     fixture
         .schema
@@ -101,6 +114,7 @@ async fn rows_that_exist_are_never_touched() {
             fixture.group
         ))
         .await;
+
     fixture.store().register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
