@@ -3,9 +3,9 @@
 //!
 //! Each test has its own topic, group and schema, and waits only by polling for a state with a deadline.
 
-// Helpers of tests fail as tests do.
+// Test helpers may panic, just as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-// What is promised of all stores is one text that runs on each.
+// The shared store tests are compiled once for each database.
 #![allow(clippy::duplicate_mod)]
 
 mod broker_facts;

@@ -1,4 +1,5 @@
-//! A group member that runs the real consumer thread, with the test acting as supervisor and writers.
+//! Provides a consumer group member that runs the real consumer thread. The test acts as its supervisor and
+//! its writers.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -11,20 +12,20 @@ use oncesink::internal::kafka::{
 use oncesink_test_support::kafka::Kafka;
 use tokio::sync::mpsc::UnboundedReceiver;
 
-/// Ten times what the slowest of these waits was seen to take.
+/// The time limit for every wait. It is ten times the longest wait that was measured.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
-const PAUSE: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What came out of a writer's queue, copied.
+/// An owned copy of an item from a writer's queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Seen {
+pub(crate) enum PolledItem {
     Record { partition: i32, offset: i64, value: Option<Vec<u8>>, epoch: Option<i32> },
     End { partition: i32, offset: i64 },
     Broken { partition: i32, code: ErrorCode, truncated: bool, out_of_range: bool, reason: String },
 }
 
-impl Seen {
-    fn of(item: QueueItem<'_>) -> Option<Self> {
+impl PolledItem {
+    fn copy_of(item: QueueItem<'_>) -> Option<Self> {
         match item {
             QueueItem::Record(record) => Some(Self::Record {
                 partition: record.partition(),
@@ -40,9 +41,9 @@ impl Seen {
         }
     }
 
-    /// Whether it is the end of this partition, at this offset.
-    pub(crate) fn is_end(&self, of: i32, at: i64) -> bool {
-        matches!(self, Self::End { partition, offset } if (*partition, *offset) == (of, at))
+    /// Returns whether this item marks the end of the given partition at the given offset.
+    pub(crate) fn is_end(&self, expected_partition: i32, expected_offset: i64) -> bool {
+        matches!(self, Self::End { partition, offset } if (*partition, *offset) == (expected_partition, expected_offset))
     }
 
     pub(crate) fn is_broken(&self) -> bool {
@@ -50,72 +51,88 @@ impl Seen {
     }
 }
 
-/// The offsets of a partition's records, in the order seen.
-pub(crate) fn offsets(seen: &[Seen], of: i32) -> Vec<i64> {
-    let offset = |seen: &Seen| match seen {
-        Seen::Record { partition, offset, .. } if *partition == of => Some(*offset),
+/// Returns the offsets of one partition's records, in the order in which they were polled.
+pub(crate) fn offsets(items: &[PolledItem], wanted_partition: i32) -> Vec<i64> {
+    let offset = |item: &PolledItem| match item {
+        PolledItem::Record { partition, offset, .. } if *partition == wanted_partition => Some(*offset),
         _ => None,
     };
-    seen.iter().filter_map(offset).collect()
+    items.iter().filter_map(offset).collect()
 }
 
-/// One member.
+/// A member of a consumer group that subscribes to one topic.
 pub(crate) struct Member {
     pub(crate) handle: ConsumerHandle,
     pub(crate) queues: Vec<WriterQueueReader>,
     pub(crate) topic: String,
     events: UnboundedReceiver<ConsumerEvent>,
-    passed: Vec<ConsumerEvent>,
-    tenures: HashMap<TopicPartition, AssignmentEpoch>,
-    claims: u64,
+    /// All events that have been received so far.
+    history: Vec<ConsumerEvent>,
+    assignment_epochs: HashMap<TopicPartition, AssignmentEpoch>,
+    last_claim: u64,
 }
 
 impl Member {
-    /// Joins with one writer and quick heartbeats.
+    /// Joins the group with one writer and frequent heartbeats.
     pub(crate) fn join(kafka: &Kafka, topic: &str, group: &str) -> Self {
         Self::join_with(kafka.bootstrap(), topic, group, 1, |_| {})
     }
 
+    /// Joins the group with the given number of writers. `configure` can change the default settings.
     pub(crate) fn join_with(
         bootstrap: &str,
         topic: &str,
         group: &str,
         writers: usize,
-        tune: impl FnOnce(&mut ConsumerSettings),
+        configure: impl FnOnce(&mut ConsumerSettings),
     ) -> Self {
         let mut settings = ConsumerSettings::new(bootstrap, group, vec![topic.to_owned()]);
-        // A join is noticed with the next heartbeat, which comes four times in a session's timeout.
+        // A member notices a new member at its next heartbeat. There are four heartbeats per session timeout.
         settings.session_timeout = Duration::from_secs(2);
         settings.properties.insert("reconnect.backoff.max.ms".into(), "500".into());
-        tune(&mut settings);
+        configure(&mut settings);
+
         let (sender, events) = tokio::sync::mpsc::unbounded_channel();
         let (handle, queues) =
             oncesink::internal::kafka::start(&settings, writers, sender).expect("starting a consumer");
         let topic = topic.to_owned();
-        Self { handle, queues, topic, events, passed: Vec::new(), tenures: HashMap::new(), claims: 0 }
+        Self {
+            handle,
+            queues,
+            topic,
+            events,
+            history: Vec::new(),
+            assignment_epochs: HashMap::new(),
+            last_claim: 0,
+        }
     }
 
-    pub(crate) fn place(&self, partition: i32) -> TopicPartition {
+    pub(crate) fn topic_partition(&self, partition: i32) -> TopicPartition {
         TopicPartition::new(self.topic.as_str(), partition)
     }
 
-    pub(crate) fn places(&self, partitions: impl IntoIterator<Item = i32>) -> Vec<TopicPartition> {
-        partitions.into_iter().map(|partition| self.place(partition)).collect()
+    pub(crate) fn topic_partitions(&self, partitions: impl IntoIterator<Item = i32>) -> Vec<TopicPartition> {
+        partitions.into_iter().map(|partition| self.topic_partition(partition)).collect()
     }
 
-    /// The next event that is not for information only.
-    pub(crate) async fn next(&mut self) -> ConsumerEvent {
+    /// Waits for the next event, and skips the informational events `Error` and `Joined`.
+    pub(crate) async fn next_event(&mut self) -> ConsumerEvent {
         loop {
             let next = tokio::time::timeout(DEADLINE, self.events.recv()).await;
             let event = next.unwrap_or_else(|_| {
-                panic!("no event, last turn {:?} ago; before: {:?}", self.handle.last_tick(), self.passed)
+                panic!(
+                    "no event, last loop iteration {:?} ago; earlier events: {:?}",
+                    self.handle.last_tick(),
+                    self.history
+                )
             });
-            let event = event.expect("the thread ended without a word");
-            self.passed.push(event.clone());
+            let event = event.expect("the thread ended without a final event");
+
+            self.history.push(event.clone());
             match &event {
                 ConsumerEvent::Error { .. } | ConsumerEvent::Joined => continue,
                 ConsumerEvent::Assigned { places, tenure } => {
-                    self.tenures.extend(places.iter().map(|place| (place.clone(), *tenure)));
+                    self.assignment_epochs.extend(places.iter().map(|place| (place.clone(), *tenure)));
                 }
                 _ => {}
             }
@@ -123,37 +140,38 @@ impl Member {
         }
     }
 
-    /// An event that has come already.
-    pub(crate) fn ready(&mut self) -> Option<ConsumerEvent> {
+    /// Returns the next event other than `Joined`, if one has already arrived.
+    pub(crate) fn try_next_event(&mut self) -> Option<ConsumerEvent> {
         loop {
             let event = self.events.try_recv().ok()?;
-            self.passed.push(event.clone());
+
+            self.history.push(event.clone());
             if event != ConsumerEvent::Joined {
                 return Some(event);
             }
         }
     }
 
-    /// What librdkafka said for information so far.
+    /// Returns the informational errors that librdkafka has reported so far. Panics if an event other than
+    /// `Error` or `Joined` is pending.
     pub(crate) fn errors(&mut self) -> Vec<(ErrorCode, String)> {
-        while let Some(event) = self.ready() {
-            assert!(
-                matches!(event, ConsumerEvent::Error { .. }),
-                "an event that was not waited for: {event:?}"
-            );
+        while let Some(event) = self.try_next_event() {
+            assert!(matches!(event, ConsumerEvent::Error { .. }), "unexpected event: {event:?}");
         }
+
         let error = |event: &ConsumerEvent| match event {
             ConsumerEvent::Error { code, reason } => Some((*code, reason.clone())),
             _ => None,
         };
-        self.passed.iter().filter_map(error).collect()
+        self.history.iter().filter_map(error).collect()
     }
 
-    /// Waits until the group has given this many partitions; a member that is alone may get them in several parts.
-    pub(crate) async fn assigned(&mut self, count: usize) -> Vec<TopicPartition> {
+    /// Waits until `count` partitions are assigned, and returns them in order. Even the only member of a
+    /// group may receive them in several assignments.
+    pub(crate) async fn wait_for_assignment(&mut self, count: usize) -> Vec<TopicPartition> {
         let mut all = Vec::new();
         while all.len() < count {
-            match self.next().await {
+            match self.next_event().await {
                 ConsumerEvent::Assigned { places, .. } => all.extend(places),
                 other => panic!("expected an assignment, got {other:?}"),
             }
@@ -162,80 +180,102 @@ impl Member {
         all
     }
 
-    pub(crate) async fn revoked(&mut self) -> Vec<TopicPartition> {
-        match self.next().await {
+    /// Waits for a revocation and returns its partitions. The caller must answer it with
+    /// [`Self::send_unassign`].
+    pub(crate) async fn wait_for_revocation(&mut self) -> Vec<TopicPartition> {
+        match self.next_event().await {
             ConsumerEvent::Revoked(places) => places,
-            other => panic!("expected a revoke, got {other:?}"),
+            other => panic!("expected a revocation, got {other:?}"),
         }
     }
 
-    pub(crate) fn start(&mut self, partition: i32, offset: i64) -> FetchStart {
-        let place = self.place(partition);
-        self.claims += 1;
-        let tenure = self.tenures.get(&place).copied().expect("a start for a partition that was given");
-        FetchStart { place, tenure, claim: ClaimNumber(self.claims), offset, leader_epoch: None, writer: 0 }
+    /// Builds the request to fetch an assigned partition from `offset`, for writer 0 and with a new claim
+    /// number.
+    pub(crate) fn fetch_start(&mut self, partition: i32, offset: i64) -> FetchStart {
+        let place = self.topic_partition(partition);
+        self.last_claim += 1;
+        let tenure = self.assignment_epochs.get(&place).copied().expect("the partition must be assigned");
+        FetchStart {
+            place,
+            tenure,
+            claim: ClaimNumber(self.last_claim),
+            offset,
+            leader_epoch: None,
+            writer: 0,
+        }
     }
 
-    /// Starts these partitions and waits until that is done.
-    pub(crate) async fn begin(&mut self, starts: Vec<FetchStart>) {
-        let mut open: Vec<ClaimNumber> = starts.iter().map(|start| start.claim).collect();
+    /// Sends the requests, and waits until the consumer thread has positioned every partition.
+    pub(crate) async fn start_fetching(&mut self, starts: Vec<FetchStart>) {
+        let mut pending: Vec<ClaimNumber> = starts.iter().map(|start| start.claim).collect();
         self.handle.send(ConsumerCommand::Assign(starts));
-        while !open.is_empty() {
-            match self.next().await {
-                ConsumerEvent::Positioned { claim, .. } => open.retain(|waited| *waited != claim),
+        while !pending.is_empty() {
+            match self.next_event().await {
+                ConsumerEvent::Positioned { claim, .. } => pending.retain(|other| *other != claim),
                 other => panic!("expected a position, got {other:?}"),
             }
         }
     }
 
-    pub(crate) async fn begin_at(&mut self, partition: i32, offset: i64) {
-        let start = self.start(partition, offset);
-        self.begin(vec![start]).await;
+    pub(crate) async fn start_fetching_at(&mut self, partition: i32, offset: i64) {
+        let start = self.fetch_start(partition, offset);
+        self.start_fetching(vec![start]).await;
     }
 
+    /// Like [`Self::send_unassign`], but takes partition numbers.
     pub(crate) async fn unassign(&mut self, partitions: impl IntoIterator<Item = i32>, revoke: bool) {
-        let places = self.places(partitions);
-        self.answer(places, revoke).await;
+        let places = self.topic_partitions(partitions);
+        self.send_unassign(places, revoke).await;
     }
 
-    pub(crate) async fn answer(&mut self, places: Vec<TopicPartition>, revoke: bool) {
+    /// Unassigns the partitions and waits for the confirmation. If `revoke` is true, this also answers the
+    /// pending revocation.
+    pub(crate) async fn send_unassign(&mut self, places: Vec<TopicPartition>, revoke: bool) {
         self.handle.send(ConsumerCommand::Unassign { places: places.clone(), revoke });
-        assert_eq!(self.next().await, ConsumerEvent::Unassigned { places });
+        assert_eq!(self.next_event().await, ConsumerEvent::Unassigned { places });
     }
 
-    /// Whatever is in the queues now.
-    pub(crate) fn drain(&mut self) -> Vec<Seen> {
+    /// Removes and returns the items that are in the writers' queues now.
+    pub(crate) fn drain(&mut self) -> Vec<PolledItem> {
         (0..self.queues.len()).flat_map(|writer| self.drain_writer(writer)).collect()
     }
 
-    pub(crate) fn drain_writer(&mut self, writer: usize) -> Vec<Seen> {
+    pub(crate) fn drain_writer(&mut self, writer: usize) -> Vec<PolledItem> {
         let queue = &mut self.queues[writer];
-        let mut seen = Vec::new();
+        let mut items = Vec::new();
         while let Some(item) = queue.poll() {
-            seen.extend(Seen::of(item));
+            items.extend(PolledItem::copy_of(item));
         }
-        seen
+        items
     }
 
-    /// Drains all queues until something is seen of which `last` holds; gives all up to then.
-    pub(crate) async fn read_until(&mut self, last: impl Fn(&Seen) -> bool) -> Vec<Seen> {
-        let (begin, mut all) = (Instant::now(), Vec::new());
+    /// Drains all queues until an item satisfies `is_last`. Returns everything that was drained, which may
+    /// include later items.
+    pub(crate) async fn read_until(&mut self, is_last: impl Fn(&PolledItem) -> bool) -> Vec<PolledItem> {
+        let started_at = Instant::now();
+        let mut all = Vec::new();
         loop {
             all.extend(self.drain());
-            if all.iter().any(&last) {
+            if all.iter().any(&is_last) {
                 return all;
             }
-            assert!(begin.elapsed() < DEADLINE, "not seen; seen: {}, last {:?}", all.len(), all.last());
-            tokio::time::sleep(PAUSE).await;
+            assert!(
+                started_at.elapsed() < DEADLINE,
+                "the expected item did not arrive; {} items, last {:?}",
+                all.len(),
+                all.last()
+            );
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Drops the queues, stops the thread and gives whether it closed its client in time.
+    /// Drops the queues and stops the thread. Returns whether the thread closed its client before the
+    /// deadline.
     pub(crate) async fn stop(mut self) -> bool {
         self.queues.clear();
         self.handle.send(ConsumerCommand::Stop { deadline: Duration::from_secs(30) });
         loop {
-            if let ConsumerEvent::Stopped { clean } = self.next().await {
+            if let ConsumerEvent::Stopped { clean } = self.next_event().await {
                 self.handle.join();
                 return clean;
             }

@@ -18,73 +18,73 @@ use oncesink::{
 use serde::Deserialize;
 use uuid::Uuid;
 
-/// What is broken.
+/// The deliberate bug of a [`FaultyStore`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Broken {
-    Nothing,
-    /// The advance takes whoever comes for the owner.
+enum StoreBug {
+    None,
+    /// `advance` accepts any caller as the owner of the partition.
     NoEpochCheck,
-    /// Offsets are stored by a transaction of their own, in another file.
+    /// Offsets are stored by a separate transaction, in another file.
     OffsetElsewhere,
-    /// The offset is committed, then the rows are written.
+    /// The offset is committed before the rows are written.
     CommitBeforeWrite,
-    /// The advance does not look where the offset stands.
+    /// `advance` does not compare the stored offset with the expected one.
     UnconditionalOffset,
 }
 
-/// A transaction that can be exchanged under the connector.
-struct Slot(Option<Tx>);
+/// Holds a transaction that the store can replace without the connector noticing.
+struct ReplaceableTx(Option<Tx>);
 
-impl Slot {
+impl ReplaceableTx {
     fn tx(&mut self) -> &mut Tx {
         self.0.as_mut().expect("an open transaction")
     }
 }
 
-/// The store for SQLite, with one thing broken.
-struct Saboteur {
+/// The SQLite store with at most one deliberate bug.
+struct FaultyStore {
     rows: Sqlite,
     offsets: Sqlite,
-    broken: Broken,
+    bug: StoreBug,
 }
 
 #[async_trait]
-impl Store for Saboteur {
+impl Store for FaultyStore {
     type Session = Session;
     type SessionId = SessionId;
-    type Tx = Slot;
+    type Tx = ReplaceableTx;
 
-    async fn begin(&self, session: Session, statements: Statements) -> Result<Slot, Failure> {
-        Ok(Slot(Some(self.rows.begin(session, statements).await?)))
+    async fn begin(&self, session: Session, statements: Statements) -> Result<ReplaceableTx, Failure> {
+        Ok(ReplaceableTx(Some(self.rows.begin(session, statements).await?)))
     }
 
-    async fn advance(&self, tx: &mut Slot, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+    async fn advance(&self, tx: &mut ReplaceableTx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         let mut steps = steps.to_vec();
-        match self.broken {
-            Broken::Nothing => {}
-            Broken::NoEpochCheck => {
+        match self.bug {
+            StoreBug::None => {}
+            StoreBug::NoEpochCheck => {
                 for step in &mut steps {
                     if let Some(row) = self.offsets.rows(std::slice::from_ref(&step.place)).await?.first() {
                         step.fence = row.fence;
                     }
                 }
             }
-            Broken::UnconditionalOffset => {
+            StoreBug::UnconditionalOffset => {
                 for step in &mut steps {
                     if let Some(row) = self.offsets.rows(std::slice::from_ref(&step.place)).await?.first() {
                         step.interval.from = row.offset;
                     }
                 }
             }
-            Broken::OffsetElsewhere => {
+            StoreBug::OffsetElsewhere => {
                 let session = self.offsets.connect().await?;
-                let mut apart = self.offsets.begin(session, Statements::Known).await?;
-                let matched = self.offsets.advance(&mut apart, &steps).await?;
-                self.offsets.guard(&mut apart).await?;
-                self.offsets.commit(apart).await.map_err(|_| Failure::fatal("commit"))?;
+                let mut offsets_tx = self.offsets.begin(session, Statements::Known).await?;
+                let matched = self.offsets.advance(&mut offsets_tx, &steps).await?;
+                self.offsets.guard(&mut offsets_tx).await?;
+                self.offsets.commit(offsets_tx).await.map_err(|_| Failure::fatal("commit"))?;
                 return Ok(matched);
             }
-            Broken::CommitBeforeWrite => {
+            StoreBug::CommitBeforeWrite => {
                 let mut first = tx.0.take().expect("an open transaction");
                 let matched = self.rows.advance(&mut first, &steps).await?;
                 self.rows.guard(&mut first).await?;
@@ -96,19 +96,19 @@ impl Store for Saboteur {
         self.rows.advance(tx.tx(), &steps).await
     }
 
-    async fn dead_letters(&self, tx: &mut Slot, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+    async fn dead_letters(&self, tx: &mut ReplaceableTx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         self.rows.dead_letters(tx.tx(), letters).await
     }
 
-    async fn guard(&self, tx: &mut Slot) -> Result<(), Failure> {
+    async fn guard(&self, tx: &mut ReplaceableTx) -> Result<(), Failure> {
         self.rows.guard(tx.tx()).await
     }
 
-    async fn commit(&self, tx: Slot) -> Result<Session, CommitFailure> {
+    async fn commit(&self, tx: ReplaceableTx) -> Result<Session, CommitFailure> {
         self.rows.commit(tx.0.expect("an open transaction")).await
     }
 
-    async fn rollback(&self, tx: Slot) -> Option<Session> {
+    async fn rollback(&self, tx: ReplaceableTx) -> Option<Session> {
         self.rows.rollback(tx.0?).await
     }
 
@@ -128,7 +128,7 @@ impl Store for Saboteur {
         session.id()
     }
 
-    fn tx_session_id(tx: &Slot) -> SessionId {
+    fn tx_session_id(tx: &ReplaceableTx) -> SessionId {
         tx.0.as_ref().expect("an open transaction").session_id()
     }
 
@@ -196,29 +196,30 @@ impl Store for Saboteur {
     }
 }
 
-/// Files for the saboteur: one, or one for the rows and one for the offsets.
-struct Files {
+/// The target for a [`FaultyStore`]. The offsets are in the same file as the rows, unless the bug is
+/// [`StoreBug::OffsetElsewhere`].
+struct FaultyTarget {
     rows: SqliteTarget,
     offsets: SqliteTarget,
-    broken: Broken,
+    bug: StoreBug,
 }
 
 #[async_trait]
-impl Target for Files {
-    type Store = Saboteur;
+impl Target for FaultyTarget {
+    type Store = FaultyStore;
 
     async fn fresh(&mut self) -> Result<(), Failure> {
         self.rows.fresh().await?;
         self.offsets.fresh().await
     }
 
-    async fn store(&self, group: &str) -> Result<Saboteur, Failure> {
-        let apart = self.broken == Broken::OffsetElsewhere;
-        let offsets = if apart { &self.offsets } else { &self.rows };
-        Ok(Saboteur {
+    async fn store(&self, group: &str) -> Result<FaultyStore, Failure> {
+        let is_separate = self.bug == StoreBug::OffsetElsewhere;
+        let offsets = if is_separate { &self.offsets } else { &self.rows };
+        Ok(FaultyStore {
             rows: self.rows.store(group).await?,
             offsets: offsets.store(group).await?,
-            broken: self.broken,
+            bug: self.bug,
         })
     }
 
@@ -231,8 +232,8 @@ impl Target for Files {
     }
 
     async fn tamper(&self, group: &str, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {
-        let apart = self.broken == Broken::OffsetElsewhere;
-        let offsets = if apart { &self.offsets } else { &self.rows };
+        let is_separate = self.bug == StoreBug::OffsetElsewhere;
+        let offsets = if is_separate { &self.offsets } else { &self.rows };
         offsets.tamper(group, place, offset).await
     }
 
@@ -242,12 +243,13 @@ impl Target for Files {
     }
 }
 
-const RIGHT: u8 = 0;
-const SWALLOWS: u8 = 1;
-const LOSES: u8 = 2;
+// These are the values for the `BUG` parameter of `Numbers`.
+const NO_BUG: u8 = 0;
+const IGNORES_ERRORS: u8 = 1;
+const LOSES_ROWS: u8 = 2;
 const PANICS: u8 = 3;
 
-/// Numbers into a table that takes none below zero.
+/// A connector that writes numbers into a table that rejects negative ones. `BUG` selects its deliberate bug.
 struct Numbers<const BUG: u8>;
 
 #[derive(Deserialize)]
@@ -256,16 +258,16 @@ struct Number {
 }
 
 #[derive(Deserialize)]
-struct Nothing {}
+struct EmptyConfig {}
 
 const INSERT: &str = "INSERT INTO numbers SELECT value FROM json_each(?1)";
 
 #[async_trait]
-impl<const BUG: u8> Sink<Saboteur> for Numbers<BUG> {
+impl<const BUG: u8> Sink<FaultyStore> for Numbers<BUG> {
     const KIND: &'static str = "numbers";
-    type Config = Nothing;
+    type Config = EmptyConfig;
 
-    async fn open(_: Nothing, _: &[String], tx: &mut Slot) -> Result<Self, SinkError> {
+    async fn open(_: EmptyConfig, _: &[String], tx: &mut ReplaceableTx) -> Result<Self, SinkError> {
         sqlx::query("SELECT 1 FROM numbers WHERE false").execute(tx.tx().sql()).await?;
         Ok(Self)
     }
@@ -274,31 +276,33 @@ impl<const BUG: u8> Sink<Saboteur> for Numbers<BUG> {
         "numbers".to_owned()
     }
 
-    async fn write(&self, tx: &mut Slot, batch: &Batch) -> Result<Written, SinkError> {
+    async fn write(&self, tx: &mut ReplaceableTx, batch: &Batch) -> Result<Written, SinkError> {
         let mut numbers = Vec::new();
         for record in batch.records() {
             let Number { n } = record.json()?;
             assert!(BUG != PANICS || n < i64::MAX, "cannot count that far");
             numbers.push(n);
         }
-        let taken = if BUG == LOSES { numbers.len().min(32_766) } else { numbers.len() };
-        let list = serde_json::json!(numbers[..taken]).to_string();
+        // The bug drops the rows beyond SQLite's limit of 32,766 parameters for one statement.
+        let count = if BUG == LOSES_ROWS { numbers.len().min(32_766) } else { numbers.len() };
+        let list = serde_json::json!(numbers[..count]).to_string();
         let written = sqlx::query(INSERT).bind(list).execute(tx.tx().sql()).await;
-        if BUG != SWALLOWS {
+        if BUG != IGNORES_ERRORS {
             written?;
         }
+
         Ok(Written::records(batch.len()))
     }
 }
 
-fn kit(broken: Broken) -> Kit<Files> {
+fn kit(bug: StoreBug) -> Kit<FaultyTarget> {
     let file = || {
         let mut file = SqliteTarget::default();
         file.set_schema("CREATE TABLE numbers (n bigint CHECK (n >= 0))");
         file.set_rows("SELECT n FROM numbers");
         file
     };
-    Kit::of(Files { rows: file(), offsets: file(), broken })
+    Kit::of(FaultyTarget { rows: file(), offsets: file(), bug })
         .records(|n| format!("{{\"n\":{n}}}"))
         .bad(|n| format!("{{\"n\":-{n}}}"))
         .extremes([
@@ -310,16 +314,21 @@ fn kit(broken: Broken) -> Kit<Files> {
         .differs(Scenario::FrozenOwner, "one process has a SQLite file")
 }
 
-/// Runs what is broken through the scenario that is named for it, and through its neighbours.
-async fn sabotaged<const BUG: u8>(broken: Broken, scenario: Scenario, says: &str) {
-    let report: Report = kit(broken).run::<_, Numbers<BUG>>().await;
-    println!("{broken:?}, connector's bug {BUG}: must fail in {scenario}\n{report}");
+/// Runs all scenarios with the given bugs, and asserts that `scenario` fails with a finding that contains
+/// `expected`.
+async fn assert_bug_is_found<const BUG: u8>(bug: StoreBug, scenario: Scenario, expected: &str) {
+    let report: Report = kit(bug).run::<_, Numbers<BUG>>().await;
+    println!("{bug:?}, connector's bug {BUG}: must fail in {scenario}\n{report}");
+
     match report.of(scenario) {
         Some(ScenarioResult::Failed(finding)) => {
-            let told = finding.to_string();
-            assert!(told.contains(says), "{scenario} failed, but not because of the sabotage: {told}");
+            let text = finding.to_string();
+            assert!(
+                text.contains(expected),
+                "{scenario} failed, but not because of the deliberate bug: {text}"
+            );
         }
-        other => panic!("{scenario} did not find it: {other:?}"),
+        other => panic!("{scenario} did not find the bug: {other:?}"),
     }
     assert!(!report.all_passed());
     assert!(report.left_behind.is_none(), "{:?}", report.left_behind);
@@ -327,22 +336,26 @@ async fn sabotaged<const BUG: u8>(broken: Broken, scenario: Scenario, says: &str
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn without_sabotage_everything_passes() {
-    let report = kit(Broken::Nothing).run::<_, Numbers<RIGHT>>().await;
+async fn correct_store_and_connector_pass_every_scenario() {
+    let report = kit(StoreBug::None).run::<_, Numbers<NO_BUG>>().await;
     println!("{report}");
+
     report.assert_all_passed();
 }
 
+/// `differs` declares that a scenario is expected to fail. The store's bug breaks only the first of the two
+/// scenarios, so the second declaration is needless and fails the run.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_declaration_that_is_not_needed_fails_and_one_that_is_needed_shows_what_differs() {
+async fn declared_difference_is_accepted_only_if_scenario_fails() {
     let scenarios = [Scenario::SameStepTwice, Scenario::OneBadRecord];
-    let report = kit(Broken::UnconditionalOffset)
+    let report = kit(StoreBug::UnconditionalOffset)
         .only(&scenarios)
         .differs(Scenario::SameStepTwice, "offsets are not compared here")
         .differs(Scenario::OneBadRecord, "nothing is bad here")
-        .run::<_, Numbers<RIGHT>>()
+        .run::<_, Numbers<NO_BUG>>()
         .await;
     println!("{report}");
+
     assert!(
         matches!(report.of(Scenario::SameStepTwice), Some(ScenarioResult::Declared { finding, .. }) if finding.seen == "committed")
     );
@@ -351,42 +364,48 @@ async fn a_declaration_that_is_not_needed_fails_and_one_that_is_needed_shows_wha
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn scenarios_that_were_left_out_are_said_and_are_no_whole_answer() {
-    let report = kit(Broken::Nothing).only(&[Scenario::FirstClaim]).run::<_, Numbers<RIGHT>>().await;
+async fn skipped_scenarios_are_reported_and_prevent_a_pass() {
+    let report = kit(StoreBug::None).only(&[Scenario::FirstClaim]).run::<_, Numbers<NO_BUG>>().await;
+
     assert!(report.failed().is_empty() && report.lines[0].is_right(), "{report}");
     assert!(!report.all_passed());
     assert!(report.to_string().contains("17 scenarios were left out"), "{report}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_wrong_with_the_target_is_said_once_and_blames_no_connector() {
-    let (schema, rows) = ("CREATE TABLE numbers (n bigint)", "SELECT n FROM numbers");
-    for (schema, rows, says) in [
+async fn invalid_target_is_reported_once_without_blaming_the_connector() {
+    let schema = "CREATE TABLE numbers (n bigint)";
+    let rows = "SELECT n FROM numbers";
+    for (schema, rows, expected) in [
         ("CREATE TABLE", rows, "schema: "),
         (schema, "SELECT absent FROM numbers", "the query of .rows(..): "),
     ] {
         let mut file = SqliteTarget::default();
         file.set_schema(schema);
         file.set_rows(rows);
-        let target = Files { rows: file, offsets: SqliteTarget::default(), broken: Broken::Nothing };
-        let report = Kit::of(target).run::<_, Numbers<RIGHT>>().await;
+        let target = FaultyTarget { rows: file, offsets: SqliteTarget::default(), bug: StoreBug::None };
+
+        let report = Kit::of(target).run::<_, Numbers<NO_BUG>>().await;
         println!("{report}");
-        let told = report.to_string();
-        assert!(told.starts_with("the kit could not start, so the connector \"numbers\" was not tested"));
-        assert_eq!((told.matches(says).count(), report.lines.len()), (1, 0), "{told}");
+
+        let text = report.to_string();
+        assert!(text.starts_with("the kit could not start, so the connector \"numbers\" was not tested"));
+        assert_eq!((text.matches(expected).count(), report.lines.len()), (1, 0), "{text}");
         assert!(!report.all_passed());
     }
-    let report = kit(Broken::Nothing).config("absent = [").run::<_, Numbers<RIGHT>>().await;
-    assert!(report.not_begun.is_some_and(|why| why.contains(".config(..)")));
+
+    let report = kit(StoreBug::None).config("absent = [").run::<_, Numbers<NO_BUG>>().await;
+    assert!(report.not_begun.is_some_and(|reason| reason.contains(".config(..)")));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connector_that_panics_has_failed_and_the_next_scenario_runs() {
-    let report = kit(Broken::Nothing)
+async fn connector_panic_fails_only_the_current_scenario() {
+    let report = kit(StoreBug::None)
         .only(&[Scenario::Extremes, Scenario::SameStepTwice, Scenario::InDoubt])
         .run::<_, Numbers<PANICS>>()
         .await;
     println!("{report}");
+
     let failed = report.failed();
     assert!(
         matches!(failed.as_slice(), [(Scenario::Extremes, finding)] if finding.seen.contains("cannot count that far"))
@@ -396,49 +415,51 @@ async fn a_connector_that_panics_has_failed_and_the_next_scenario_runs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_scenario_with_two_owners_finds_a_missing_epoch_check() {
-    let report = kit(Broken::NoEpochCheck).only(&[Scenario::TwoOwners]).run::<_, Numbers<RIGHT>>().await;
+    let report = kit(StoreBug::NoEpochCheck).only(&[Scenario::TwoOwners]).run::<_, Numbers<NO_BUG>>().await;
+
     let Some(ScenarioResult::Failed(finding)) = report.of(Scenario::TwoOwners) else { panic!("{report}") };
     assert!(finding.to_string().contains("writes after the second owner's claim"), "{finding}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_no_epoch_check() {
-    let says = "when the first owner writes after the second owner's claim";
-    sabotaged::<RIGHT>(Broken::NoEpochCheck, Scenario::TwoOwners, says).await;
+async fn kit_finds_missing_epoch_check() {
+    let expected = "when the first owner writes after the second owner's claim";
+    assert_bug_is_found::<NO_BUG>(StoreBug::NoEpochCheck, Scenario::TwoOwners, expected).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_offset_elsewhere() {
-    let says = "is already stored, although its rows are not";
-    sabotaged::<RIGHT>(Broken::OffsetElsewhere, Scenario::RowsAndOffsetsTogether, says).await;
+async fn kit_finds_offset_stored_in_separate_transaction() {
+    let expected = "is already stored, although its rows are not";
+    assert_bug_is_found::<NO_BUG>(StoreBug::OffsetElsewhere, Scenario::RowsAndOffsetsTogether, expected)
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_commit_before_write() {
-    let says = "dropped after advance: the next claim to return offset 2; seen: 6";
-    sabotaged::<RIGHT>(Broken::CommitBeforeWrite, Scenario::DroppedTransaction, says).await;
+async fn kit_finds_offset_committed_before_rows() {
+    let expected = "dropped after advance: the next claim to return offset 2; seen: 6";
+    assert_bug_is_found::<NO_BUG>(StoreBug::CommitBeforeWrite, Scenario::DroppedTransaction, expected).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_swallowed_error() {
-    let says = "the record was counted as written";
-    sabotaged::<SWALLOWS>(Broken::Nothing, Scenario::OneBadRecord, says).await;
+async fn kit_finds_ignored_database_error() {
+    let expected = "the record was counted as written";
+    assert_bug_is_found::<IGNORES_ERRORS>(StoreBug::None, Scenario::OneBadRecord, expected).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_row_lost_at_limit() {
-    let says = "37234 missing";
-    sabotaged::<LOSES>(Broken::Nothing, Scenario::BatchAtLimit, says).await;
+async fn kit_finds_rows_lost_at_parameter_limit() {
+    let expected = "37234 missing";
+    assert_bug_is_found::<LOSES_ROWS>(StoreBug::None, Scenario::BatchAtLimit, expected).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sabotage_unconditional_offset() {
-    let says = "when a step is repeated: advance to refuse the step 0..3";
-    sabotaged::<RIGHT>(Broken::UnconditionalOffset, Scenario::SameStepTwice, says).await;
+async fn kit_finds_unconditional_offset_update() {
+    let expected = "when a step is repeated: advance to refuse the step 0..3";
+    assert_bug_is_found::<NO_BUG>(StoreBug::UnconditionalOffset, Scenario::SameStepTwice, expected).await;
 }

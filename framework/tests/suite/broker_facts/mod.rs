@@ -1,7 +1,5 @@
-//! One test for each behaviour of Kafka and librdkafka that the framework relies on. If a new version behaves
+//! Tests each behaviour of Kafka and librdkafka that the framework relies on. If a new version behaves
 //! differently, the failing test names the assumption.
-//!
-//! The rule numbers are only identifiers. Each test states its rule.
 
 mod brokers;
 mod identity;

@@ -11,18 +11,19 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::error::KafkaError;
 
-/// Says nothing.
-pub(super) struct Quiet;
+/// A client context that discards log messages and errors.
+pub(super) struct SilentContext;
 
-impl ClientContext for Quiet {
+impl ClientContext for SilentContext {
     fn log(&self, _level: RDKafkaLogLevel, _facility: &str, _message: &str) {}
     fn error(&self, _error: KafkaError, _reason: &str) {}
 }
 
-impl ConsumerContext for Quiet {}
+impl ConsumerContext for SilentContext {}
 
-/// A consumer that is assigned by hand, and set as the framework's.
-pub(super) fn consumer(bootstrap: &str, settings: &[(&str, &str)]) -> BaseConsumer<Quiet> {
+/// Creates a consumer for manual assignment. It is configured like the framework's consumer, except for
+/// `settings`.
+pub(super) fn consumer(bootstrap: &str, settings: &[(&str, &str)]) -> BaseConsumer<SilentContext> {
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", bootstrap)
@@ -34,24 +35,25 @@ pub(super) fn consumer(bootstrap: &str, settings: &[(&str, &str)]) -> BaseConsum
     for (key, value) in settings {
         config.set(*key, *value);
     }
-    config.create_with_context(Quiet).expect("making a consumer")
+    config.create_with_context(SilentContext).expect("creating a consumer")
 }
 
-/// A queue to forward to. Destroyed when dropped, unless it is forgotten.
+/// A queue to which partitions can be forwarded. Dropping it destroys the native queue.
 pub(super) struct RawQueue(*mut native::rd_kafka_queue_t);
 
-// SAFETY: librdkafka's queues are bound to no thread.
+// SAFETY: librdkafka's queues can be used from any thread.
 unsafe impl Send for RawQueue {}
 
 impl RawQueue {
-    pub(super) fn new(consumer: &BaseConsumer<Quiet>) -> Self {
-        // SAFETY: the client is valid; the queue is ours.
+    pub(super) fn new(consumer: &BaseConsumer<SilentContext>) -> Self {
+        // SAFETY: the client is valid, and this value owns the new queue.
         Self(unsafe { native::rd_kafka_queue_new(consumer.client().native_ptr()) })
     }
 
-    pub(super) fn forward(&self, consumer: &BaseConsumer<Quiet>, topic: &str, partition: i32) {
+    pub(super) fn forward(&self, consumer: &BaseConsumer<SilentContext>, topic: &str, partition: i32) {
         let topic = CString::new(topic).expect("a name");
-        // SAFETY: client, name and queue are valid; the handle in between is ours.
+        // SAFETY: the client, the topic name and the queue are valid. This block owns the `source` handle and
+        // destroys it once.
         unsafe {
             let source = native::rd_kafka_queue_get_partition(
                 consumer.client().native_ptr(),
@@ -63,10 +65,12 @@ impl RawQueue {
         }
     }
 
-    /// The offset of the next record; ends of partitions are passed over.
+    /// Returns the offset of the next queued record. Other events, such as the end of a partition, are
+    /// skipped.
     pub(super) fn poll(&self) -> Option<i64> {
         loop {
-            // SAFETY: queue and event are valid; the event is ours and outlives what is read of it.
+            // SAFETY: the queue is valid. This block owns the event, and destroys it only after reading the
+            // offset.
             unsafe {
                 let event = native::rd_kafka_queue_poll(self.0, 0);
                 if event.is_null() {
@@ -85,7 +89,7 @@ impl RawQueue {
 
 impl Drop for RawQueue {
     fn drop(&mut self) {
-        // SAFETY: valid, ours, destroyed once.
+        // SAFETY: this value owns the queue, and destroys it only here.
         unsafe { native::rd_kafka_queue_destroy(self.0) }
     }
 }

@@ -1,4 +1,4 @@
-//! Assigning a partition again at another offset delivers no stale record and misses no new one.
+//! Tests that assigning a partition again at another offset delivers no stale record and misses no new one.
 
 use std::time::Duration;
 
@@ -9,111 +9,128 @@ use crate::member::{DEADLINE, Member, offsets};
 
 const RECORDS: i64 = 3000;
 
-async fn full_queue(kafka: &Kafka, writers: usize, start: i64) -> Member {
+/// Returns a member whose first writer has all records from offset `start` in its queue.
+async fn member_with_full_queue(kafka: &Kafka, writers: usize, start: i64) -> Member {
     let topic = kafka.topic("reassign", 1).await;
     kafka.produce(&topic, (0..RECORDS).map(|_| Record::to(0).value("v"))).await;
     let mut member = Member::join_with(kafka.bootstrap(), &topic, &unique("group"), writers, |_| {});
-    member.assigned(1).await;
-    member.begin_at(0, start).await;
-    fill(&member, 0, RECORDS - start).await;
+    member.wait_for_assignment(1).await;
+    member.start_fetching_at(0, start).await;
+    wait_until_queued(&member, 0, RECORDS - start).await;
     member
 }
 
-/// Waits until so many records are queued for a writer, undrained.
-async fn fill(member: &Member, writer: usize, records: i64) {
+/// Waits until a writer's queue holds at least `records` items, without removing any.
+async fn wait_until_queued(member: &Member, writer: usize, records: i64) {
     let enough = usize::try_from(records).expect("a count");
     eventually(DEADLINE, || async { (member.queues[writer].waiting() >= enough).then_some(()) }).await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_86_stale_records_are_not_delivered_wherever_the_new_start_is() {
+async fn stale_records_are_not_delivered_after_reassignment() {
     let kafka = Servers::shared().await.kafka();
-    for (old, new) in [(1000, 200), (1000, 1000), (200, 2500)] {
-        let mut member = full_queue(kafka, 1, old).await;
+    for (old_start, new_start) in [(1000, 200), (1000, 1000), (200, 2500)] {
+        let mut member = member_with_full_queue(kafka, 1, old_start).await;
+
         member.unassign([0], false).await;
-        member.begin_at(0, new).await;
-        // The old ones still count against the queue's limit, but come to nobody.
-        let seen = member.read_until(|s| s.is_end(0, RECORDS)).await;
-        assert_eq!(offsets(&seen, 0), Vec::from_iter(new..RECORDS), "from {old} to {new}");
+        member.start_fetching_at(0, new_start).await;
+        // The stale records still count towards the queue's limit, but they are never delivered.
+        let items = member.read_until(|item| item.is_end(0, RECORDS)).await;
+        assert_eq!(offsets(&items, 0), Vec::from_iter(new_start..RECORDS), "from {old_start} to {new_start}");
         assert!(member.stop().await);
     }
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_87_stale_control_records_do_not_move_the_position_of_a_kept_partition() {
+async fn stale_transaction_markers_do_not_move_a_kept_partition() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_87", 2).await;
     for _ in 0..3 {
         kafka.produce_committed(&topic, (0..200).map(|n| Record::to(n % 2).value("v"))).await;
     }
-    // Three times a hundred records and a marker.
-    let (end, group) = (303, unique("group"));
+
+    // Each partition has three transactions, each with 100 records and one marker.
+    let end = 303;
+    let group = unique("group");
+
     let mut first = Member::join(kafka, &topic, &group);
-    first.assigned(2).await;
-    let starts = vec![first.start(0, 0), first.start(1, 0)];
-    first.begin(starts).await;
-    fill(&first, 0, 600).await;
-    // Repositioned with all of it queued, and before any of it is read a rebalance pauses and resumes what is kept.
+    first.wait_for_assignment(2).await;
+    let starts = vec![first.fetch_start(0, 0), first.fetch_start(1, 0)];
+    first.start_fetching(starts).await;
+    wait_until_queued(&first, 0, 600).await;
+
+    // Assign both partitions again while all records are queued. Before any of them is read, a rebalance
+    // pauses and resumes the partition that this member keeps.
     first.unassign([0, 1], false).await;
-    let starts = vec![first.start(0, 0), first.start(1, 0)];
-    first.begin(starts).await;
+    let starts = vec![first.fetch_start(0, 0), first.fetch_start(1, 0)];
+    first.start_fetching(starts).await;
     let mut second = Member::join(kafka, &topic, &group);
-    let revoked = first.revoked().await;
-    let mut early = first.drain();
-    first.answer(revoked.clone(), true).await;
+    let revoked = first.wait_for_revocation().await;
+    let mut items = first.drain();
+    first.send_unassign(revoked.clone(), true).await;
+
     let kept = 1 - revoked[0].partition;
-    if !early.iter().any(|s| s.is_end(kept, end)) {
-        early.extend(first.read_until(|s| s.is_end(kept, end)).await);
+    if !items.iter().any(|item| item.is_end(kept, end)) {
+        items.extend(first.read_until(|item| item.is_end(kept, end)).await);
     }
     let expected: Vec<i64> = (0..end).filter(|offset| offset % 101 != 100).collect();
-    assert_eq!(offsets(&early, kept), expected);
-    second.assigned(1).await;
+    assert_eq!(offsets(&items, kept), expected);
+    second.wait_for_assignment(1).await;
+
     assert!(second.stop().await && first.stop().await);
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_88_and_89_after_a_hand_over_every_assignment_begins_at_its_start() {
+async fn every_reassignment_begins_at_its_start_offset() {
     let kafka = Servers::shared().await.kafka();
-    let mut member = full_queue(kafka, 1, 0).await;
+    let mut member = member_with_full_queue(kafka, 1, 0).await;
     for round in 0..40 {
         let start = (round * 977) % (RECORDS - 500);
+
         member.unassign([0], false).await;
-        // The writer has left its drain and drops what it holds of the partition, then learns the start; only then is it assigned.
+        // A writer stops polling and discards its records of the partition before the partition is assigned
+        // again. Every second round also empties the queue.
         if round % 2 == 0 {
             member.drain();
         }
-        member.begin_at(0, start).await;
-        let seen = member.read_until(|s| !s.is_broken()).await;
-        let read = offsets(&seen, 0);
+        member.start_fetching_at(0, start).await;
+
+        let items = member.read_until(|item| !item.is_broken()).await;
+        let read = offsets(&items, 0);
         assert_eq!(read.first(), Some(&start), "round {round}");
         assert!(read.windows(2).all(|pair| pair[1] == pair[0] + 1), "round {round}");
     }
-    assert!(member.errors().is_empty(), "something came outside of the writers' queues");
+
+    assert!(member.errors().is_empty(), "an error was reported outside the writers' queues");
+
     assert!(member.stop().await);
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_91_a_partition_changes_writers_by_being_assigned_again() {
+async fn reassignment_moves_a_partition_to_another_writer() {
     let kafka = Servers::shared().await.kafka();
-    let mut member = full_queue(kafka, 2, 0).await;
+    let mut member = member_with_full_queue(kafka, 2, 0).await;
+
     member.unassign([0], false).await;
-    let mut start = member.start(0, 50);
+    let mut start = member.fetch_start(0, 50);
     start.writer = 1;
-    member.begin(vec![start]).await;
-    let mut seen = Vec::new();
+    member.start_fetching(vec![start]).await;
+
+    let mut items = Vec::new_start();
     eventually(DEADLINE, || {
         assert!(offsets(&member.drain_writer(0), 0).is_empty(), "the old writer got records");
-        seen.extend(member.drain_writer(1));
-        let done = seen.iter().any(|s| s.is_end(0, RECORDS));
+        items.extend(member.drain_writer(1));
+        let done = items.iter().any(|item| item.is_end(0, RECORDS));
         async move { done.then_some(()) }
     })
     .await;
-    assert_eq!(offsets(&seen, 0), Vec::from_iter(50..RECORDS));
+    assert_eq!(offsets(&items, 0), Vec::from_iter(50..RECORDS));
     assert!(member.drain_writer(0).is_empty());
     assert!(member.handle.last_tick() < Duration::from_secs(5));
+
     assert!(member.stop().await);
 }

@@ -1,4 +1,4 @@
-//! The rebalance events of a consumer group, and the responses that it accepts.
+//! Tests the rebalance events of a consumer group, and the responses that librdkafka accepts.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -14,41 +14,45 @@ use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{ClientConfig, TopicPartitionList};
 
-use crate::member::{Member, Seen, offsets};
+use crate::member::{Member, PolledItem, offsets};
 
-/// Assigns nothing, and answers a revoke with the list as it came; when that is refused, with nothing.
+/// A context that assigns no partitions, and answers a revocation with the unchanged list of revoked
+/// partitions. If librdkafka rejects that list, it answers with an empty one.
 #[derive(Default)]
-struct Literal {
+struct NaiveContext {
     assigned: AtomicBool,
-    answers: Mutex<Vec<Result<(), String>>>,
+    results: Mutex<Vec<Result<(), String>>>,
 }
 
-impl ClientContext for Literal {
+impl ClientContext for NaiveContext {
     fn log(&self, _level: RDKafkaLogLevel, _facility: &str, _message: &str) {}
 }
 
-impl ConsumerContext for Literal {
+impl ConsumerContext for NaiveContext {
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
-        let nothing = TopicPartitionList::new();
+        let empty = TopicPartitionList::new();
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
-            consumer.incremental_assign(&nothing).expect("assigning nothing");
+            consumer.incremental_assign(&empty).expect("assigning nothing");
             self.assigned.fetch_or(list.count() > 0, Ordering::Relaxed);
             return;
         }
-        let answer = consumer.incremental_unassign(list).map_err(|error| error.to_string());
-        if answer.is_err() {
-            consumer.incremental_unassign(&nothing).expect("unassigning nothing");
+        let result = consumer.incremental_unassign(list).map_err(|error| error.to_string());
+        if result.is_err() {
+            consumer.incremental_unassign(&empty).expect("unassigning nothing");
         }
-        self.answers.lock().expect("the lock").push(answer);
+        self.results.lock().expect("the lock").push(result);
     }
 }
 
+/// A revocation lists partitions even if the application never assigned them. librdkafka rejects an unassign
+/// call with that list.
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_71_revoke_list_names_unassigned_partitions_and_is_refused_whole() {
+async fn unassigning_revoked_partitions_that_were_never_assigned_fails() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_71", 2).await;
     let group = unique("group");
+
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", kafka.bootstrap())
@@ -56,9 +60,10 @@ async fn rule_71_revoke_list_names_unassigned_partitions_and_is_refused_whole() 
         .set("partition.assignment.strategy", "cooperative-sticky")
         .set("session.timeout.ms", "2000")
         .set("heartbeat.interval.ms", "500");
-    let first: BaseConsumer<Literal> =
-        config.create_with_context(Literal::default()).expect("making a consumer");
+    let first: BaseConsumer<NaiveContext> =
+        config.create_with_context(NaiveContext::default()).expect("creating a consumer");
     first.subscribe(&[&topic]).expect("subscribing");
+
     let (first, second) = tokio::task::spawn_blocking(move || {
         while !first.context().assigned.load(Ordering::Relaxed) {
             first.poll(Duration::from_millis(20));
@@ -70,122 +75,151 @@ async fn rule_71_revoke_list_names_unassigned_partitions_and_is_refused_whole() 
     .expect("joining");
 
     let done = std::sync::Arc::new(AtomicBool::new(false));
-    let seen = std::sync::Arc::clone(&done);
+    let should_stop = std::sync::Arc::clone(&done);
     let polling = tokio::task::spawn_blocking(move || {
-        while !seen.load(Ordering::Relaxed) {
+        while !should_stop.load(Ordering::Relaxed) {
             first.poll(Duration::from_millis(20));
         }
-        std::mem::take(&mut *first.context().answers.lock().expect("the lock"))
+        std::mem::take(&mut *first.context().results.lock().expect("the lock"))
     });
+
     let mut second = second;
-    // The empty answer repaired it: the group goes on.
-    second.assigned(1).await;
+
+    // The empty list completes the revocation, so the rebalance continues.
+    second.wait_for_assignment(1).await;
     done.store(true, Ordering::Relaxed);
-    let answers = polling.await.expect("polling");
-    assert_eq!(answers.len(), 1, "{answers:?}");
-    assert!(answers[0].as_ref().is_err_and(|error| error.contains("INVALID_ARG")), "{answers:?}");
+    let results = polling.await.expect("polling");
+    assert_eq!(results.len(), 1, "{results:?}");
+    assert!(results[0].as_ref().is_err_and(|error| error.contains("INVALID_ARG")), "{results:?}");
+
     assert!(second.stop().await);
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_72_and_74_growth_is_one_assignment_under_which_nothing_stalls() {
+async fn added_partitions_arrive_in_one_assignment_without_a_stall() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_72", 2).await;
-    let mut member = Member::join_with(kafka.bootstrap(), &topic, &unique("group"), 1, |s| {
-        s.properties.insert("topic.metadata.refresh.interval.ms".into(), "500".into());
+    let mut member = Member::join_with(kafka.bootstrap(), &topic, &unique("group"), 1, |settings| {
+        settings.properties.insert("topic.metadata.refresh.interval.ms".into(), "500".into());
     });
-    member.assigned(2).await;
-    let starts = vec![member.start(0, 0), member.start(1, 0)];
-    member.begin(starts).await;
-    member.read_until(|s| s.is_end(0, 0)).await;
+    member.wait_for_assignment(2).await;
+    let starts = vec![member.fetch_start(0, 0), member.fetch_start(1, 0)];
+    member.start_fetching(starts).await;
+    member.read_until(|item| item.is_end(0, 0)).await;
+
     kafka.grow(&topic, 4).await;
     kafka.produce(&topic, (0..20).map(|n| Record::to(2 + n % 2).value("early"))).await;
 
-    // One record after the other in partition 0, each waited for, until the new partitions came and some more.
-    let (mut slowest, mut grown, mut offset) = (Duration::ZERO, None, 0);
-    while grown.is_none_or(|at| offset < at + 20) {
+    // Produce and read one record at a time in partition 0, and measure each delay. Continue for 20 records
+    // after the new partitions are assigned.
+    let mut slowest = Duration::ZERO;
+    let mut assigned_at = None;
+    let mut offset = 0;
+    while assigned_at.is_none_or(|at| offset < at + 20) {
         kafka.produce(&topic, [Record::to(0).value("v")]).await;
-        let begin = Instant::now();
+
+        let started_at = Instant::now();
         member
-            .read_until(|s| matches!(s, Seen::Record { partition: 0, offset: o, .. } if *o == offset))
+            .read_until(
+                |item| matches!(item, PolledItem::Record { partition: 0, offset: o, .. } if *o == offset),
+            )
             .await;
-        slowest = slowest.max(begin.elapsed());
+        slowest = slowest.max(started_at.elapsed());
         offset += 1;
-        assert!(offset < 5000, "the new partitions never came");
-        if grown.is_none()
-            && let Some(event) = member.ready()
+        assert!(offset < 5000, "the new partitions were never assigned");
+
+        if assigned_at.is_none()
+            && let Some(event) = member.try_next_event()
         {
             match event {
                 ConsumerEvent::Assigned { places, .. } => {
-                    assert_eq!(BTreeSet::from_iter(places), BTreeSet::from_iter(member.places([2, 3])));
-                    grown = Some(offset);
+                    assert_eq!(
+                        BTreeSet::from_iter(places),
+                        BTreeSet::from_iter(member.topic_partitions([2, 3]))
+                    );
+                    assigned_at = Some(offset);
                 }
                 ConsumerEvent::Error { .. } => {}
                 other => panic!("{other:?}"),
             }
         }
     }
-    // Resumed without a request to wake the broker's thread, it stands still for up to a second.
-    assert!(slowest < Duration::from_millis(700), "stood still for {slowest:?}");
+
+    // If a partition is resumed without a request that wakes librdkafka's broker thread, it stalls for up to
+    // a second.
+    assert!(slowest < Duration::from_millis(700), "stalled for {slowest:?}");
+
     assert!(member.stop().await);
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_72_partitions_started_long_after_their_assignment_miss_nothing() {
+async fn partitions_started_long_after_assignment_miss_no_records() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_72_late", 2).await;
     let group = unique("group");
     let mut first = Member::join(kafka, &topic, &group);
-    first.assigned(2).await;
+    first.wait_for_assignment(2).await;
     kafka.produce(&topic, (0..20).map(|n| Record::to(n % 2).value("v"))).await;
-    // Nobody waits for the first: the second gets its share while nothing was started at all.
+
+    // The first member has not started any partition, but that does not delay the second member's assignment.
     let mut second = Member::join(kafka, &topic, &group);
-    let revoked = first.revoked().await;
-    first.answer(revoked.clone(), true).await;
-    second.assigned(1).await;
+    let revoked = first.wait_for_revocation().await;
+    first.send_unassign(revoked.clone(), true).await;
+    second.wait_for_assignment(1).await;
+
     let kept = 1 - revoked[0].partition;
-    first.begin_at(kept, 0).await;
-    second.begin_at(revoked[0].partition, 0).await;
+    first.start_fetching_at(kept, 0).await;
+    second.start_fetching_at(revoked[0].partition, 0).await;
     for (member, partition) in [(&mut first, kept), (&mut second, revoked[0].partition)] {
-        let seen = member.read_until(|s| s.is_end(partition, 10)).await;
-        assert_eq!(offsets(&seen, partition), Vec::from_iter(0..10));
+        let items = member.read_until(|item| item.is_end(partition, 10)).await;
+        assert_eq!(offsets(&items, partition), Vec::from_iter(0..10));
     }
+
     assert!(second.stop().await && first.stop().await);
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn rule_70_a_kept_partition_flows_on_as_soon_as_a_late_revoke_is_answered() {
+async fn kept_partition_resumes_as_soon_as_revocation_is_answered() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_70", 2).await;
     let group = unique("group");
     let mut first = Member::join(kafka, &topic, &group);
-    first.assigned(2).await;
-    let starts = vec![first.start(0, 0), first.start(1, 0)];
-    first.begin(starts).await;
-    first.read_until(|s| s.is_end(0, 0)).await;
+    first.wait_for_assignment(2).await;
+    let starts = vec![first.fetch_start(0, 0), first.fetch_start(1, 0)];
+    first.start_fetching(starts).await;
+    first.read_until(|item| item.is_end(0, 0)).await;
+
     let mut slowest = Duration::ZERO;
     for _ in 0..4 {
         let mut second = Member::join(kafka, &topic, &group);
-        let revoked = first.revoked().await;
-        let (gone, kept) = (revoked[0].partition, 1 - revoked[0].partition);
-        // Longer than a fetch is held open: none is in flight, and the broker's thread sleeps.
+        let revoked = first.wait_for_revocation().await;
+        let moved = revoked[0].partition;
+        let kept = 1 - moved;
+
+        // Wait longer than the broker holds a fetch request open. No request is then in flight, and
+        // librdkafka's broker thread is asleep.
         tokio::time::sleep(Duration::from_millis(900)).await;
         let offset = kafka.produce(&topic, [Record::to(kept).value("v")]).await[0];
-        assert!(offsets(&first.drain(), kept).is_empty(), "a kept partition does not stand still");
-        let begin = Instant::now();
-        first.answer(revoked, true).await;
-        first.read_until(|s| matches!(s, Seen::Record { partition, offset: o, .. } if (*partition, *o) == (kept, offset))).await;
-        slowest = slowest.max(begin.elapsed());
-        second.assigned(1).await;
+        assert!(offsets(&first.drain(), kept).is_empty(), "the kept partition was not paused");
+
+        let started_at = Instant::now();
+        first.send_unassign(revoked, true).await;
+        first.read_until(|item| matches!(item, PolledItem::Record { partition, offset: o, .. } if (*partition, *o) == (kept, offset))).await;
+        slowest = slowest.max(started_at.elapsed());
+
+        second.wait_for_assignment(1).await;
         assert!(second.stop().await);
-        first.assigned(1).await;
-        let end = kafka.high_watermark(&topic, gone).await;
-        first.begin_at(gone, end).await;
+        first.wait_for_assignment(1).await;
+        let end = kafka.high_watermark(&topic, moved).await;
+        first.start_fetching_at(moved, end).await;
     }
-    // Without a request that wakes the broker's thread it takes up to a second, half of one in the mean.
-    assert!(slowest < Duration::from_millis(250), "stood still for {slowest:?} after the answer");
+
+    // Without a request that wakes the broker thread, the delay is up to a second, and half a second on
+    // average.
+    assert!(slowest < Duration::from_millis(250), "stalled for {slowest:?} after the answer");
+
     assert!(first.stop().await);
 }

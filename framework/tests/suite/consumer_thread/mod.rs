@@ -1,4 +1,4 @@
-//! The events that the consumer thread sends, its responses to commands, and what it does on its own.
+//! Tests the events that the consumer thread sends, its responses to commands, and what it does on its own.
 
 mod group;
 mod lost;

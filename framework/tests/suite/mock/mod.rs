@@ -10,9 +10,9 @@ use oncesink::internal::kafka::{Monitor, PartitionBounds, TopicState};
 use oncesink::kafka::MockCluster;
 use oncesink_test_support::{eventually, unique};
 
-use crate::member::{DEADLINE, Member, Seen, offsets};
+use crate::member::{DEADLINE, Member, PolledItem, offsets};
 
-/// A cluster with one topic, with this many records in each of its partitions.
+/// Starts a cluster with one topic, and produces `records` records to each of its partitions.
 fn cluster(topic: &str, partitions: i32, records: usize) -> MockCluster {
     let cluster = MockCluster::start().expect("a cluster");
     cluster.create_topic(topic, partitions).expect("a topic");
@@ -28,66 +28,72 @@ fn monitor(cluster: &MockCluster) -> Monitor {
     Monitor::new(&BTreeMap::from([brokers])).expect("a client")
 }
 
-async fn states(monitor: &Monitor, names: &[&str]) -> Vec<TopicState> {
+async fn topic_states(monitor: &Monitor, names: &[&str]) -> Vec<TopicState> {
     let names: Vec<Arc<str>> = names.iter().map(|&name| name.into()).collect();
-    monitor.topics(&names).await.expect("an answer").into_iter().map(|facts| facts.state).collect()
+    monitor.topics(&names).await.expect("a response").into_iter().map(|facts| facts.state).collect()
 }
 
 #[tokio::test]
-async fn the_monitor_is_told_cluster_topics_and_ends() {
+async fn monitor_returns_cluster_id_topics_and_partition_bounds() {
     let cluster = cluster("t", 2, 10);
     let monitor = monitor(&cluster);
-    let facts = monitor.cluster().await.expect("an answer");
+    let facts = monitor.cluster().await.expect("a response");
     assert!(facts.id.starts_with("mockCluster"), "{facts:?}");
 
-    let states = states(&monitor, &["t", "missing"]).await;
+    let states = topic_states(&monitor, &["t", "missing"]).await;
     assert!(matches!(&states[0], TopicState::Exists { id: Some(_), partitions: 2 }), "{states:?}");
     assert_eq!(states[1], TopicState::Unknown);
 
     let ends = monitor.ends(&[TopicPartition::new("t", 0), TopicPartition::new("t", 7)]).await;
-    let [there, nowhere] = ends.expect("an answer").try_into().expect("two answers");
+    let [existing, missing] = ends.expect("a response").try_into().expect("two results");
     assert_eq!(
-        there,
+        existing,
         Ok(PartitionBounds { log_start: 0, high_watermark: 10, last_stable: 10, leader_epoch: None })
     );
-    assert!(nowhere.is_err(), "{nowhere:?}");
+    assert!(missing.is_err(), "{missing:?}");
 }
 
 #[tokio::test]
-async fn brokers_without_topic_ids_tell_that_there_are_none_and_silence_is_an_error() {
+async fn missing_topic_id_is_distinguished_from_unreachable_broker() {
     let cluster = cluster("t", 1, 1);
     let monitor = monitor(&cluster);
-    let before = states(&monitor, &["t"]).await;
+    let before = topic_states(&monitor, &["t"]).await;
     assert!(matches!(&before[0], TopicState::Exists { id: Some(_), .. }), "{before:?}");
 
     cluster.without_topic_ids().expect("an older cluster");
-    // Connections of before are broken, which is an error and never "no id".
-    let old = eventually(DEADLINE, || async {
+
+    // The existing connections are closed. A request may therefore fail, but a failure must never be reported
+    // as a topic without an ID.
+    let without_ids = eventually(DEADLINE, || async {
         let facts = monitor.topics(&["t".into(), "missing".into()]).await.ok()?;
         Some(facts.into_iter().map(|facts| facts.state).collect::<Vec<_>>())
     })
     .await;
-    assert_eq!(old, [TopicState::Exists { id: None, partitions: 1 }, TopicState::Unknown]);
+    assert_eq!(without_ids, [TopicState::Exists { id: None, partitions: 1 }, TopicState::Unknown]);
 
     drop(cluster);
     let names = ["t".into()];
-    monitor.topics(&names).await.expect_err("nobody is there to say that there is no id");
+    monitor.topics(&names).await.expect_err("an unreachable cluster must cause an error");
 }
 
 #[tokio::test]
-async fn a_group_is_joined_at_once_and_read_to_its_end() {
+async fn consumer_joins_without_delay_and_reads_to_the_end() {
     let cluster = cluster("t", 2, 100);
-    // By default every group waits three seconds; a busy machine holds up only some.
+
+    // By default, the first join of every group takes three seconds. A busy machine delays only some joins,
+    // so one fast join shows that the delay is turned off.
     let mut member = eventually(DEADLINE, || async {
-        let began = std::time::Instant::now();
+        let started_at = std::time::Instant::now();
         let mut member = Member::join_with(cluster.brokers(), "t", &unique("group"), 1, |_| {});
-        member.assigned(2).await;
-        (began.elapsed() < Duration::from_millis(2_500)).then_some(member)
+        member.wait_for_assignment(2).await;
+        (started_at.elapsed() < Duration::from_millis(2_500)).then_some(member)
     })
     .await;
-    member.begin_at(0, 50).await;
-    let seen = member.read_until(|seen| seen.is_end(0, 100)).await;
-    assert_eq!(offsets(&seen, 0), Vec::from_iter(50..100));
-    assert!(!seen.iter().any(Seen::is_broken), "{seen:?}");
+
+    member.start_fetching_at(0, 50).await;
+    let items = member.read_until(|items| items.is_end(0, 100)).await;
+    assert_eq!(offsets(&items, 0), Vec::from_iter(50..100));
+    assert!(!items.iter().any(PolledItem::is_broken), "{items:?}");
+
     assert!(member.stop().await);
 }

@@ -1,4 +1,4 @@
-//! Which operations wait while another connection holds the write lock, and how the holder is reported.
+//! Tests which operations wait while another connection holds the write lock, and how the holder is reported.
 
 use std::time::{Duration, Instant};
 
@@ -10,18 +10,19 @@ use uuid::Uuid;
 use super::{StoreFixture, claimed, names, starts, step, wanted};
 
 #[tokio::test]
-async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answer() {
+async fn write_lock_blocks_claims_and_writes_but_not_reads() {
     let fixture = StoreFixture::registered("busy_held", 2).await;
     let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
     let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN IMMEDIATE").await.unwrap();
 
-    let began = Instant::now();
+    let started_at = Instant::now();
     let all = [wanted("t", 0), wanted("t", 1)];
     assert_eq!(store.claim(&fixture.identity("a"), &all).await.unwrap(), [Claim::Busy, Claim::Busy]);
-    let alone = store.claim_waiting(&fixture.identity("a"), &all[1], true).await.unwrap();
-    assert_eq!(alone, Claim::Busy);
+    let single_claim = store.claim_waiting(&fixture.identity("a"), &all[1], true).await.unwrap();
+    assert_eq!(single_claim, Claim::Busy);
+
     let event = EventRow {
         place: all[0].place.clone(),
         kind: "rewound",
@@ -48,8 +49,9 @@ async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answe
         );
         assert!(failure.message.contains("held by this process itself"), "{failure}");
     }
-    assert!(began.elapsed() < Duration::from_secs(30), "each waits for about a second");
-    // Looks read the last commit beside the holder.
+    assert!(started_at.elapsed() < Duration::from_secs(30), "each call should wait for about a second");
+
+    // Reads are not blocked by the lock. They see the last committed state.
     assert_eq!(store.rows(&[all[0].place.clone()]).await.unwrap()[0].fence, fence);
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
     assert_eq!(store.status(None).await.unwrap().len(), 2);
@@ -61,34 +63,41 @@ async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answe
 }
 
 #[tokio::test]
-async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() {
+async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     let fixture = StoreFixture::registered("busy_waits", 1).await;
-    let (first, second) = (fixture.store(), fixture.patient_store());
+    let first = fixture.store();
+    let second = fixture.patient_store();
     let owner = fixture.claim(&first, 0).await;
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     first.advance(&mut tx, &[step(0, owner.fence, 10, 15)]).await.unwrap();
     first.guard(&mut tx).await.unwrap();
-    let (identity, want) = (fixture.identity("b"), [wanted("t", 0)]);
-    let claiming = second.claim(&identity, &want);
+
+    let identity = fixture.identity("b");
+    let request = [wanted("t", 0)];
+    let claiming = second.claim(&identity, &request);
     let committing = async {
-        // The claim waits in this process's queue meanwhile; the lock itself shows only where the holder is outside of it, as above.
+        // During this delay, the claim waits in this process's queue for the write lock. The previous test
+        // covers a holder that bypasses the queue.
         tokio::time::sleep(Duration::from_millis(300)).await;
         first.commit(tx).await.map_err(|_| "commit").unwrap()
     };
     let (claims, _session) = tokio::join!(claiming, committing);
+
     let claim = claimed(&claims.unwrap()[0]);
     assert_eq!((claim.offset, claim.fence.epoch), (15, 2));
 }
 
 #[tokio::test]
-async fn many_writers_of_one_process_all_get_their_turn() {
+async fn concurrent_writers_in_one_process_all_commit() {
     let fixture = StoreFixture::registered("busy_turns", 8).await;
     fixture.schema.execute("CREATE TABLE copies (n bigint)").await;
+
     let writers = (0..8).map(|partition| {
         let store = fixture.patient_store();
-        let (identity, want) = (fixture.identity("w"), wanted("t", partition));
+        let identity = fixture.identity("w");
+        let request = wanted("t", partition);
         tokio::spawn(async move {
-            let claims = store.claim(&identity, &[want]).await.unwrap();
+            let claims = store.claim(&identity, &[request]).await.unwrap();
             let fence = claimed(&claims[0]).fence;
             let mut session = store.connect().await.unwrap();
             for offset in 10..20 {
@@ -104,6 +113,7 @@ async fn many_writers_of_one_process_all_get_their_turn() {
     for writer in futures_util::future::join_all(writers).await {
         writer.unwrap();
     }
+
     assert_eq!(fixture.schema.count("copies").await, 80);
     let offsets: Vec<i64> = fixture.schema.column("SELECT DISTINCT last_offset FROM kafka_offsets").await;
     assert_eq!(offsets, [20]);

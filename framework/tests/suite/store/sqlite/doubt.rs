@@ -1,5 +1,5 @@
-//! A connection can continue after its COMMIT was cancelled. Settling waits for it and determines the
-//! outcome.
+//! Tests cancelled calls and commits in doubt. A connection can continue after its COMMIT was cancelled, so
+//! settling must wait for it before it determines the outcome.
 
 use std::time::Duration;
 
@@ -13,10 +13,11 @@ use uuid::Uuid;
 
 use super::{StoreFixture, claimed, step, wanted};
 
-/// How long a test waits for what takes at most a few seconds.
+/// The time limit for waits that normally take at most a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-async fn begun(store: &Sqlite, fence: Fence, from: i64) -> Tx {
+/// Returns a transaction that is ready to commit. It has inserted two rows and advanced the offset by two.
+async fn begin_with_two_rows(store: &Sqlite, fence: Fence, from: i64) -> Tx {
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step(0, fence, from, from + 2)]).await.unwrap(), [true]);
     let insert = format!("INSERT INTO rows VALUES ({from}), ({from} + 1)");
@@ -26,34 +27,39 @@ async fn begun(store: &Sqlite, fence: Fence, from: i64) -> Tx {
 }
 
 #[tokio::test]
-async fn c025_a_cancelled_commit_is_settled_by_what_the_file_has() {
+async fn cancelled_commit_is_settled_from_the_stored_offset() {
     let fixture = StoreFixture::with_rows("doubt_cancelled", 1).await;
     let store = fixture.store();
     let mut fence = fixture.claim(&store, 0).await.fence;
     let mut from = 10;
-    // What became of transactions whose COMMIT was given up before its answer was taken.
-    let (mut applied, mut not) = (0, 0);
+
+    // Count the outcomes of the cancelled commits. The test runs until it has seen each outcome ten times.
+    let mut committed = 0;
+    let mut rolled_back = 0;
     let mut round: u32 = 0;
-    while applied < 10 || not < 10 {
-        assert!(round < 2000, "{applied} applied, {not} not, in {round} rounds");
-        let tx = begun(&store, fence, from).await;
+
+    while committed < 10 || rolled_back < 10 {
+        assert!(round < 2000, "{committed} committed, {rolled_back} rolled back, in {round} rounds");
+        let tx = begin_with_two_rows(&store, fence, from).await;
         let mut commit = Box::pin(store.commit(tx));
-        let mut answered = false;
-        // Given up after so many steps: before COMMIT was sent, while it runs, or after it.
+        let mut completed = false;
+
+        // The number of polls varies, so that the call is cancelled before, during or after the COMMIT.
         for _ in 0..round % 16 {
-            answered = answered || commit.as_mut().now_or_never().is_some();
+            completed = completed || commit.as_mut().now_or_never().is_some();
             std::thread::sleep(Duration::from_micros(30));
         }
         drop(commit);
+
         let steps = [step(0, fence, from, from + 2)];
         let token = Uuid::new_v4();
-        let verdicts = eventually(DEADLINE, || async { store.settle(&steps, token).await.ok() }).await;
-        let Settled::Mine { offset, fence: next } = verdicts[0] else { panic!("fenced: {verdicts:?}") };
+        let outcomes = eventually(DEADLINE, || async { store.settle(&steps, token).await.ok() }).await;
+        let Settled::Mine { offset, fence: next } = outcomes[0] else { panic!("fenced: {outcomes:?}") };
         assert_eq!(fixture.schema.count("rows").await, offset - 10, "round {round}");
-        match (answered, offset == from) {
-            (true, lost) => assert!(!lost, "answered, and not applied"),
-            (false, true) => not += 1,
-            (false, false) => applied += 1,
+        match (completed, offset == from) {
+            (true, is_rolled_back) => assert!(!is_rolled_back, "COMMIT returned, but had no effect"),
+            (false, true) => rolled_back += 1,
+            (false, false) => committed += 1,
         }
         (fence, from) = (next, offset);
         round += 1;
@@ -61,14 +67,15 @@ async fn c025_a_cancelled_commit_is_settled_by_what_the_file_has() {
 }
 
 #[tokio::test]
-async fn a_settle_waits_out_the_old_connection_and_judges_what_it_did() {
+async fn settle_waits_for_old_transaction_and_sees_its_commit() {
     let fixture = StoreFixture::with_rows("doubt_waits", 1).await;
     let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
-    let tx = begun(&store, fence, 10).await;
+    let tx = begin_with_two_rows(&store, fence, 10).await;
     let token = Uuid::new_v4();
-    // While the old transaction is open there is no verdict, and nothing was raised.
+
+    // While the old transaction is open, settling fails and does not change the fence.
     let failure = store.settle(&steps, token).await.unwrap_err();
     assert_eq!(
         (failure.class, failure.sql_state.as_deref()),
@@ -76,24 +83,28 @@ async fn a_settle_waits_out_the_old_connection_and_judges_what_it_did() {
         "{failure}"
     );
     assert_eq!(store.locked(&steps).await.unwrap(), [steps[0].place.clone()]);
+
     let settling = eventually(DEADLINE, || async { store.settle(&steps, token).await.ok() });
     let committing = async { store.commit(tx).await.map_err(|_| "commit").unwrap() };
-    let (verdicts, session) = tokio::join!(settling, committing);
-    assert!(matches!(verdicts[0], Settled::Mine { offset: 12, .. }), "{verdicts:?}");
+    let (outcomes, session) = tokio::join!(settling, committing);
+    assert!(matches!(outcomes[0], Settled::Mine { offset: 12, .. }), "{outcomes:?}");
     assert_eq!(store.locked(&steps).await.unwrap(), []);
     drop(session);
 }
 
 #[tokio::test]
-async fn a_statement_whose_caller_has_gone_is_ended_and_frees_the_file() {
+async fn abandoned_statement_is_interrupted_and_releases_the_lock() {
     let fixture = StoreFixture::with_rows("doubt_gone", 1).await;
     let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
-    let mut tx = begun(&store, fence, 10).await;
-    let forever = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
-    let statement = tokio::time::timeout(Duration::from_millis(100), tx.sql().execute(forever)).await;
+    let mut tx = begin_with_two_rows(&store, fence, 10).await;
+
+    let endless_query =
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
+    let statement = tokio::time::timeout(Duration::from_millis(100), tx.sql().execute(endless_query)).await;
     assert!(statement.is_err());
     drop(tx);
+
     let claim = eventually(DEADLINE, || async {
         let claim = store.claim_waiting(&fixture.identity("next"), &wanted("t", 0), false).await.unwrap();
         (claim != Claim::Busy).then_some(claim)
@@ -102,7 +113,7 @@ async fn a_statement_whose_caller_has_gone_is_ended_and_frees_the_file() {
     assert_eq!(claimed(&claim).offset, 10);
     assert_eq!(fixture.schema.count("rows").await, 0);
 
-    // The same by the session's identity.
+    // `end_session` also interrupts a running statement.
     let session = store.connect().await.unwrap();
     let id = Sqlite::session_id(&session);
     let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
@@ -111,22 +122,24 @@ async fn a_statement_whose_caller_has_gone_is_ended_and_frees_the_file() {
         tokio::time::sleep(Duration::from_millis(50)).await;
         store.end_session(id.clone()).await.unwrap()
     };
-    let (answer, ended) = tokio::join!(tx.sql().execute(forever), ending);
-    let failure = Failure::from(answer.unwrap_err());
+    let (result, ended) = tokio::join!(tx.sql().execute(endless_query), ending);
+    let failure = Failure::from(result.unwrap_err());
     assert_eq!(
         (failure.class, failure.sql_state.as_deref(), ended),
         (Class::Timeout, Some("SQLITE_INTERRUPT"), true)
     );
     drop(tx);
+
     let gone =
         eventually(DEADLINE, || async { (!store.end_session(id.clone()).await.unwrap()).then_some(true) });
-    assert!(gone.await, "a session that is gone is no error");
+    assert!(gone.await, "ending a closed session must not be an error");
 }
 
 #[tokio::test]
-async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
+async fn cancelled_begin_never_leaves_an_open_transaction() {
     let fixture = StoreFixture::registered("doubt_begin", 1).await;
     let store = fixture.store();
+
     let mut cancelled = 0;
     for round in 0..60 {
         let mut begin = Box::pin(store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign));
@@ -140,27 +153,31 @@ async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
         cancelled += i32::from(!begun);
     }
     assert!(cancelled > 5, "only {cancelled} were cancelled");
-    let free = eventually(DEADLINE, || async {
+
+    let claim = eventually(DEADLINE, || async {
         let claims = store.claim(&fixture.identity("a"), &[wanted("t", 0)]).await.unwrap();
         (claims[0] != Claim::Busy).then(|| claimed(&claims[0]))
     });
-    assert_eq!(free.await.offset, 10);
+    assert_eq!(claim.await.offset, 10);
 }
 
 #[tokio::test]
-async fn a_full_disk_is_waited_for_and_nothing_of_the_batch_stays() {
+async fn full_disk_is_transient_and_batch_is_rolled_back() {
     let fixture = StoreFixture::with_rows("doubt_full", 1).await;
     fixture.schema.execute("CREATE TABLE blobs (b blob)").await;
     let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
-    let mut tx = begun(&store, fence, 10).await;
+    let mut tx = begin_with_two_rows(&store, fence, 10).await;
+
     let pages: i64 = sqlx::query_scalar("PRAGMA page_count").fetch_one(tx.sql()).await.unwrap();
     tx.sql().execute(&*format!("PRAGMA max_page_count = {}", pages + 10)).await.unwrap();
     let failure =
         Failure::from(tx.sql().execute("INSERT INTO blobs VALUES (zeroblob(1000000))").await.unwrap_err());
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::Transient, Some("SQLITE_FULL")));
     assert!(failure.message.contains("Make room on the disk"), "{failure}");
-    // Whatever SQLite made of it, the rest of the batch cannot be committed alone.
+
+    // The connector ignores the error and writes another row. That row must not be committed alone, even if
+    // SQLite has already rolled the transaction back.
     let _ = tx.sql().execute("INSERT INTO rows VALUES (99)").await;
     drop(store.rollback(tx).await);
     assert_eq!((fixture.offset(0).await, fixture.schema.count("rows").await), (10, 0));

@@ -1,4 +1,4 @@
-//! Database errors are classified and name their location, but never contain a value.
+//! Tests that database errors are classified and name their location, but never contain a value.
 
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason};
@@ -6,6 +6,7 @@ use sqlx::Executor;
 
 use super::{StoreFixture, step};
 
+/// The number 5550123 stands for the content of a record, which must not appear in any error.
 const TABLES: &str = "
     CREATE TABLE parents (id integer PRIMARY KEY);
     CREATE TABLE items (id integer PRIMARY KEY, amount numeric, name text NOT NULL, code text UNIQUE, parent integer REFERENCES parents,
@@ -15,7 +16,8 @@ const TABLES: &str = "
     CREATE TRIGGER refuse BEFORE INSERT ON guarded BEGIN SELECT RAISE(ABORT, 'row 5550123 is not welcome'); END;
     INSERT INTO items VALUES (5550123, 1, 'a', 'x5550123', NULL)";
 
-async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
+/// Runs a statement that must fail, and returns its failure. Asserts that the session survives.
+async fn failure_of(fixture: &StoreFixture, sql: &str) -> Failure {
     let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
@@ -25,7 +27,7 @@ async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
 }
 
 #[tokio::test]
-async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
+async fn data_errors_name_the_column_but_not_the_value() {
     let fixture = StoreFixture::with_rows("errors_data", 1).await;
     fixture.schema.execute(TABLES).await;
     let insert = "INSERT INTO items (id, amount, name, code, parent) VALUES";
@@ -74,8 +76,9 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
             "raised by a trigger",
         ),
     ];
-    for (sql, state, reason, column, says) in cases {
-        let failure = failure(&fixture, &sql).await;
+
+    for (sql, state, reason, column, expected) in cases {
+        let failure = failure_of(&fixture, &sql).await;
         let state = format!("SQLITE_CONSTRAINT_{state}");
         assert_eq!(
             (failure.class, failure.sql_state.as_deref()),
@@ -84,11 +87,12 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         );
         let data = failure.data.as_ref().unwrap();
         assert_eq!((data.reason, data.column.as_deref()), (reason, column), "{sql}");
-        assert!(failure.message.contains(says), "{sql}: {failure}");
-        assert!(!format!("{failure:?}").contains("55501"), "the value is told: {failure:?}");
+        assert!(failure.message.contains(expected), "{sql}: {failure}");
+        assert!(!format!("{failure:?}").contains("55501"), "the error contains the value: {failure:?}");
         assert!(failure.to_string().ends_with(&format!("({state})")), "{failure}");
     }
-    let mismatch = failure(&fixture, "INSERT INTO parents VALUES ('x5550123')").await;
+
+    let mismatch = failure_of(&fixture, "INSERT INTO parents VALUES ('x5550123')").await;
     assert_eq!(
         (mismatch.class, mismatch.data.as_ref().map(|data| data.reason)),
         (Class::BadRecord, Some(Reason::WrongType))
@@ -97,7 +101,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
 }
 
 #[tokio::test]
-async fn what_is_not_data_has_its_own_class() {
+async fn schema_and_syntax_errors_are_classified_as_stale_catalog() {
     let fixture = StoreFixture::with_rows("errors_other", 1).await;
     for sql in [
         "INSERT INTO absent VALUES (1)",
@@ -106,43 +110,49 @@ async fn what_is_not_data_has_its_own_class() {
         "SELEC 1",
         "INSERT INTO rows VALUES (1) ON CONFLICT (absent) DO NOTHING",
     ] {
-        let failure = failure(&fixture, sql).await;
+        let failure = failure_of(&fixture, sql).await;
         assert_eq!((failure.class, failure.data.is_none()), (Class::StaleCatalog, true), "{sql}: {failure}");
     }
-    let quoted = failure(&fixture, "SELECT json('x5550123')").await;
-    assert_eq!(quoted.class, Class::BadRecord, "{quoted}");
-    assert!(!format!("{quoted:?}").contains("5550123"), "{quoted:?}");
+
+    // An error of a function is caused by the record, and its message must not quote the argument.
+    let malformed = failure_of(&fixture, "SELECT json('x5550123')").await;
+    assert_eq!(malformed.class, Class::BadRecord, "{malformed}");
+    assert!(!format!("{malformed:?}").contains("5550123"), "{malformed:?}");
 }
 
 #[tokio::test]
-async fn a_file_that_cannot_be_written_any_more_is_left() {
+async fn read_only_connection_is_abandoned_and_new_one_works() {
     let fixture = StoreFixture::with_rows("errors_read_only", 1).await;
     let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     tx.sql().execute("PRAGMA query_only = ON").await.unwrap();
+
     let failure = Failure::from(tx.sql().execute("INSERT INTO rows VALUES (1)").await.unwrap_err());
     assert_eq!(
         (failure.class, failure.sql_state.as_deref(), failure.session_alive),
         (Class::WrongServer, Some("SQLITE_READONLY"), false)
     );
+
     drop(tx);
     let tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
-    assert!(store.rollback(tx).await.is_some(), "a new connection writes again");
+    assert!(store.rollback(tx).await.is_some(), "a new connection must be writable");
 }
 
 #[tokio::test]
-async fn a_table_altered_under_us_is_a_stale_catalog_once_and_then_fits() {
+async fn prepared_statement_survives_new_index_but_not_dropped_table() {
     let fixture = StoreFixture::with_rows("errors_altered", 1).await;
     let store = fixture.store();
     let mut session = store.connect().await.unwrap();
+
     for round in 0..2 {
         let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
         sqlx::query("INSERT INTO rows VALUES (?)").bind(round).execute(tx.sql()).await.unwrap();
         store.guard(&mut tx).await.unwrap();
         session = store.commit(tx).await.map_err(|_| "commit").unwrap();
-        // SQLite prepares the statement again by itself where it still fits.
+        // SQLite prepares the statement again automatically, as long as it is valid for the new schema.
         fixture.schema.execute(&format!("CREATE INDEX more_{round} ON rows (n)")).await;
     }
+
     fixture.schema.execute("DROP TABLE rows").await;
     let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
     let error = sqlx::query("INSERT INTO rows VALUES (?)").bind(9).execute(tx.sql()).await.unwrap_err();
@@ -150,7 +160,7 @@ async fn a_table_altered_under_us_is_a_stale_catalog_once_and_then_fits() {
 }
 
 #[tokio::test]
-async fn a_trigger_on_the_offsets_is_no_records_fault() {
+async fn trigger_error_on_offsets_table_fails_the_advance() {
     let fixture = StoreFixture::registered("errors_offsets", 1).await;
     let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
@@ -159,8 +169,11 @@ async fn a_trigger_on_the_offsets_is_no_records_fault() {
         .execute("CREATE TRIGGER stop BEFORE UPDATE OF last_offset ON kafka_offsets BEGIN SELECT RAISE(ABORT, 'no'); END")
         .await;
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
+
     let failure = store.advance(&mut tx, &[step(0, fence, 10, 11)]).await.unwrap_err();
-    // The framework makes a sick object of it, since no record is at hand yet.
+
+    // No record has been written yet, so the framework attributes this failure to a database object and not
+    // to a record.
     assert_eq!(failure.sql_state.as_deref(), Some("SQLITE_CONSTRAINT_TRIGGER"), "{failure}");
     assert!(store.rollback(tx).await.is_some());
 }

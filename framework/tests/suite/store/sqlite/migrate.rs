@@ -1,4 +1,4 @@
-//! Concurrent migrations create the file and the internal tables once, and never overwrite other tables.
+//! Tests that migrations create the file and the internal tables once, and never overwrite other tables.
 
 use oncesink::Class;
 use oncesink::internal::sqlite::unfit;
@@ -9,35 +9,42 @@ use sqlx::Executor;
 
 use super::{StoreFixture, starts, wanted};
 
-const RECIPE: &str = "
+/// The offsets table of a hand-written consumer, which `migrate --adopt` can take over.
+const HAND_WRITTEN_OFFSETS: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
     INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
 
 #[tokio::test]
-async fn the_file_is_made_once_and_again_does_nothing() {
+async fn migration_creates_the_file_and_is_idempotent() {
     let fixture = StoreFixture::empty("migrate_again");
     let store = fixture.store();
     for failure in [store.preflight().await.unwrap_err(), store.connect().await.err().expect("no file")] {
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("there is no such file. Run: oncesink migrate"), "{failure}");
     }
-    assert!(!fixture.schema.path().exists(), "only migrate makes the file");
+    assert!(!fixture.schema.path().exists(), "only a migration may create the file");
+
     assert_eq!(store.apply(None).await.unwrap(), ["created kafka_offsets (version 2)"]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
-    let found = store.preflight().await.unwrap();
-    assert_eq!((found.problems.len(), found.offsets.as_str(), found.role), (0, "kafka_offsets", None));
-    assert!(found.server_version.starts_with("SQLite 3."), "{}", found.server_version);
+
+    let preflight = store.preflight().await.unwrap();
+    assert_eq!(
+        (preflight.problems.len(), preflight.offsets.as_str(), preflight.role),
+        (0, "kafka_offsets", None)
+    );
+    assert!(preflight.server_version.starts_with("SQLite 3."), "{}", preflight.server_version);
     assert_eq!(store.verify().await.unwrap(), "kafka_offsets");
 }
 
 #[tokio::test]
-async fn many_at_once_create_one() {
+async fn concurrent_migrations_create_the_tables_once() {
     let fixture = StoreFixture::empty("migrate_race");
     let runs = (0..8).map(|_| {
         let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
     });
+
     let mut created = 0;
     for run in futures_util::future::join_all(runs).await {
         created += run.unwrap().unwrap().len();
@@ -46,48 +53,53 @@ async fn many_at_once_create_one() {
 }
 
 #[tokio::test]
-async fn a_dba_can_apply_what_is_printed() {
+async fn printed_ddl_can_be_applied_by_hand() {
     let fixture = StoreFixture::empty("migrate_print");
     let store = fixture.store();
     let text = store.print();
     assert!(text.contains("CREATE TABLE IF NOT EXISTS \"main\".\"kafka_offsets\""), "{text}");
     assert!(!text.contains('@'), "a placeholder is left: {text}");
-    assert!(!fixture.schema.path().exists(), "printing opens nothing");
+    assert!(!fixture.schema.path().exists(), "printing must not create the file");
+
     fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 }
 
 #[tokio::test]
-async fn two_tables_of_offsets_may_stand_in_one_file() {
+async fn one_file_can_hold_two_offsets_tables() {
     let fixture = StoreFixture::new("migrate_two").await;
     let config = SqliteConfig::new(fixture.schema.url()).with_offsets("Other offsets");
     let store = Sqlite::new(config, &fixture.group).unwrap();
     assert!(store.verify().await.unwrap_err().message.contains("Other offsets: no such table"));
+
     assert_eq!(store.apply(None).await.unwrap(), ["created Other offsets (version 2)"]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
+
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
     assert_eq!(fixture.schema.count("\"Other offsets\"").await, 1);
-    // SQLite takes names that differ in case for the same table.
+
+    // Table names are case-insensitive in SQLite, so this names the existing table.
     let config = SqliteConfig::new(fixture.schema.url()).with_offsets("KAFKA_offsets");
     assert_eq!(Sqlite::new(config, "g").unwrap().apply(None).await.unwrap(), Vec::<String>::new());
 }
 
 #[tokio::test]
-async fn the_old_recipes_table_is_asked_about_and_taken_over() {
+async fn hand_written_offsets_table_is_adopted_only_on_request() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let fixture = StoreFixture::empty("migrate_adopt");
-        fixture.schema.execute(RECIPE).await;
+        fixture.schema.execute(HAND_WRITTEN_OFFSETS).await;
         let store = fixture.store();
+
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
         assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
         assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
 
-        let done = store.apply(Some(meaning)).await.unwrap();
-        assert_eq!(done.len(), 3, "{done:?}");
+        let changes = store.apply(Some(meaning)).await.unwrap();
+        assert_eq!(changes.len(), 3, "{changes:?}");
         let offsets: Vec<i64> =
             fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
         assert_eq!(offsets, expected);
@@ -98,7 +110,12 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
         assert_eq!(old, [41, 0]);
         assert_eq!(fixture.events().await, ["adopted", "adopted"]);
         assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-        assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
+        assert_eq!(
+            store.apply(Some(meaning)).await.unwrap_err().class,
+            Class::Fatal,
+            "a second adoption must fail"
+        );
+
         store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
             .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
@@ -110,24 +127,27 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 }
 
 #[tokio::test]
-async fn a_table_of_the_old_recipe_is_taken_over_whatever_its_name_holds() {
+async fn offsets_table_with_special_characters_in_name_is_adopted() {
     let fixture = StoreFixture::empty("migrate_adopt_name");
-    fixture.schema.execute(&RECIPE.replace("kafka_offsets", "\"the@old$1\"")).await;
+    fixture.schema.execute(&HAND_WRITTEN_OFFSETS.replace("kafka_offsets", "\"the@old$1\"")).await;
+
     let config = SqliteConfig::new(fixture.schema.url()).with_offsets("the@old$1");
-    let done = Sqlite::new(config, &fixture.group).unwrap().apply(Some(OffsetMeaning::Next)).await.unwrap();
-    assert_eq!(done.len(), 3, "{done:?}");
+    let changes =
+        Sqlite::new(config, &fixture.group).unwrap().apply(Some(OffsetMeaning::Next)).await.unwrap();
+    assert_eq!(changes.len(), 3, "{changes:?}");
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM \"the@old$1\" ORDER BY partition_id").await;
     assert_eq!(offsets, [41, 0]);
 }
 
 #[tokio::test]
-async fn a_failed_adoption_leaves_everything_as_it_was() {
-    // An offset that cannot be, and text where SQLite lets a column of numbers hold it.
-    for odd in ["('t', 2, -1)", "('t', 2, 'abc')"] {
+async fn failed_adoption_changes_nothing() {
+    // The first offset is negative. The second is text, which SQLite allows in an integer column.
+    for invalid in ["('t', 2, -1)", "('t', 2, 'abc')"] {
         let fixture = StoreFixture::empty("migrate_failed");
-        fixture.schema.execute(RECIPE).await;
-        fixture.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {odd}")).await;
+        fixture.schema.execute(HAND_WRITTEN_OFFSETS).await;
+        fixture.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {invalid}")).await;
+
         fixture.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
         assert_eq!(fixture.schema.count("kafka_offsets").await, 3);
         assert_eq!(fixture.schema.count("sqlite_schema WHERE type = 'table'").await, 1);
@@ -135,9 +155,10 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
 }
 
 #[tokio::test]
-async fn a_strangers_table_is_not_ours() {
+async fn unrelated_table_with_the_same_name_is_rejected() {
     let fixture = StoreFixture::empty("migrate_stranger");
     fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+
     for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
@@ -147,7 +168,7 @@ async fn a_strangers_table_is_not_ours() {
 }
 
 #[tokio::test]
-async fn each_problem_names_the_object_and_what_helps() {
+async fn preflight_reports_missing_tables_and_newer_schema_version() {
     let fixture = StoreFixture::new("migrate_problems").await;
     fixture.schema.execute("DROP TABLE oncesink_topics; DROP TABLE oncesink_dead_letters").await;
     let problems = fixture.store().preflight().await.unwrap().problems;
@@ -165,9 +186,9 @@ async fn each_problem_names_the_object_and_what_helps() {
 }
 
 #[tokio::test]
-async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
+async fn invalid_path_or_configuration_is_rejected_with_a_fix() {
     let fixture = StoreFixture::empty("migrate_place");
-    let at = |name: &str| {
+    let store_at = |name: &str| {
         let path = fixture.schema.folder().join(name);
         Sqlite::new(SqliteConfig::new(format!("sqlite://{}", path.display())), "g").unwrap()
     };
@@ -177,15 +198,17 @@ async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
     )
     .unwrap();
     std::fs::create_dir(fixture.schema.folder().join("folder.db")).unwrap();
-    for (name, says) in [
+
+    for (name, expected) in [
         ("absent/rows.db", "Check that its directory exists"),
         ("text.db", "Name another file, or check that this one is a SQLite database"),
         ("folder.db", "Check that its directory exists"),
     ] {
-        let failure = at(name).apply(None).await.unwrap_err();
+        let failure = store_at(name).apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal, "{name}: {failure}");
-        assert!(failure.message.contains(says) && failure.message.contains(name), "{name}: {failure}");
+        assert!(failure.message.contains(expected) && failure.message.contains(name), "{name}: {failure}");
     }
+
     for (url, offsets, group) in [
         ("sqlite::memory:", None, "g"),
         ("sqlite:x.db?mode=ro", None, "g"),
@@ -198,7 +221,7 @@ async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn targets_that_are_no_table_of_the_file_are_known() {
+async fn views_and_temporary_virtual_or_missing_tables_are_rejected() {
     let fixture = StoreFixture::new("migrate_unfit").await;
     fixture
         .schema
@@ -211,6 +234,7 @@ async fn targets_that_are_no_table_of_the_file_are_known() {
     let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     tx.sql().execute("CREATE TEMPORARY TABLE hidden (n int)").await.unwrap();
+
     for (table, expected) in [
         ("good", None),
         ("GOOD", None),

@@ -44,21 +44,21 @@ struct StoreFixture {
 
 impl StoreFixture {
     /// Chooses a path without creating the file.
-    fn empty(stem: &str) -> Self {
-        Self { schema: File::new(stem), group: format!("group of {stem}") }
+    fn empty(name: &str) -> Self {
+        Self { schema: File::new(name), group: format!("group of {name}") }
     }
 
     /// Creates the internal tables and the trigger that guards the offsets.
-    async fn new(stem: &str) -> Self {
-        let fixture = Self::empty(stem);
+    async fn new(name: &str) -> Self {
+        let fixture = Self::empty(name);
         fixture.store().apply(None).await.unwrap();
         fixture.schema.guard_offsets().await;
         fixture
     }
 
     /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
-    async fn with_rows(stem: &str, count: i32) -> Self {
-        let fixture = Self::registered(stem, count).await;
+    async fn with_rows(name: &str, count: i32) -> Self {
+        let fixture = Self::registered(name, count).await;
         fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
         fixture
     }
