@@ -1,4 +1,5 @@
-//! Every record is written exactly once, through failures, rebalances and changes to the log.
+//! Tests that every record is written exactly once, despite failures, rebalances and changes to the Kafka
+//! log.
 
 mod basics;
 mod brokers;

@@ -1,4 +1,4 @@
-//! A steady stream of records is written in few transactions.
+//! Tests that a steady stream of records is written in few transactions.
 
 use std::time::Instant;
 
@@ -15,6 +15,8 @@ async fn a_writer_commits_a_steady_stream_at_most_once_per_interval() {
     pipeline.kafka.produce_steadily(&pipeline.topic, 1, 1000, 500, |nth| row(0, nth as i64 + 1)).await;
     pipeline.add_produced(1000);
     pipeline.all_once().await;
+
+    // The interval between commits is 100 ms. Rows of the same transaction have the same `xmin`.
     let limit = began.elapsed().as_millis() as i64 / 100 + 2;
     let sql = format!("SELECT count(DISTINCT xmin::text) FROM {}", pipeline.topic);
     let transactions = pipeline.schema.number(&sql).await;

@@ -1,6 +1,6 @@
-//! Cluster ids that are absent or unusual, or that a released version stored with extra bytes.
+//! Tests cluster IDs that are absent or unusual, or that a released version stored with extra bytes.
 
-use super::{CLIENT, RUN, behind_proxy, copy, outcome, output_topic, succeeds};
+use super::{CLIENT, RUN, behind_proxy, copy_command, output_topic, run_successfully, run_to_exit};
 use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
@@ -12,8 +12,10 @@ async fn stored_id(pipeline: &TestPipeline<impl TestDatabase>) -> String {
     pipeline.schema.texts("SELECT coalesce(cluster_id, 'NULL') FROM kafka_offsets").await.concat()
 }
 
+/// Runs `reset --to stored`, with which an operator confirms that the stored offsets are still valid.
 async fn keep_offsets(pipeline: &TestPipeline<impl TestDatabase>) {
-    succeeds(pipeline.command(&["reset", &pipeline.topic, "--to", "stored", "--reason", "test"])).await;
+    run_successfully(pipeline.command(&["reset", &pipeline.topic, "--to", "stored", "--reason", "test"]))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -23,14 +25,15 @@ async fn a_sink_works_with_any_cluster_id_and_without_one() {
         let mut pipeline = TestPipeline::new("cluster_id", 1).await;
         let network = behind_proxy(&mut pipeline);
         network.replace_cluster_id(CLIENT, &pipeline.kafka.cluster_id().await, reported);
-        let text = succeeds(pipeline.command(&["check"])).await;
+        let text = run_successfully(pipeline.command(&["check"])).await;
         assert!(text.contains("1 broker") && text.contains("no cluster ID") == (stored == "NULL"), "{text}");
+
         for _ in 0..2 {
             pipeline.produce(5).await;
             pipeline.run_until_end().await;
         }
         pipeline.each_once().await;
-        succeeds(pipeline.command(&["verify"])).await;
+        run_successfully(pipeline.command(&["verify"])).await;
         assert_eq!(stored_id(&pipeline).await, stored);
     }
 }
@@ -38,14 +41,17 @@ async fn a_sink_works_with_any_cluster_id_and_without_one() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_that_began_without_a_cluster_id_continues_with_one() {
     let mut pipeline = TestPipeline::new("cluster_id", 1).await;
-    let (network, real, output) =
-        (behind_proxy(&mut pipeline), pipeline.kafka.cluster_id().await, output_topic(&pipeline));
+    let network = behind_proxy(&mut pipeline);
+    let real_id = pipeline.kafka.cluster_id().await;
+    let output = output_topic(&pipeline);
     pipeline.kafka.create_topic(&output, 1, &[]).await;
-    for reported in [None, Some(&*real)] {
-        network.replace_cluster_id(CLIENT, &real, reported);
+
+    for reported in [None, Some(&*real_id)] {
+        network.replace_cluster_id(CLIENT, &real_id, reported);
         pipeline.produce(5).await;
-        succeeds(copy(&pipeline, RUN)).await;
+        run_successfully(copy_command(&pipeline, RUN)).await;
     }
+
     pipeline.kafka.wait_decided(&output).await;
     assert_eq!(pipeline.kafka.read_committed(&output).await.len(), 10);
 }
@@ -58,9 +64,11 @@ async fn a_sink_waits_for_an_operator_when_the_cluster_id_has_disappeared() {
     let network = behind_proxy(&mut pipeline);
     network.replace_cluster_id(CLIENT, &pipeline.kafka.cluster_id().await, None);
     pipeline.produce(5).await;
+
     let process = pipeline.run();
     process.wait_for_line(|line| line.text.contains("cluster unknown"), PATIENCE).await;
     assert_eq!(pipeline.stored(0).await, 5);
+
     keep_offsets(&pipeline).await;
     pipeline.all_once().await;
 }
@@ -69,22 +77,24 @@ async fn an_id_that_was_stored_with_extra_bytes_is_accepted_and_corrected<P: Tes
     let mut pipeline = TestPipeline::<P>::of("cluster_id", 1).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    let real = stored_id(&pipeline).await;
+
+    let real_id = stored_id(&pipeline).await;
     let controller = 1_611_705_428_i32.to_be_bytes();
     let extra = String::from_utf8_lossy(&controller);
-    let store = |id: &str| format!("UPDATE kafka_offsets SET cluster_id = '{id}{extra}\u{1}'");
+    let store_with_extra_bytes =
+        |id: &str| format!("UPDATE kafka_offsets SET cluster_id = '{id}{extra}\u{1}'");
 
-    pipeline.schema.execute(&store(&real)).await;
-    succeeds(pipeline.command(&["verify"])).await;
+    pipeline.schema.execute(&store_with_extra_bytes(&real_id)).await;
+    run_successfully(pipeline.command(&["verify"])).await;
     keep_offsets(&pipeline).await;
-    pipeline.schema.execute(&store(&real)).await;
+    pipeline.schema.execute(&store_with_extra_bytes(&real_id)).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
     pipeline.each_once().await;
-    assert_eq!(stored_id(&pipeline).await, real);
+    assert_eq!(stored_id(&pipeline).await, real_id);
 
-    pipeline.schema.execute(&store("another")).await;
+    pipeline.schema.execute(&store_with_extra_bytes("another")).await;
     pipeline.produce(5).await;
-    let (code, text) = outcome(pipeline.command(RUN)).await;
+    let (code, text) = run_to_exit(pipeline.command(RUN)).await;
     assert!(code == 4 && text.contains("cluster differs"), "{text}");
 }

@@ -1,5 +1,5 @@
 //! Loses one reply to each type of request. The command must retry, or fail with an error that names the lost
-//! reply. It must never take a wrong position, skip a refusal, or give advice that does not apply.
+//! reply. It must never use a wrong offset, skip a safety check, or give advice that does not apply.
 
 use std::cell::OnceCell;
 use std::rc::Rc;
@@ -12,22 +12,22 @@ use tokio::task::{JoinSet, LocalSet};
 
 use self::Which::{ByTime, First};
 use super::scenarios::{START_MS, Scenario};
-use super::{CLIENT, outcome};
+use super::{CLIENT, run_to_exit};
 use crate::harness::PATIENCE;
 
-/// Which replies of a row's type are lost. Each is lost in a run of its own.
+/// Selects the replies of a request type that are lost. Each is lost in a separate run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Which {
-    /// The first so many, as far as the scenario sends that many.
+    /// Each of the first `n` replies, if the scenario sends that many requests.
     First(u64),
-    /// The reply to the search by time.
+    /// The reply to the lookup of an offset by timestamp.
     ByTime,
 }
 
-type Row = (ApiKey, Scenario, Which);
+type Case = (ApiKey, Scenario, Which);
 
-/// The rows that run for every commit, with the connection cut.
-const QUICK: &[Row] = &[
+/// The cases that run for every commit. They lose the reply by cutting the connection.
+const QUICK: &[Case] = &[
     (ApiKey::ListOffsets, Scenario::StartByTime, ByTime),
     (ApiKey::ListOffsets, Scenario::ResetToTime, ByTime),
     (ApiKey::ListOffsets, Scenario::OutputWasWritten, First(2)),
@@ -38,8 +38,8 @@ const QUICK: &[Row] = &[
     (ApiKey::EndTxn, Scenario::CopyTopic, First(1)),
 ];
 
-/// The other rows. Every run fails if the command sends a type of request that has no row.
-const SLOW: &[Row] = &[
+/// The remaining cases. A run fails if the command sends a type of request that neither list contains.
+const SLOW: &[Case] = &[
     (ApiKey::ApiVersions, Scenario::StartByTime, First(3)),
     (ApiKey::ApiVersions, Scenario::CheckTransactions, First(4)),
     (ApiKey::SaslHandshake, Scenario::Login, First(1)),
@@ -83,7 +83,7 @@ const SLOW: &[Row] = &[
 ];
 
 /// An error that reports a lost reply contains one of these.
-const LOST: [&str; 4] =
+const LOST_REPLY_ERRORS: [&str; 4] =
     ["Kafka does not answer", "did not return an offset", "Timed out", "transport failure"];
 /// A lost reply never justifies one of these.
 const WRONG_ADVICE: [&str; 6] =
@@ -117,28 +117,30 @@ impl Run {
 
     /// The command must end with this code and print this text. If it fails and names the lost reply, it gets
     /// a second attempt.
-    pub(super) async fn expect(&self, launch: impl Fn() -> Launch, code: i32, prints: &str) {
-        let (mut found, mut text) = outcome(launch()).await;
-        let is_clear_error = (1..128).contains(&found) && LOST.iter().any(|part| text.contains(part));
-        if is_clear_error && self.was_lost() && !(found == code && text.contains(prints)) {
+    pub(super) async fn expect(&self, launch: impl Fn() -> Launch, code: i32, expected_text: &str) {
+        let (mut actual_code, mut text) = run_to_exit(launch()).await;
+        let is_clear_error =
+            (1..128).contains(&actual_code) && LOST_REPLY_ERRORS.iter().any(|part| text.contains(part));
+        if is_clear_error && self.was_lost() && !(actual_code == code && text.contains(expected_text)) {
             assert_no_wrong_advice(&text);
-            (found, text) = outcome(launch()).await;
+            (actual_code, text) = run_to_exit(launch()).await;
         }
         assert!(
-            found == code && text.contains(prints),
-            "expected {code} and {prints:?}, got {found}:\n{text}"
+            actual_code == code && text.contains(expected_text),
+            "expected {code} and {expected_text:?}, got {actual_code}:\n{text}"
         );
         if code == 0 {
             assert_no_wrong_advice(&text);
         }
     }
 
-    async fn play(&self, scenario: Scenario) {
-        scenario.play(self).await;
+    async fn execute(&self, scenario: Scenario) {
+        scenario.execute(self).await;
         assert!(self.was_lost() || self.reply.nth > 1, "the scenario never sent this request");
+
         let (network, _) = self.proxy.get().expect("a scenario that uses the proxy");
         for api in network.request_types(CLIENT) {
-            assert!(QUICK.iter().chain(SLOW).any(|row| row.0 == api), "the table has no row for {api:?}");
+            assert!(QUICK.iter().chain(SLOW).any(|case| case.0 == api), "the table has no case for {api:?}");
         }
     }
 }
@@ -148,11 +150,14 @@ pub(super) fn assert_no_wrong_advice(text: &str) {
     assert!(advice.is_none(), "{advice:?} does not apply:\n{text}");
 }
 
-async fn lose_each(rows: &[Row], loss: Loss) {
+async fn lose_each_reply(cases: &[Case], loss: Loss) {
     // Most of the time is spent waiting for timeouts, so several runs share the machine well.
-    let (slots, local, mut runs) = (Rc::new(Semaphore::new(8)), LocalSet::new(), JoinSet::new());
+    let slots = Rc::new(Semaphore::new(8));
+    let local = LocalSet::new();
+    let mut runs = JoinSet::new();
     let mut names = std::collections::HashMap::new();
-    for &(api, scenario, which) in rows {
+
+    for &(api, scenario, which) in cases {
         let (count, containing) = match which {
             First(count) => (count, Vec::new()),
             ByTime => (1, START_MS.to_be_bytes().to_vec()),
@@ -164,36 +169,37 @@ async fn lose_each(rows: &[Row], loss: Loss) {
                 proxy: OnceCell::new(),
             };
             let slots = Rc::clone(&slots);
-            let play = async move {
+            let task = async move {
                 let _slot = slots.acquire().await.unwrap();
-                run.play(scenario).await;
+                run.execute(scenario).await;
             };
             names.insert(
-                runs.spawn_local_on(play, &local).id(),
+                runs.spawn_local_on(task, &local).id(),
                 format!("{scenario:?}, {api:?} {nth} of {which:?}"),
             );
         }
     }
+
     let mut failures = Vec::new();
-    while let Some(ended) = local.run_until(runs.join_next()).await {
-        failures.extend(ended.err().map(|error| format!("{}: {error}", names[&error.id()])));
+    while let Some(result) = local.run_until(runs.join_next()).await {
+        failures.extend(result.err().map(|error| format!("{}: {error}", names[&error.id()])));
     }
     assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_reply_never_becomes_a_position_or_skips_a_refusal() {
-    lose_each(QUICK, Loss::Cut).await;
+async fn lost_reply_causes_no_wrong_offset_or_skipped_check() {
+    lose_each_reply(QUICK, Loss::Cut).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn every_request_survives_a_cut_connection() {
-    lose_each(SLOW, Loss::Cut).await;
+    lose_each_reply(SLOW, Loss::Cut).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn every_request_survives_a_swallowed_reply() {
-    lose_each(&[QUICK, SLOW].concat(), Loss::Swallow).await;
+async fn every_request_survives_a_dropped_reply() {
+    lose_each_reply(&[QUICK, SLOW].concat(), Loss::Swallow).await;
 }

@@ -1,5 +1,5 @@
-//! When the command asks the brokers for its permissions. Some services audit every permission that is
-//! denied.
+//! Tests when the command asks the brokers for its permissions. It must ask rarely, because some services
+//! audit every permission that is denied.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{ApiKey, Network};
@@ -17,7 +17,8 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
     pipeline.all_once().await;
 
     let idles_without_checks = async || {
-        let (checks, polls) = (network.permission_checks(CLIENT), network.requests(CLIENT, ApiKey::Metadata));
+        let checks = network.permission_checks(CLIENT);
+        let polls = network.requests(CLIENT, ApiKey::Metadata);
         let requests = || async { network.requests(CLIENT, ApiKey::Metadata) };
         eventually_within(PATIENCE, requests, |now| *now >= polls + 4).await;
         network.permission_checks(CLIENT) == checks
@@ -36,6 +37,7 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
     };
     grant("Write").await;
     process.wait_for_line(|line| line.text.contains("--operation Read"), PATIENCE).await;
+
     grant("Read").await;
     pipeline.produce(5).await;
     pipeline.all_once().await;

@@ -1,11 +1,11 @@
-//! The situations in which a reply is lost, each with its one right result. Only the command under test goes
-//! through the proxy; the preparations do not.
+//! Provides the scenarios in which a reply is lost. Each checks its expected result. Only the command under
+//! test goes through the proxy, and the setup does not.
 
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within, free_port};
 
 use super::lost_replies::{Run, assert_no_wrong_advice};
-use super::{RUN, copy, output_topic, relay};
+use super::{RUN, copy_command, output_topic, relay_command};
 use crate::delivery::handover::{member, written_by};
 use crate::harness::{PATIENCE, TestPipeline, row};
 
@@ -32,7 +32,7 @@ pub(super) enum Scenario {
 }
 
 impl Scenario {
-    pub(super) async fn play(self, run: &Run) {
+    pub(super) async fn execute(self, run: &Run) {
         let pipeline = async || TestPipeline::new("lost_reply", 2).await;
         match self {
             Self::StartByTime => start_by_time(pipeline().await, run).await,
@@ -58,15 +58,16 @@ impl Scenario {
 
 /// Gives each partition five records from before [`START`], and then ten that belong in the table.
 async fn produce_around_start(pipeline: &mut TestPipeline) {
-    let old =
+    let old_records =
         |partition| (0..5).map(move |_| Record::to(partition).value(row(partition, -1)).timestamp(1_000));
-    pipeline.kafka.produce(&pipeline.topic, old(0).chain(old(1))).await;
+    pipeline.kafka.produce(&pipeline.topic, old_records(0).chain(old_records(1))).await;
     pipeline.produce(10).await;
 }
 
 async fn start_by_time(mut pipeline: TestPipeline, run: &Run) {
     produce_around_start(&mut pipeline).await;
     pipeline.sink_lines = format!("start = '{START}'");
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 0, "").await;
     pipeline.each_once().await;
@@ -76,6 +77,7 @@ async fn reset_to_time(mut pipeline: TestPipeline, run: &Run) {
     produce_around_start(&mut pipeline).await;
     pipeline.sink_lines = "start = 'latest'".to_owned();
     pipeline.run_until_end().await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(&["reset", &pipeline.topic, "--to", START, "--reason", "test"]), 0, "")
         .await;
@@ -85,49 +87,55 @@ async fn reset_to_time(mut pipeline: TestPipeline, run: &Run) {
 async fn status(mut pipeline: TestPipeline, run: &Run) {
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(&["status"]), 0, &pipeline.topic).await;
 }
 
 /// A sink continues from stored offsets, mirrors them, and keeps running until after the loss.
 async fn restart(mut pipeline: TestPipeline, run: &Run, kafka_lines: &str) {
-    (pipeline.kafka_lines, pipeline.sink_lines) =
-        (kafka_lines.to_owned(), "mirror_offsets = true".to_owned());
+    pipeline.kafka_lines = kafka_lines.to_owned();
+    pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     let process = pipeline.run();
     pipeline.produce(10).await;
     run.wait_for_loss().await;
     pipeline.produce(10).await;
     pipeline.all_once().await;
+
     let group = pipeline.kafka.group_offsets(&pipeline.topic);
     eventually_within(PATIENCE, || group.of(&pipeline.topic, 2), |found| *found == Some(vec![30, 30])).await;
+
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     assert_no_wrong_advice(&process.text());
 }
 
-/// Another group has written part of each partition. Returns its name.
+/// Sets up another consumer group that has written part of each partition, and returns its name.
 async fn prepare_takeover(pipeline: &mut TestPipeline) -> String {
-    let old = format!("connect-{}", pipeline.topic);
-    pipeline.sink_lines = format!("start = 'group:{old}'");
+    let old_group = format!("connect-{}", pipeline.topic);
+    pipeline.sink_lines = format!("start = 'group:{old_group}'");
     pipeline.produce(10).await;
-    written_by(pipeline, &old, 0, 0..6).await;
-    written_by(pipeline, &old, 1, 0..3).await;
-    old
+    written_by(pipeline, &old_group, 0, 0..6).await;
+    written_by(pipeline, &old_group, 1, 0..3).await;
+    old_group
 }
 
 async fn takeover(mut pipeline: TestPipeline, run: &Run) {
     prepare_takeover(&mut pipeline).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 0, "").await;
     pipeline.each_once().await;
 }
 
 async fn old_group_has_member(mut pipeline: TestPipeline, run: &Run) {
-    let old = prepare_takeover(&mut pipeline).await;
-    let _member = member(&pipeline, &old, "classic").await;
+    let old_group = prepare_takeover(&mut pipeline).await;
+    let _member = member(&pipeline, &old_group, "classic").await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 3, "still has").await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
@@ -137,6 +145,7 @@ async fn connect_in_own_group(mut pipeline: TestPipeline, run: &Run) {
     pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.produce(10).await;
     let _member = member(&pipeline, &pipeline.topic, "classic").await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 3, "Kafka Connect").await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
@@ -146,6 +155,7 @@ async fn connect_in_own_group(mut pipeline: TestPipeline, run: &Run) {
 async fn only_bad_records(mut pipeline: TestPipeline, run: &Run) {
     pipeline.sink_lines = "on_bad_record = 'skip'".to_owned();
     pipeline.kafka.produce(&pipeline.topic, (0..60).map(|n| Record::to(n % 2).value("not JSON"))).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(&["run"]), 3, "not JSON").await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
@@ -153,14 +163,16 @@ async fn only_bad_records(mut pipeline: TestPipeline, run: &Run) {
 
 async fn check_session_timeout(mut pipeline: TestPipeline, run: &Run) {
     pipeline.kafka_lines = "session.timeout.ms = 500".to_owned();
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(&["check"]), 3, "session.timeout.ms = 500").await;
 }
 
 async fn check_transactions(mut pipeline: TestPipeline, run: &Run) {
     pipeline.kafka.create_topic(&output_topic(&pipeline), 1, &[]).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
-    run.expect(|| copy(&pipeline, &["check"]), 0, "transaction log").await;
+    run.expect(|| copy_command(&pipeline, &["check"]), 0, "transaction log").await;
 }
 
 async fn published(pipeline: &TestPipeline) -> Vec<String> {
@@ -173,8 +185,9 @@ async fn copy_topic(mut pipeline: TestPipeline, run: &Run) {
     pipeline.kafka.create_topic(&output_topic(&pipeline), 1, &[]).await;
     let records = pipeline.records(0, 10);
     pipeline.kafka.produce(&pipeline.topic, records).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
-    run.expect(|| copy(&pipeline, RUN), 0, "").await;
+    run.expect(|| copy_command(&pipeline, RUN), 0, "").await;
     assert_eq!(published(&pipeline).await, Vec::from_iter((0..10).map(|seq| row(0, seq))));
 }
 
@@ -183,15 +196,17 @@ async fn output_was_written(mut pipeline: TestPipeline, run: &Run) {
     pipeline.kafka.create_topic(&output_topic(&pipeline), 1, &[]).await;
     pipeline.kafka.produce(&output_topic(&pipeline), [Record::to(0).value("earlier")]).await;
     pipeline.produce(10).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
-    run.expect(|| copy(&pipeline, RUN), 3, "offsets.retention.minutes").await;
+    run.expect(|| copy_command(&pipeline, RUN), 3, "offsets.retention.minutes").await;
     assert_eq!(published(&pipeline).await, ["earlier"]);
 }
 
 async fn relay_events(mut pipeline: TestPipeline, run: &Run) {
     pipeline.kafka.create_topic(&output_topic(&pipeline), 1, &[]).await;
+
     pipeline.brokers = run.proxy(&pipeline.brokers);
-    run.expect(|| relay(&pipeline, &["migrate"]), 0, "").await;
+    run.expect(|| relay_command(&pipeline, &["migrate"]), 0, "").await;
     pipeline
         .schema
         .execute(
@@ -199,7 +214,7 @@ async fn relay_events(mut pipeline: TestPipeline, run: &Run) {
              VALUES ('order', '1', 'paid', '1'), ('order', '1', 'paid', '2'), ('order', '1', 'paid', '3')",
         )
         .await;
-    run.expect(|| relay(&pipeline, RUN), 0, "").await;
+    run.expect(|| relay_command(&pipeline, RUN), 0, "").await;
     assert_eq!(published(&pipeline).await, ["1", "2", "3"]);
     assert_eq!(pipeline.schema.count("oncesink_outbox").await, 0);
 }
@@ -215,6 +230,7 @@ async fn login(run: &Run) {
             "listener.name.sasl.plain.sasl.jaas.config",
             "org.apache.kafka.common.security.plain.PlainLoginModule required user_app=\"test\";",
         );
+
     let cluster = KafkaCluster::start(options).await;
     let kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
@@ -223,8 +239,9 @@ async fn login(run: &Run) {
     pipeline.kafka_lines =
         "security.protocol = 'sasl_plaintext'\nsasl.mechanism = 'PLAIN'\nsasl.username = 'app'\nsasl.password = 'test'"
             .to_owned();
+
     pipeline.brokers = run.proxy(&format!("localhost:{port}"));
-    let (code, text) = super::outcome(pipeline.command(RUN)).await;
+    let (code, text) = super::run_to_exit(pipeline.command(RUN)).await;
     assert_eq!(code, 0, "{text}");
     assert_no_wrong_advice(&text);
     pipeline.each_once().await;

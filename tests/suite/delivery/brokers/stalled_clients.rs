@@ -21,6 +21,7 @@ async fn a_consumer_that_does_not_join_is_replaced() {
         Reply { api: ApiKey::JoinGroup, containing: Vec::new(), nth: 1 },
         Loss::Swallow,
     );
+
     pipeline.produce(10).await;
     let process = pipeline.run();
     pipeline.all_once().await;
@@ -41,6 +42,7 @@ async fn a_sink_recovers_from_metadata_without_brokers() {
     network.cut(CLIENT);
     process.wait_for_line(|line| line.text.contains("Kafka does not answer"), PATIENCE).await;
     assert_eq!(http.scrape().await.sum(REPLACED, &[]), 0.0, "a new consumer would not help yet");
+
     network.hide_brokers(CLIENT, false);
     pipeline.produce(10).await;
     pipeline.all_once().await;

@@ -11,14 +11,14 @@ use oncesink::{
 
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// How a connector misbehaves; which one is asked for is its configuration.
+/// The ways in which the test connector can misbehave. Its configuration selects one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
-enum Vice {
+enum Fault {
     None,
     Commits,
     RollsBack,
-    CommitsAndBeginsAnew,
-    LeavesOneOpen,
+    CommitsAndBeginsAgain,
+    LeavesTransactionOpen,
     CommitsAndIgnoresAnError,
     MiscountsRecords,
     InventsBadRecords,
@@ -28,16 +28,16 @@ enum Vice {
 
 #[derive(Clone, serde::Deserialize)]
 struct Config {
-    vice: Vice,
+    fault: Fault,
     table: String,
 }
 
-struct Crooked(Config);
+struct FaultySink(Config);
 
 const PANICS_AT: i64 = 137;
 
 #[async_trait]
-impl Sink<Postgres> for Crooked {
+impl Sink<Postgres> for FaultySink {
     const KIND: &'static str = "crooked";
     type Config = Config;
 
@@ -51,7 +51,7 @@ impl Sink<Postgres> for Crooked {
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         let has_record = batch.records().any(|record| record.offset() == PANICS_AT);
-        assert!(self.0.vice != Vice::PanicsWhileEncoding || !has_record, "by order");
+        assert!(self.0.fault != Fault::PanicsWhileEncoding || !has_record, "by order");
         Ok(Encoded::default())
     }
 
@@ -63,20 +63,21 @@ impl Sink<Postgres> for Crooked {
         let partitions: Vec<i32> = batch.records().map(|record| record.partition()).collect();
         let offsets: Vec<i64> = batch.records().map(|record| record.offset()).collect();
         sqlx::query(&insert).bind(&partitions).bind(&offsets).execute(tx.sql()).await?;
-        let statement = match self.0.vice {
-            Vice::Commits => "COMMIT",
-            Vice::RollsBack => "ROLLBACK",
-            Vice::CommitsAndBeginsAnew => "COMMIT; BEGIN; SAVEPOINT mine",
-            Vice::LeavesOneOpen => {
+
+        let statement = match self.0.fault {
+            Fault::Commits => "COMMIT",
+            Fault::RollsBack => "ROLLBACK",
+            Fault::CommitsAndBeginsAgain => "COMMIT; BEGIN; SAVEPOINT mine",
+            Fault::LeavesTransactionOpen => {
                 std::mem::forget(sqlx::Connection::begin(tx.sql()).await?);
                 "SELECT 1"
             }
-            Vice::CommitsAndIgnoresAnError => {
+            Fault::CommitsAndIgnoresAnError => {
                 let _ = sqlx::Executor::execute(tx.sql(), "COMMIT; BEGIN; SELECT 1 / 0").await;
                 return Ok(Written::records(offsets.len()));
             }
-            Vice::MiscountsRecords => return Ok(Written::records(offsets.len() + 1)),
-            Vice::InventsBadRecords => {
+            Fault::MiscountsRecords => return Ok(Written::records(offsets.len() + 1)),
+            Fault::InventsBadRecords => {
                 let place = oncesink::TopicPartition::new("nowhere", 7);
                 return Err(BadRecord {
                     place,
@@ -89,16 +90,16 @@ impl Sink<Postgres> for Crooked {
                 }
                 .into());
             }
-            Vice::Panics if offsets.contains(&PANICS_AT) => panic!("by order"),
-            Vice::None | Vice::Panics | Vice::PanicsWhileEncoding => "SELECT 1",
+            Fault::Panics if offsets.contains(&PANICS_AT) => panic!("by order"),
+            Fault::None | Fault::Panics | Fault::PanicsWhileEncoding => "SELECT 1",
         };
         sqlx::Executor::execute(tx.sql(), statement).await?;
         Ok(Written::records(offsets.len()))
     }
 }
 
-/// Runs the pipeline's topic through a crooked sink until it ends by itself.
-async fn ended(pipeline: &TestPipeline, vice: Vice) -> SinkOutcome {
+/// Runs a [`FaultySink`] on the pipeline's topic until the sink ends, and returns the outcome.
+async fn run_sink(pipeline: &TestPipeline, fault: Fault) -> SinkOutcome {
     let settings = SinkSettings {
         group: pipeline.topic.as_str().into(),
         writers: 1,
@@ -110,80 +111,95 @@ async fn ended(pipeline: &TestPipeline, vice: Vice) -> SinkOutcome {
         owner: "test".into(),
         ..SinkSettings::of("crooked", pipeline.kafka.bootstrap(), &[&pipeline.topic])
     };
+
     let store = Postgres::new(PostgresConfig::new(pipeline.url.as_str()), &pipeline.topic).expect("a store");
-    let config = Config { vice, table: pipeline.topic.clone() };
+    let config = Config { fault, table: pipeline.topic.clone() };
     let source: ConfigSource<Config> = Arc::new(move || Ok::<_, Failure>(config.clone()));
-    let task = SinkTask::new::<Postgres, Crooked>(settings, Arc::new(store), source);
+    let task = SinkTask::new::<Postgres, FaultySink>(settings, Arc::new(store), source);
+
     let running = oncesink::run(vec![task], std::future::pending());
-    let mut ended = tokio::time::timeout(PATIENCE, running).await.expect("an end");
-    ended.pop().expect("one sink").1
+    let mut outcomes = tokio::time::timeout(PATIENCE, running).await.expect("the sink should end in time");
+    outcomes.pop().expect("one sink").1
 }
 
-async fn fatal(stem: &str, vice: Vice, told: &str) {
-    let mut pipeline = TestPipeline::new(stem, 2).await;
+/// Asserts that the fault ends the sink with an error that names the connector, and that a correct connector
+/// can then finish the topic without duplicates.
+async fn assert_fatal(name: &str, fault: Fault, expected_message: &str) {
+    let mut pipeline = TestPipeline::new(name, 2).await;
     pipeline.produce(200).await;
-    let ended = ended(&pipeline, vice).await;
-    let SinkOutcome::Fatal(failure) = ended else { panic!("{vice:?}: {ended:?}") };
+
+    let outcome = run_sink(&pipeline, fault).await;
+    let SinkOutcome::Fatal(failure) = outcome else { panic!("{fault:?}: {outcome:?}") };
+
     assert_eq!(failure.class, Class::Fatal);
-    assert!(failure.message.contains(told) && failure.message.contains("crooked"), "{vice:?}: {failure}");
-    let noted = format!("kafka_offsets WHERE state = 'ended' AND position('{told}' IN state_reason) > 0");
-    assert!(pipeline.schema.count(&noted).await > 0, "{vice:?}");
-    // Whatever the connector committed by itself, it committed together with the offset: the same records do not come again.
+    assert!(
+        failure.message.contains(expected_message) && failure.message.contains("crooked"),
+        "{fault:?}: {failure}"
+    );
+    let ended_rows =
+        format!("kafka_offsets WHERE state = 'ended' AND position('{expected_message}' IN state_reason) > 0");
+    assert!(pipeline.schema.count(&ended_rows).await > 0, "{fault:?}");
+
+    // If the connector committed rows, it committed their offsets too, so those records are not written
+    // again.
     let stored = pipeline.stored(0).await + pipeline.stored(1).await;
-    assert_eq!(pipeline.schema.count(&pipeline.topic).await, stored, "{vice:?}");
-    let again = ended_well(&pipeline).await;
-    assert!(matches!(again, SinkOutcome::Reached), "{again:?}");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, stored, "{fault:?}");
+
+    let second_run = run_correct_sink(&pipeline).await;
+    assert!(matches!(second_run, SinkOutcome::Reached), "{second_run:?}");
     pipeline.each_once().await;
 }
 
-/// A connector without vice takes over.
-async fn ended_well(pipeline: &TestPipeline) -> SinkOutcome {
-    ended(pipeline, Vice::None).await
+/// Runs the same connector without any fault.
+async fn run_correct_sink(pipeline: &TestPipeline) -> SinkOutcome {
+    run_sink(pipeline, Fault::None).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_commits_by_itself_is_ended_and_named() {
-    fatal("commits", Vice::Commits, "ended the transaction by itself").await;
-    fatal("begins", Vice::CommitsAndBeginsAnew, "ended the transaction by itself").await;
+async fn connector_that_commits_is_stopped_and_named() {
+    assert_fatal("commits", Fault::Commits, "ended the transaction by itself").await;
+    assert_fatal("begins", Fault::CommitsAndBeginsAgain, "ended the transaction by itself").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_rolls_back_by_itself_is_ended_and_named() {
-    fatal("rolls", Vice::RollsBack, "ended the transaction by itself").await;
+async fn connector_that_rolls_back_is_stopped_and_named() {
+    assert_fatal("rolls", Fault::RollsBack, "ended the transaction by itself").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ignored_error_after_a_commit_still_ends_the_sink() {
-    fatal("swallows", Vice::CommitsAndIgnoresAnError, "ended the transaction by itself").await;
+    assert_fatal("swallows", Fault::CommitsAndIgnoresAnError, "ended the transaction by itself").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_leaves_a_transaction_of_its_own_open_is_ended_and_named() {
-    fatal("leaves", Vice::LeavesOneOpen, "left a transaction of its own open").await;
+async fn connector_that_leaves_nested_transaction_open_is_stopped() {
+    assert_fatal("leaves", Fault::LeavesTransactionOpen, "left a transaction of its own open").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_whose_books_do_not_balance_is_ended_and_named() {
-    fatal("books", Vice::MiscountsRecords, "\"crooked\" accounts for").await;
+async fn connector_that_miscounts_records_is_stopped_and_named() {
+    assert_fatal("books", Fault::MiscountsRecords, "\"crooked\" accounts for").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_calls_records_bad_that_it_was_not_given_is_ended_and_named() {
-    fatal("invents", Vice::InventsBadRecords, "not in its batch").await;
+async fn connector_that_rejects_unknown_records_is_stopped_and_named() {
+    assert_fatal("invents", Fault::InventsBadRecords, "not in its batch").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_panic_stops_the_partition_at_its_record_which_can_be_skipped() {
-    for vice in [Vice::Panics, Vice::PanicsWhileEncoding] {
+    for fault in [Fault::Panics, Fault::PanicsWhileEncoding] {
         let mut pipeline = TestPipeline::new("panics", 1).await;
         pipeline.produce(200).await;
-        let failure = ended(&pipeline, vice).await.into_result().unwrap_err();
+
+        let failure = run_sink(&pipeline, fault).await.into_result().unwrap_err();
         assert!(failure.message.contains("stopped before their end"), "{failure}");
         let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
         assert!(reason.contains("\"crooked\" panicked"), "{reason}");
         assert_eq!((pipeline.stored(0).await, pipeline.count().await), (PANICS_AT, PANICS_AT));
+
         pipeline.cli("skip @/0 --expect 137 --reason test").await.done();
-        ended(&pipeline, vice).await.into_result().unwrap();
+        run_sink(&pipeline, fault).await.into_result().unwrap();
         assert_eq!(pipeline.count().await, 199);
     }
 }

@@ -6,18 +6,24 @@ use oncesink_test_support::postgres::PostgresServer;
 use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rows_wait_for_room_and_come_once() {
+async fn rows_are_written_once_after_disk_space_is_freed() {
     let disk = Disk::new("/data/base/");
     let server = PostgresServer::start_on(&disk, &[]).await;
     let mut pipeline = TestPipeline::on(&server, "full", 2).await;
     let process = pipeline.run();
     pipeline.produce(500).await;
     pipeline.all_once().await;
+
     disk.fill();
-    // More than the last pages have room for, and those that Postgres adds ahead while two writers wait to extend the table.
+    // These rows exceed the free space in the table's pages, including the pages that Postgres allocates in
+    // advance when two writers wait to extend the table.
     pipeline.produce(20_000).await;
     process.wait_for_line(|line| line.text.contains("No space left on device"), PATIENCE).await;
-    assert!(pipeline.schema.count(&pipeline.topic).await < pipeline.expected(), "there was room for all");
+    assert!(
+        pipeline.schema.count(&pipeline.topic).await < pipeline.expected(),
+        "the rows must not all fit on the disk"
+    );
+
     disk.free();
     pipeline.all_once().await;
     process.terminate();

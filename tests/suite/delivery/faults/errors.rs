@@ -1,4 +1,4 @@
-//! Transient server errors in a statement or at COMMIT, and errors that have no code.
+//! Tests transient server errors in a statement or at COMMIT, and errors that have no SQLSTATE.
 
 use std::time::Duration;
 
@@ -14,17 +14,26 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
-    c055_the_first_cause_survives_a_failing_rollback,
+    original_error_is_reported_when_rollback_fails,
     #[slow_on(mysql)]
-    c101_no_session_keeps_a_transaction_that_failed,
+    failed_transaction_is_not_left_open,
     #[slow_on(mysql)]
-    c151_errors_without_a_code_keep_their_message_and_are_waited_out,
+    connection_errors_without_sqlstate_keep_their_message,
 );
 
-/// A trigger on the ledger that fails with `state` for its first `times` rows whose note is `note`. A sequence counts, since it is not rolled back.
+/// Adds a trigger that raises the SQLSTATE `state` the first `times` times that a row with this `note` is
+/// inserted. A sequence counts the attempts, because it is not rolled back.
 ///
-/// With `at_commit` it fails at COMMIT alone: a deferred trigger, which the guard makes fire, leaves another deferred one behind.
-async fn fail(pipeline: &TestPipeline, name: &str, note: &str, state: &str, times: i64, at_commit: bool) {
+/// With `at_commit`, only COMMIT fails. The sink fires all deferred triggers before it commits, so the first
+/// deferred trigger queues a second one, which raises the error.
+async fn add_failing_trigger(
+    pipeline: &TestPipeline,
+    name: &str,
+    note: &str,
+    state: &str,
+    times: i64,
+    at_commit: bool,
+) {
     let topic = &pipeline.topic;
     let raise = format!(
         "CREATE SEQUENCE {name}_tries;
@@ -34,7 +43,8 @@ async fn fail(pipeline: &TestPipeline, name: &str, note: &str, state: &str, time
              RETURN NULL;
          END $$;"
     );
-    let place = if at_commit {
+
+    let trigger = if at_commit {
         format!(
             "CREATE TABLE {name}_late (note text);
              CREATE CONSTRAINT TRIGGER {name}_at_commit AFTER INSERT ON {name}_late
@@ -54,18 +64,20 @@ async fn fail(pipeline: &TestPipeline, name: &str, note: &str, state: &str, time
                  FOR EACH ROW WHEN (NEW.note = '{note}') EXECUTE FUNCTION {name}_raise()"
         )
     };
-    pipeline.schema.execute(&format!("{raise} {place}")).await;
+    pipeline.schema.execute(&format!("{raise} {trigger}")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn c175_a_serialization_failure_runs_the_whole_transaction_again() {
+async fn serialization_failure_retries_the_transaction() {
     let mut pipeline = TestPipeline::new("serial", 2).await;
-    fail(&pipeline, "at_statement", "n-7", "40001", 2, false).await;
-    fail(&pipeline, "at_commit", "n-11", "40001", 2, true).await;
+    add_failing_trigger(&pipeline, "at_statement", "n-7", "40001", 2, false).await;
+    add_failing_trigger(&pipeline, "at_commit", "n-11", "40001", 2, true).await;
     pipeline.produce(500).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
+
     let retries = async |class: &str| {
         metric::sum(&address, "oncesink_retries_total", &[&format!("class=\"{class}\"")]).await
     };
@@ -74,32 +86,39 @@ async fn c175_a_serialization_failure_runs_the_whole_transaction_again() {
     assert_eq!(
         metric::sum(&address, "oncesink_in_doubt_total", &[]).await,
         0.0,
-        "the server's word is no doubt"
+        "an error response to COMMIT must not leave the transaction in doubt"
     );
-    assert!(process.text().contains("40001"), "counted and told by its state: {}", process.text());
+    assert!(process.text().contains("40001"), "the log must contain the SQLSTATE: {}", process.text());
 }
 
-/// Rolled back, will fail again, unknown: three answers to COMMIT.
+/// COMMIT can fail in three ways. A serialization failure is retried. A lost connection leaves the outcome
+/// unknown until the sink resolves it. A unique violation would fail again, so it stops the partition.
 #[tokio::test(flavor = "multi_thread")]
-async fn c069_the_three_failures_of_commit_are_told_apart_and_a_retry_is_identical() {
+async fn transient_permanent_and_unknown_commit_failures_are_distinguished() {
     let (mut pipeline, proxy) = behind_proxy::<Schema>("three", 1).await;
     pipeline.sink_lines = "writers = 1".into();
-    fail(&pipeline, "serial", "n-100", "40001", 2, true).await;
-    fail(&pipeline, "twice", "n-700", "23505", 1_000, true).await;
+    add_failing_trigger(&pipeline, "serial", "n-100", "40001", 2, true).await;
+    add_failing_trigger(&pipeline, "twice", "n-700", "23505", 1_000, true).await;
     pipeline.produce(500).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
+
     let retries = async |class: &str| {
         metric::sum(&address, "oncesink_retries_total", &[&format!("class=\"{class}\"")]).await
     };
-    assert_eq!((retries("transient").await, retries("bad_record").await), (2.0, 0.0), "40001: rolled back");
+    assert_eq!(
+        (retries("transient").await, retries("bad_record").await),
+        (2.0, 0.0),
+        "40001 must count as transient"
+    );
 
     proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
     pipeline.produce(100).await;
     pipeline.all_once().await;
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
-    assert_eq!(settled, 1.0, "a reset: unknown, and settled");
+    assert_eq!(settled, 1.0, "the transaction must be resolved as not applied");
 
     pipeline.produce(200).await;
     let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
@@ -108,32 +127,36 @@ async fn c069_the_three_failures_of_commit_are_told_apart_and_a_retry_is_identic
         "{}",
         stopped.text
     );
-    assert!(retries("bad_record").await > 0.0, "23505: will fail again");
+    assert!(retries("bad_record").await > 0.0, "23505 must count as a bad record");
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (700, 700));
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\"", pipeline.topic);
     assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 700);
     assert_eq!(metric::sum(&address, "oncesink_in_doubt_total", &[]).await, 1.0);
 }
 
-/// Whatever ends badly is rolled back or closed: nothing waits inside an aborted transaction and holds its locks.
+/// After a failure, the sink rolls back or closes the session. It never waits inside an aborted transaction.
+/// Both partitions stop at offset 60, which leaves 120 rows.
 #[tokio::test(flavor = "multi_thread")]
-async fn c101_no_session_stays_in_an_aborted_transaction() {
+async fn no_session_stays_in_an_aborted_transaction() {
     let mut pipeline = TestPipeline::new("aborted", 2).await;
-    fail(&pipeline, "ill", "n-7", "40001", 12, false).await;
+    add_failing_trigger(&pipeline, "ill", "n-7", "40001", 12, false).await;
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq <> 60)", pipeline.topic)).await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
+
     let stuck = format!(
         "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}'
          AND state LIKE 'idle in transaction%' AND clock_timestamp() - state_change > INTERVAL '1 s'",
         pipeline.topic
     );
-    let look = async || {
+    let count_rows_and_check_sessions = async || {
         assert_eq!(pipeline.schema.value::<i64>(&stuck).await, 0, "{}", process.text());
         pipeline.schema.count(&pipeline.topic).await
     };
-    eventually_within(PATIENCE, look, |rows| *rows == 120).await;
+    eventually_within(PATIENCE, count_rows_and_check_sessions, |rows| *rows == 120).await;
     process.wait_for_line(|line| line.text.contains("@60 stopped: "), PATIENCE).await;
+
     let open = format!(
         "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}' AND xact_start IS NOT NULL",
         pipeline.topic
@@ -142,24 +165,27 @@ async fn c101_no_session_stays_in_an_aborted_transaction() {
         .await;
 }
 
-/// The part of it that every database shows: a record that is refused ends its transaction, and so does the search for it.
-async fn c101_no_session_keeps_a_transaction_that_failed<P: TestDatabaseServer>() {
+/// This is the part of the previous test that applies to every database. Neither a rejected record nor the
+/// search for it leaves a transaction open.
+async fn failed_transaction_is_not_left_open<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("refused", 2).await;
     pipeline
         .schema
         .execute(&format!("ALTER TABLE \"{}\" ADD CONSTRAINT not_sixty CHECK (seq <> 60)", pipeline.topic))
         .await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
     pipeline.rows_reach(120).await;
     process.wait_for_line(|line| line.text.contains("@60 stopped: "), PATIENCE).await;
+
     let open = async || pipeline.schema.open_transactions(&pipeline.topic).await;
     eventually_within(Duration::from_secs(10), open, |open| *open == 0).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 120);
 }
 
-/// The cause is told, not what went wrong while cleaning up after it.
-async fn c055_the_first_cause_survives_a_failing_rollback<P: TestDatabaseServer>() {
+/// The log names the constraint violation, and not the failure of the ROLLBACK that follows it.
+async fn original_error_is_reported_when_rollback_fails<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("cause", 1).await;
     pipeline
         .schema
@@ -167,15 +193,17 @@ async fn c055_the_first_cause_survives_a_failing_rollback<P: TestDatabaseServer>
         .await;
     pipeline.produce(10).await;
     proxy.arm_times(50, Point::RollbackOf(P::writing(&pipeline.topic)), Action::CutBefore);
+
     let process = pipeline.run();
     let line = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
+
     assert!(line.text.contains("@6 stopped: ") && line.text.contains("not_six"), "{}", line.text);
-    assert!(proxy.seen().cuts > 2, "rollbacks failed");
+    assert!(proxy.seen().cuts > 2, "the proxy must have cut several rollbacks");
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (6, 6));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_statement_that_takes_too_long_is_ended_and_tried_again() {
+async fn timed_out_statement_is_cancelled_and_retried() {
     let mut pipeline = TestPipeline::new("slow", 1).await;
     pipeline.sink_lines = "timeout = \"1 s\"".into();
     pipeline.schema
@@ -188,18 +216,21 @@ async fn a_statement_that_takes_too_long_is_ended_and_tried_again() {
         ))
         .await;
     pipeline.produce(50).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
+
     let retries = metric::sum(&address, "oncesink_retries_total", &["class=\"timeout\""]).await;
     assert_eq!(retries, 2.0, "{}", process.text());
     assert!(process.text().contains("57014"), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deadlock_with_a_foreign_transaction_costs_no_row() {
+async fn deadlock_with_another_transaction_loses_no_rows() {
     let mut pipeline = TestPipeline::new("deadlock", 1).await;
-    // Ours finds the deadlock first, before its lock timeout of a second, and not before the other one waits, too.
+    // The sink's session must be the one that detects the deadlock. It checks after 700 ms, which is before
+    // its lock timeout of 1 s, and late enough for the other session to be waiting too.
     pipeline.url = pipeline.url.replace("options=", "options=-c%20deadlock_timeout%3D700ms%20");
     pipeline.schema
         .execute(&format!(
@@ -213,43 +244,46 @@ async fn a_deadlock_with_a_foreign_transaction_costs_no_row() {
     pipeline.produce(10).await;
     let process = pipeline.run();
     pipeline.all_once().await;
-    let mut foreign = pipeline.schema.connection().await;
+
+    let mut other_session = pipeline.schema.connection().await;
     let mut run = async |sql: &str| {
-        oncesink::sqlx::Executor::execute(&mut foreign, sql)
+        oncesink::sqlx::Executor::execute(&mut other_session, sql)
             .await
-            .expect("a statement of the foreign transaction")
+            .expect("the statement of the other transaction should succeed")
     };
     run("BEGIN; SET LOCAL deadlock_timeout = '30 s'; UPDATE hot SET n = n + 1 WHERE id = 1").await;
     pipeline.produce(10).await;
+
     let waiting = format!(
         "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}' AND wait_event_type = 'Lock'",
         pipeline.topic
     );
     eventually_within(PATIENCE, || pipeline.schema.value::<i64>(&waiting), |waiting| *waiting > 0).await;
-    // The sink holds its offset row and waits for ours.
+
+    // The sink has locked its offset row and waits for the row in `hot`, so this update causes a deadlock.
     run("UPDATE kafka_offsets SET updated_at = updated_at").await;
     run("COMMIT").await;
     pipeline.all_once().await;
     assert!(process.text().contains("rolled back, trying again"), "{}", process.text());
 }
 
-async fn c151_errors_without_a_code_keep_their_message_and_are_waited_out<P: TestDatabaseServer>() {
+async fn connection_errors_without_sqlstate_keep_their_message<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("codeless", 1).await;
     pipeline.produce(10).await;
 
-    // A name that does not resolve.
-    let real = pipeline.url.clone();
-    pipeline.url = with_address(&real, "no-such-host.invalid:5432");
+    // The host name does not resolve.
+    let real_url = pipeline.url.clone();
+    pipeline.url = with_address(&real_url, "no-such-host.invalid:5432");
     let process = pipeline.run();
     let line = process.wait_for_line(|line| line.text.contains("waiting for the database"), PATIENCE).await;
     assert!(line.text.contains("no-such-host.invalid") && line.text.contains("lookup"), "{}", line.text);
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 
-    // A server that speaks something else.
+    // The server speaks a different protocol.
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    pipeline.url = with_address(&real, &listener.local_addr().expect("its address").to_string());
-    let answering = tokio::spawn(async move {
+    pipeline.url = with_address(&real_url, &listener.local_addr().expect("its address").to_string());
+    let http_server = tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
             let _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await;
         }
@@ -259,36 +293,39 @@ async fn c151_errors_without_a_code_keep_their_message_and_are_waited_out<P: Tes
     assert!(line.text.contains(&format!("connecting to {} at 127.0.0.1", P::NAME)), "{}", line.text);
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    answering.abort();
+    http_server.abort();
 
-    // TLS demanded of a server that has none answers, and refuses.
-    pipeline.url = format!("{real}{}", P::DEMANDS_TLS);
+    // The URL requires TLS, which the server does not offer. This is a configuration error, so the sink
+    // exits.
+    pipeline.url = format!("{real_url}{}", P::DEMANDS_TLS);
     let (code, lines) = pipeline.command(&["run"]).run(PATIENCE).await;
     assert_eq!(code, 3, "{lines:?}");
     assert!(lines.iter().any(|line| line.text.contains("TLS")), "{lines:?}");
 
-    pipeline.url = real;
+    pipeline.url = real_url;
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }
 
-/// A reset while rows are written: the class and the driver's own words.
+/// Two connection resets during COPY produce one log line, which names the error class and the operation.
 #[tokio::test(flavor = "multi_thread")]
-async fn c151_a_reset_in_mid_copy_is_told_once_and_tried_again() {
+async fn connection_reset_during_copy_is_logged_once_and_retried() {
     let (mut pipeline, proxy) = behind_proxy::<Schema>("reset", 1).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
     pipeline.all_once().await;
+
     proxy.arm_times(2, Point::CopyBytes(1), Action::CutBefore);
     pipeline.produce(5_000).await;
     pipeline.all_once().await;
-    let told: Vec<_> =
+
+    let warnings: Vec<_> =
         process.lines().into_iter().filter(|line| line.text.contains("rolled back, trying again")).collect();
-    assert_eq!(told.len(), 1, "{}", process.text());
+    assert_eq!(warnings.len(), 1, "{}", process.text());
     assert!(
-        told[0].text.contains("\"class\":\"transient\"") && told[0].text.contains("write: COPY"),
+        warnings[0].text.contains("\"class\":\"transient\"") && warnings[0].text.contains("write: COPY"),
         "{}",
-        told[0].text
+        warnings[0].text
     );
     assert!(process.text().contains("committing again after"));
 }

@@ -1,18 +1,18 @@
-//! The errors of PostGIS, TimescaleDB and Citus, imitated on a plain Postgres.
+//! Tests the errors of PostGIS, TimescaleDB and Citus by imitating them on a plain Postgres server.
 
 use oncesink_test_support::kafka::Record;
 
-use super::unexplained::{command, dead_letters, one_bad_value};
+use super::unexplained::{assert_one_dead_letter, command, dead_letters};
 use crate::harness::{TestDatabaseServer, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_value_that_an_extension_rejects_with_an_internal_error_is_a_dead_letter() {
+async fn value_rejected_with_internal_error_becomes_a_dead_letter() {
     let setup = "CREATE TABLE t (id int, g text);
         CREATE FUNCTION geometry(g text) RETURNS text LANGUAGE plpgsql AS $$ BEGIN
             IF g <> 'POINT(1 2)' THEN RAISE internal_error USING MESSAGE = 'parse error: ' || g; END IF; RETURN g;
         END $$";
     let sql = "INSERT INTO t VALUES (:id, geometry(:v))";
-    assert!(one_bad_value(setup, sql, "POINT(1 2)", "POINT(1 SECRET)").await.contains("XX000"));
+    assert!(assert_one_dead_letter(setup, sql, "POINT(1 2)", "POINT(1 SECRET)").await.contains("XX000"));
 }
 
 /// The server reports a malformed `tsquery` as a syntax error, and quotes it.
@@ -24,6 +24,7 @@ async fn values_that_the_server_cannot_parse_are_dead_letters_at_once() {
     let record =
         |n| Record::to(0).value(if n % 150 == 0 { r#"{"q":"SECRET SECRET"}"# } else { r#"{"q":"a"}"# });
     pipeline.kafka.produce(&pipeline.topic, (0..300).map(record)).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert!(code == 0 && !log.contains("SECRET") && !log.contains("trying again"), "{log}");
     assert_eq!(pipeline.schema.count("searches").await, 298);
@@ -45,6 +46,7 @@ async fn a_check_that_copy_reports_as_an_internal_error_is_found() {
         ))
         .await;
     pipeline.produce(1_000).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert!(code == 0 && log.contains("XX000"), "{log}");
     assert_eq!(
@@ -72,6 +74,7 @@ async fn updates_and_deletes_on_a_hypertable_repeat_their_keys_as_conditions() {
                CREATE TRIGGER decompress BEFORE UPDATE OR DELETE ON readings EXECUTE FUNCTION decompress()"#,
         )
         .await;
+
     let record = |n: i32| {
         let record = Record::to(0).key(format!("{{\"device\":{},\"at\":{}}}", n / 50, n % 50));
         match n {
@@ -81,8 +84,10 @@ async fn updates_and_deletes_on_a_hypertable_repeat_their_keys_as_conditions() {
         }
     };
     pipeline.kafka.produce(&pipeline.topic, (0..1_500).map(record)).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert!(code == 0 && !log.contains("53400"), "{log}");
+
     let sql = "SELECT concat(v, ': ', count(*), ' from ', min(device * 50 + at)) FROM readings GROUP BY v ORDER BY v";
     assert_eq!(
         pipeline.schema.column::<String>(sql).await,
@@ -123,6 +128,7 @@ async fn mode_update_works_on_a_table_that_rejects_row_locks() {
         .await;
     reject_queries(&mut pipeline, "FOR (NO KEY )?UPDATE", "0A000").await;
     pipeline.produce(50).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert_eq!((code, log.matches("0A000").count()), (0, 1), "{log}");
     assert_eq!(dead_letters(&pipeline).await, ["33 missing_row"]);
@@ -131,10 +137,11 @@ async fn mode_update_works_on_a_table_that_rejects_row_locks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_first_start_looks_for_rows_without_an_empty_select_list() {
+async fn check_for_existing_rows_avoids_an_empty_select_list() {
     let mut pipeline = TestPipeline::new("select_list", 1).await;
     reject_queries(&mut pipeline, "SELECT +FROM", "42601").await;
     pipeline.produce(10).await;
+
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }

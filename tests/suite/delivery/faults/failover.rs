@@ -6,13 +6,13 @@ use oncesink_test_support::postgres::{PostgresServer, with_address};
 
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// Rows that a failover took, by what the sink itself recorded.
+/// Returns the number of records that failovers lost, according to the events that the sink recorded.
 const REWOUND: &str =
     "SELECT COALESCE(sum(old_offset - new_offset), 0)::bigint FROM oncesink_events WHERE kind = 'rewound'";
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_lagging_standby_is_promoted_under_load_and_what_it_lacks_is_read_again() {
+async fn rows_missing_from_promoted_standby_are_written_again() {
     let (mut primary, mut standby) = {
         let first = PostgresServer::start().await;
         let second = first.standby().await;
@@ -22,42 +22,53 @@ async fn a_lagging_standby_is_promoted_under_load_and_what_it_lacks_is_read_agai
     pipeline.url = with_address(&pipeline.url, &format!("{},{}", primary.address(), standby.address()));
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     let mut process = pipeline.run();
-    // There and back again: the former primary is a standby in between.
+
+    // The test fails over twice. Between the two failovers, the former primary is the standby.
     for failover in 1..=2 {
         pipeline.produce(500).await;
         pipeline.all_once().await;
-        let copied = pipeline.schema.on(&standby);
-        eventually_within(PATIENCE, || copied.count(&pipeline.topic), |count| *count == pipeline.expected())
-            .await;
+        let standby_schema = pipeline.schema.on(&standby);
+        eventually_within(
+            PATIENCE,
+            || standby_schema.count(&pipeline.topic),
+            |count| *count == pipeline.expected(),
+        )
+        .await;
+
         standby.fall_behind().await;
         pipeline.produce(2_000).await;
         pipeline.rows_reach(pipeline.expected() - 2_000).await;
         let before = pipeline.schema.count(&pipeline.topic).await;
+
         primary.kill9();
-        // Nobody writes before the rows were counted.
+        // The sink must not write until the remaining rows have been counted.
         process.freeze();
         standby.promote().await;
-        pipeline.schema = copied;
-        let left = pipeline.schema.count(&pipeline.topic).await;
+        pipeline.schema = standby_schema;
+        let remaining = pipeline.schema.count(&pipeline.topic).await;
         assert!(
-            left < before,
-            "failover {failover}: {left} of {before} rows were there, and nothing was lost"
+            remaining < before,
+            "failover {failover}: {remaining} of {before} rows remain, but some should be lost"
         );
+
         process.thaw();
         pipeline.all_once().await;
         let rewound = || pipeline.schema.value::<i64>(REWOUND);
-        eventually_within(PATIENCE, rewound, |rewound| *rewound >= before - left).await;
+        eventually_within(PATIENCE, rewound, |rewound| *rewound >= before - remaining).await;
 
         primary.follow(&standby).await;
         std::mem::swap(&mut primary, &mut standby);
         pipeline.produce(500).await;
         pipeline.all_once().await;
-        // One that comes new meets the read-only server first, or second.
+
+        // A new process must also find the primary, whether the URL lists the read-only server first or
+        // second.
         process.kill9();
         process = pipeline.run();
         pipeline.produce(500).await;
         pipeline.all_once().await;
     }
+
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }

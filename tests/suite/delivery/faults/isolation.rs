@@ -10,34 +10,40 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
     #[slow_on(mysql)]
-    a_check_constraint_stops_its_partition_right_there,
+    check_violation_stops_its_partition_at_the_record,
     #[slow_on(mysql)]
-    a_field_without_a_column_stops_its_partition_until_the_column_is_there,
+    unknown_field_stops_its_partition_until_column_is_added,
     #[slow_on(mysql)]
-    a_column_added_while_running_is_found_without_a_stop,
+    column_added_while_running_is_used_without_stopping,
 );
 
-const MANY: i64 = 300;
-const BAD: i64 = 137;
+/// The number of records in each partition.
+const RECORDS: i64 = 300;
+/// The offset of the record in partition 1 that the table rejects.
+const BAD_OFFSET: i64 = 137;
 
-/// Waits for the line of a stop; answers its text.
-async fn stop_of<P: TestDatabaseServer>(
+/// Waits for the log line that says that the partition stopped at `offset`, and returns its text.
+async fn wait_for_stop<P: TestDatabaseServer>(
     process: &Process,
     pipeline: &TestPipeline<P>,
     partition: i32,
     offset: i64,
 ) -> String {
-    let place = format!("{}/{partition}@{offset} stopped: ", pipeline.topic);
-    process.wait_for_line(move |line| line.text.contains(&place), PATIENCE).await.text
+    let message = format!("{}/{partition}@{offset} stopped: ", pipeline.topic);
+    process.wait_for_line(move |line| line.text.contains(&message), PATIENCE).await.text
 }
 
-async fn rows_of<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) -> i64 {
+async fn count_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) -> i64 {
     let sql = format!("SELECT count(*) FROM \"{}\" WHERE partition_id = {partition}", pipeline.topic);
     pipeline.schema.number(&sql).await
 }
 
-/// Of this partition the records before `offset` are there, each once, and nothing of it or later.
-async fn stands_at<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32, offset: i64) {
+/// Asserts that the table has each of the partition's records before `offset` once, and no later record.
+async fn assert_written_up_to<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    partition: i32,
+    offset: i64,
+) {
     let sql = format!(
         "SELECT concat(count(*), ' ', count(DISTINCT seq), ' ', max(seq)) FROM \"{}\" WHERE partition_id = {partition}",
         pipeline.topic
@@ -47,92 +53,106 @@ async fn stands_at<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition:
 }
 
 async fn skip<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32, offset: i64) {
-    let (place, expect) = (format!("{}/{partition}", pipeline.topic), offset.to_string());
-    let args = ["skip", "ledger", &place, "--expect", &expect, "--reason", "a test"];
+    let topic_partition = format!("{}/{partition}", pipeline.topic);
+    let expect = offset.to_string();
+    let args = ["skip", "ledger", &topic_partition, "--expect", &expect, "--reason", "a test"];
     let (code, lines) = pipeline.command(&args).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
 async fn resume<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) {
-    let place = format!("{}/{partition}", pipeline.topic);
-    let (code, lines) = pipeline.command(&["resume", "ledger", &place]).run(PATIENCE).await;
+    let topic_partition = format!("{}/{partition}", pipeline.topic);
+    let (code, lines) = pipeline.command(&["resume", "ledger", &topic_partition]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
-/// Stops at the bad record, tells how to go on; `skip` goes on without a restart.
-async fn isolated<P: TestDatabaseServer>(stem: &str, sabotage: impl Fn(&str) -> String, told: &str) {
-    let mut pipeline = TestPipeline::<P>::of(stem, 3).await;
-    pipeline.schema.execute(&sabotage(&pipeline.topic)).await;
-    pipeline.produce(MANY).await;
+/// Asserts that partition 1 stops at the bad record while the others finish, and that the log says how to
+/// continue. `skip` must then take effect without a restart.
+///
+/// `rejecting_ddl` receives the table's name, and returns the DDL that makes the table reject the record.
+async fn assert_bad_record_is_isolated<P: TestDatabaseServer>(
+    name: &str,
+    rejecting_ddl: impl Fn(&str) -> String,
+    expected_reason: &str,
+) {
+    let mut pipeline = TestPipeline::<P>::of(name, 3).await;
+    pipeline.schema.execute(&rejecting_ddl(&pipeline.topic)).await;
+    pipeline.produce(RECORDS).await;
+
     let process = pipeline.run();
-    let line = stop_of(&process, &pipeline, 1, BAD).await;
-    assert!(line.contains(told), "{line}");
-    let command = format!("oncesink skip ledger {}/1 --expect {BAD} --reason", pipeline.topic);
+    let line = wait_for_stop(&process, &pipeline, 1, BAD_OFFSET).await;
+    assert!(line.contains(expected_reason), "{line}");
+    let command = format!("oncesink skip ledger {}/1 --expect {BAD_OFFSET} --reason", pipeline.topic);
     assert!(line.contains(&command) && line.contains("oncesink resume ledger"), "{line}");
+
     for partition in [0, 2] {
-        eventually_within(PATIENCE, || rows_of(&pipeline, partition), |rows| *rows == MANY).await;
+        eventually_within(PATIENCE, || count_rows(&pipeline, partition), |rows| *rows == RECORDS).await;
     }
-    stands_at(&pipeline, 1, BAD).await;
-    skip(&pipeline, 1, BAD).await;
-    eventually_within(PATIENCE, || rows_of(&pipeline, 1), |rows| *rows == MANY - 1).await;
+    assert_written_up_to(&pipeline, 1, BAD_OFFSET).await;
+
+    skip(&pipeline, 1, BAD_OFFSET).await;
+    eventually_within(PATIENCE, || count_rows(&pipeline, 1), |rows| *rows == RECORDS - 1).await;
     let sql = format!(
-        "SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD}",
+        "SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD_OFFSET}",
         pipeline.topic
     );
-    assert_eq!(pipeline.schema.number(&sql).await, MANY - 1);
-    assert_eq!(pipeline.stored(1).await, MANY);
+    assert_eq!(pipeline.schema.number(&sql).await, RECORDS - 1);
+    assert_eq!(pipeline.stored(1).await, RECORDS);
+
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
-async fn a_check_constraint_stops_its_partition_right_there<P: TestDatabaseServer>() {
+async fn check_violation_stops_its_partition_at_the_record<P: TestDatabaseServer>() {
     let check = |topic: &str| {
-        format!("ALTER TABLE \"{topic}\" ADD CONSTRAINT no_such CHECK (partition_id <> 1 OR seq <> {BAD})")
+        format!(
+            "ALTER TABLE \"{topic}\" ADD CONSTRAINT no_such CHECK (partition_id <> 1 OR seq <> {BAD_OFFSET})"
+        )
     };
-    isolated::<P>("checked", check, "constraint no_such").await;
+    assert_bad_record_is_isolated::<P>("checked", check, "constraint no_such").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trigger_that_raises_stops_its_partition_right_there() {
+async fn trigger_exception_stops_its_partition_at_the_record() {
     let trigger = |topic: &str| {
         format!(
             "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
              BEGIN RAISE EXCEPTION 'not with me'; END $$;
              CREATE TRIGGER refuse AFTER INSERT ON \"{topic}\" FOR EACH ROW
-                 WHEN (NEW.partition_id = 1 AND NEW.seq = {BAD}) EXECUTE FUNCTION refuse()"
+                 WHEN (NEW.partition_id = 1 AND NEW.seq = {BAD_OFFSET}) EXECUTE FUNCTION refuse()"
         )
     };
-    isolated::<Schema>("raised", trigger, "raised by a trigger").await;
+    assert_bad_record_is_isolated::<Schema>("raised", trigger, "raised by a trigger").await;
 }
 
-/// The row that is in the way came before: the index is partial, so that the rest of the ledger has no key.
+/// The bad record conflicts with an earlier row. The index is partial, so that all other rows have no key.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_unique_index_stops_its_partition_right_there() {
+async fn unique_violation_stops_its_partition_at_the_record() {
     let index = |topic: &str| {
         format!(
-            "CREATE UNIQUE INDEX just_one ON \"{topic}\" ((1)) WHERE partition_id = 1 AND seq IN ({}, {BAD})",
-            BAD - 90
+            "CREATE UNIQUE INDEX just_one ON \"{topic}\" ((1)) WHERE partition_id = 1 AND seq IN ({}, {BAD_OFFSET})",
+            BAD_OFFSET - 90
         )
     };
-    isolated::<Schema>("unique", index, "just_one").await;
+    assert_bad_record_is_isolated::<Schema>("unique", index, "just_one").await;
 }
 
-/// Deferred: found by the guard, with the whole transaction already written.
+/// The violation is found only by the check before COMMIT, after all rows of the transaction were written.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deferred_constraint_stops_its_partition_right_there() {
+async fn deferred_violation_stops_its_partition_at_the_record() {
     let deferred = |topic: &str| {
         format!(
             "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
              BEGIN RAISE EXCEPTION 'too late' USING ERRCODE = '23514'; END $$;
              CREATE CONSTRAINT TRIGGER refuse AFTER INSERT ON \"{topic}\" DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
-                 WHEN (NEW.partition_id = 1 AND NEW.seq = {BAD}) EXECUTE FUNCTION refuse()"
+                 WHEN (NEW.partition_id = 1 AND NEW.seq = {BAD_OFFSET}) EXECUTE FUNCTION refuse()"
         )
     };
-    isolated::<Schema>("deferred", deferred, "check constraint violated").await;
+    assert_bad_record_is_isolated::<Schema>("deferred", deferred, "check constraint violated").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn several_bad_records_in_several_partitions_each_stop_their_own() {
+async fn each_bad_record_stops_only_its_own_partition() {
     let mut pipeline = TestPipeline::new("several", 4).await;
     let topic = pipeline.topic.clone();
     pipeline.sink_lines = "writers = 1".into();
@@ -143,32 +163,36 @@ async fn several_bad_records_in_several_partitions_each_stop_their_own() {
              CHECK ((partition_id, seq) NOT IN ((0, 0), (1, 50), (1, 51), (1, 299), (3, 299)))"
         ))
         .await;
-    pipeline.produce(MANY).await;
+    pipeline.produce(RECORDS).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     for (partition, offset) in [(0, 0), (1, 50), (3, 299)] {
-        stop_of(&process, &pipeline, partition, offset).await;
+        wait_for_stop(&process, &pipeline, partition, offset).await;
     }
-    eventually_within(PATIENCE, || rows_of(&pipeline, 2), |rows| *rows == MANY).await;
-    assert_eq!((rows_of(&pipeline, 0).await, pipeline.stored(0).await), (0, 0));
-    stands_at(&pipeline, 1, 50).await;
-    stands_at(&pipeline, 3, 299).await;
-    // Class 23 is no illness of the server: bounded by the search, then silence.
+    eventually_within(PATIENCE, || count_rows(&pipeline, 2), |rows| *rows == RECORDS).await;
+    assert_eq!((count_rows(&pipeline, 0).await, pipeline.stored(0).await), (0, 0));
+    assert_written_up_to(&pipeline, 1, 50).await;
+    assert_written_up_to(&pipeline, 3, 299).await;
+
+    // Constraint violations must not count as server failures. Only the search for the bad records retries.
     let retries = metric::sum(&address, "oncesink_retries_total", &["class=\"bad_record\""]).await;
     let others = metric::sum(&address, "oncesink_retries_total", &[]).await - retries;
     assert!(retries < 60.0 && others == 0.0, "{retries} {others}: {}", process.text());
     assert_eq!(metric::sum(&address, "oncesink_partition_state", &["state=\"stopped\""]).await, 3.0);
+
     // The next bad record of the same partition stops it again.
     skip(&pipeline, 1, 50).await;
-    stop_of(&process, &pipeline, 1, 51).await;
-    assert_eq!((rows_of(&pipeline, 1).await, pipeline.stored(1).await), (50, 51));
+    wait_for_stop(&process, &pipeline, 1, 51).await;
+    assert_eq!((count_rows(&pipeline, 1).await, pipeline.stored(1).await), (50, 51));
+
     pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" DROP CONSTRAINT mended_later")).await;
     for partition in [0, 1, 3] {
         resume(&pipeline, partition).await;
     }
-    eventually_within(PATIENCE, || pipeline.schema.count(&topic), |rows| *rows == 4 * MANY - 1).await;
+    eventually_within(PATIENCE, || pipeline.schema.count(&topic), |rows| *rows == 4 * RECORDS - 1).await;
     let distinct = format!("SELECT count(DISTINCT (partition_id, seq)) FROM \"{topic}\"");
-    assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 4 * MANY - 1);
+    assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 4 * RECORDS - 1);
 }
 
 fn with_colour(partition: i32, seq: i64) -> Record {
@@ -176,32 +200,38 @@ fn with_colour(partition: i32, seq: i64) -> Record {
     Record::to(partition).value(value)
 }
 
-/// A record that the encoder refuses, without the server.
-async fn a_field_without_a_column_stops_its_partition_until_the_column_is_there<P: TestDatabaseServer>() {
+/// The sink rejects this record while encoding it, so the server never sees it.
+async fn unknown_field_stops_its_partition_until_column_is_added<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("field", 2).await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
     pipeline.all_once().await;
+
     let _ = pipeline.records(1, 1);
     pipeline.kafka.produce(&pipeline.topic, [with_colour(1, 100)]).await;
     pipeline.produce(100).await;
-    let line = stop_of(&process, &pipeline, 1, 100).await;
+    let line = wait_for_stop(&process, &pipeline, 1, 100).await;
     assert!(line.contains("colour") && line.contains("has no column"), "{line}");
-    eventually_within(PATIENCE, || rows_of(&pipeline, 0), |rows| *rows == 200).await;
-    stands_at(&pipeline, 1, 100).await;
+    eventually_within(PATIENCE, || count_rows(&pipeline, 0), |rows| *rows == 200).await;
+    assert_written_up_to(&pipeline, 1, 100).await;
+
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     resume(&pipeline, 1).await;
     pipeline.all_once().await;
+
     let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
     assert_eq!(pipeline.schema.number(&red).await, 1);
 }
 
 /// The catalog is read once more before a field counts as unknown.
-async fn a_column_added_while_running_is_found_without_a_stop<P: TestDatabaseServer>() {
+async fn column_added_while_running_is_used_without_stopping<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("column", 2).await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
     pipeline.all_once().await;
+
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     for partition in 0..2 {
         let _ = pipeline.records(partition, 1);
@@ -209,6 +239,7 @@ async fn a_column_added_while_running_is_found_without_a_stop<P: TestDatabaseSer
     }
     pipeline.produce(50).await;
     pipeline.all_once().await;
+
     let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
     assert_eq!(pipeline.schema.number(&red).await, 2);
     assert!(!process.text().contains("stopped"), "{}", process.text());

@@ -1,4 +1,4 @@
-//! Reading the metrics of a running command over HTTP, as a scraper would.
+//! Helpers that read the metrics of a running process over HTTP, as a scraper would.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 
 use crate::harness::PATIENCE;
 
-/// Where the child serves its metrics: it logs the port that it got.
+/// Returns the address at which the process serves its metrics. The process logs the port that it was given.
 pub(crate) async fn address(process: &Process) -> String {
     let line =
         process.wait_for_line(|line| line.text.contains("metrics and health at http://"), PATIENCE).await;
@@ -21,18 +21,19 @@ async fn get(address: &str, path: &str) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(address).await?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await?;
-    Ok(answer)
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await?;
+    Ok(response)
 }
 
-/// The sum of all series of a name whose labels contain every one of `labels`.
+/// Returns the sum of all series of the metric `name` that have every one of `labels`.
 pub(crate) async fn sum(address: &str, name: &str, labels: &[&str]) -> f64 {
     let text = tokio::time::timeout(Duration::from_secs(10), get(address, "/metrics"))
         .await
         .expect("the metrics in time")
         .expect("the metrics");
     assert!(text.starts_with("HTTP/1.1 200"), "{text}");
+
     let series = text.lines().filter(|line| {
         line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']))
             && labels.iter().all(|label| line.contains(label))
@@ -40,7 +41,7 @@ pub(crate) async fn sum(address: &str, name: &str, labels: &[&str]) -> f64 {
     series.filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok()).sum()
 }
 
-/// Waits until such a sum is exactly `wanted`: a row is there before its transaction is counted.
-pub(crate) async fn becomes(address: &str, name: &str, labels: &[&str], wanted: f64) {
-    eventually_within(PATIENCE, || sum(address, name, labels), |seen| *seen == wanted).await;
+/// Waits until [`sum`] returns exactly `expected`. A row can be visible before its transaction is counted.
+pub(crate) async fn wait_for_sum(address: &str, name: &str, labels: &[&str], expected: f64) {
+    eventually_within(PATIENCE, || sum(address, name, labels), |seen| *seen == expected).await;
 }

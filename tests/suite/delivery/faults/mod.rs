@@ -1,4 +1,5 @@
-//! Failures between the sink and its database. Each module injects one kind and checks the tables afterwards.
+//! Tests of failures between the sink and its database. Each module injects one kind of fault and then checks
+//! the tables.
 
 mod asynchronous;
 mod chaos;

@@ -55,26 +55,28 @@ async fn retries(addresses: &[String], class: &str) -> f64 {
     sum
 }
 
-/// Begins, and holds the count of a partition until a transaction of the sink waits for it.
-async fn met(pipeline: &TestPipeline<Mysql>, partition: usize) -> MySqlConnection {
-    let mut foreign = pipeline.schema.database.root().await;
+/// Locks the counter row of a partition in a new transaction, and returns its session once the sink waits for
+/// the lock. The rows in `ballast` make this transaction the larger one, so that it survives a deadlock.
+async fn block_sink(pipeline: &TestPipeline<Mysql>, partition: usize) -> MySqlConnection {
+    let mut other_session = pipeline.schema.database.root().await;
     let rows = vec!["('heavy')"; 3_000].join(", ");
     let hold = format!(
         "START TRANSACTION; INSERT INTO ballast (text) VALUES {rows}; SELECT n FROM counts WHERE partition_id = {partition} FOR UPDATE"
     );
-    foreign.execute(sqlx::raw_sql(&hold)).await.expect("the lock");
+    other_session.execute(sqlx::raw_sql(&hold)).await.expect("locking the counter row");
+
     let waits = |open: &Vec<Transaction>| open.iter().any(|open| open.waits);
     eventually_within(PATIENCE, || pipeline.schema.database.transactions(), waits).await;
-    foreign
+    other_session
 }
 
-fn has_said(processes: &[Process], words: &str) -> bool {
-    processes.iter().any(|process| process.text().contains(words))
+fn any_logged(processes: &[Process], message: &str) -> bool {
+    processes.iter().any(|process| process.text().contains(message))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn c167_lock_timeouts_and_deadlocks_under_load_neither_lose_nor_double_upserts_on_mysql() {
+async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
     let server = MysqlServer::start().await;
     let mut pipeline = pipeline(&server).await;
     pipeline.produce(200).await;
@@ -84,41 +86,49 @@ async fn c167_lock_timeouts_and_deadlocks_under_load_neither_lose_nor_double_ups
         addresses.push(metric::address(process).await);
     }
     pipeline.shared_by(&[&processes[0], &processes[1]]).await;
+
     let load = Load::start(&pipeline, 20, Duration::from_millis(20));
-    let (mut timeouts, mut victims) = (0, 0);
+    let mut timeouts = 0;
+    let mut victims = 0;
     for round in 0..10 * ROUNDS {
         let partition = round % PARTITIONS as usize;
-        let before = (deadlocks(&pipeline).await, retries(&addresses, "sick_object").await);
-        let mut foreign = met(&pipeline, partition).await;
+        let deadlocks_before = deadlocks(&pipeline).await;
+        let retries_before = retries(&addresses, "sick_object").await;
+        let mut other_session = block_sink(&pipeline, partition).await;
         if round % 2 == 0 {
-            let longer = async || retries(&addresses, "sick_object").await;
-            eventually_within(PATIENCE, longer, |now| *now > before.1).await;
+            let lock_retries = async || retries(&addresses, "sick_object").await;
+            eventually_within(PATIENCE, lock_retries, |now| *now > retries_before).await;
             timeouts += 1;
         } else {
-            let offset = format!(
+            let lock_offset_row = format!(
                 "SELECT last_offset FROM kafka_offsets
                  WHERE consumer_group = '{topic}' AND topic = '{topic}' AND partition_id = {partition} FOR UPDATE",
                 topic = pipeline.topic
             );
-            // Ours goes on: the other transaction was rolled back, or had waited for too long before.
-            let went_on = foreign.execute(&*offset).await.is_ok();
-            victims += usize::from(went_on && deadlocks(&pipeline).await > before.0);
+            // The test gets the lock if the sink's transaction was the deadlock victim, or had already timed
+            // out.
+            let got_lock = other_session.execute(&*lock_offset_row).await.is_ok();
+            victims += usize::from(got_lock && deadlocks(&pipeline).await > deadlocks_before);
         }
-        foreign.execute("ROLLBACK").await.expect("letting go");
+        other_session.execute("ROLLBACK").await.expect("releasing the locks");
         if timeouts >= ROUNDS && victims >= ROUNDS {
             break;
         }
     }
+
     load.stop(&mut pipeline).await;
     pipeline.all_once().await;
-    let both = format!("{timeouts} lock timeouts, {victims} deadlocks: {}", processes[0].text());
-    assert!(timeouts >= ROUNDS && victims >= ROUNDS, "{both}");
-    assert!(has_said(&processes, "(error 1205)") && has_said(&processes, "(error 1213)"), "{both}");
-    assert!(retries(&addresses, "transient").await > 0.0, "{both}");
-    // Nothing was written that was not rolled back with its offset.
+
+    let context = format!("{timeouts} lock timeouts, {victims} deadlocks: {}", processes[0].text());
+    assert!(timeouts >= ROUNDS && victims >= ROUNDS, "{context}");
+    assert!(any_logged(&processes, "(error 1205)") && any_logged(&processes, "(error 1213)"), "{context}");
+    assert!(retries(&addresses, "transient").await > 0.0, "{context}");
+
+    // The counters show that each record was upserted by exactly one committed transaction.
     let counts: Vec<i64> =
         pipeline.schema.database.column("SELECT n FROM counts ORDER BY partition_id").await;
-    assert_eq!(counts, pipeline.produced_each(), "{both}");
+    assert_eq!(counts, pipeline.produced_each(), "{context}");
+
     for process in processes {
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0);

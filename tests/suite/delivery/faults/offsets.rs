@@ -5,30 +5,38 @@ use oncesink_test_support::{eventually_within, unique};
 use super::metric;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(an_offsets_table_that_is_away_for_a_while_is_waited_for,);
+on_both!(sink_waits_for_a_missing_offsets_table,);
 
-/// Does `harm` while the sink runs, waits until it has been met several times, and mends it.
-async fn survives<P: TestDatabaseServer>(pipeline: &mut TestPipeline<P>, harm: &str, mend: &str) {
+/// Runs `fault_sql` while the sink is running, waits for two retries, and then runs `fix_sql`. The sink must
+/// recover without treating any record as bad.
+async fn assert_recovers<P: TestDatabaseServer>(
+    pipeline: &mut TestPipeline<P>,
+    fault_sql: &str,
+    fix_sql: &str,
+) {
     pipeline.produce(100).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
-    pipeline.schema.execute(harm).await;
+
+    pipeline.schema.execute(fault_sql).await;
     pipeline.produce(100).await;
     let retries = async || metric::sum(&address, "oncesink_retries_total", &[]).await;
     eventually_within(PATIENCE, retries, |count| *count >= 2.0).await;
     assert!(pipeline.schema.count(&pipeline.topic).await < pipeline.expected());
-    pipeline.schema.execute(mend).await;
+
+    pipeline.schema.execute(fix_sql).await;
     pipeline.all_once().await;
-    let blamed = metric::sum(&address, "oncesink_retries_total", &["class=\"bad_record\""]).await;
-    assert!(blamed == 0.0 && !process.text().contains("stopped"), "{}", process.text());
+    let bad_record_retries = metric::sum(&address, "oncesink_retries_total", &["class=\"bad_record\""]).await;
+    assert!(bad_record_retries == 0.0 && !process.text().contains("stopped"), "{}", process.text());
+
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
-async fn an_offsets_table_that_is_away_for_a_while_is_waited_for<P: TestDatabaseServer>() {
+async fn sink_waits_for_a_missing_offsets_table<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("nowhere", 2).await;
-    survives(
+    assert_recovers(
         &mut pipeline,
         "ALTER TABLE kafka_offsets RENAME TO elsewhere",
         "ALTER TABLE elsewhere RENAME TO kafka_offsets",
@@ -36,21 +44,22 @@ async fn an_offsets_table_that_is_away_for_a_while_is_waited_for<P: TestDatabase
     .await;
 }
 
-/// Class 23 and P0001 mean a bad record only where records are written.
+/// SQLSTATE class 23 and P0001 indicate a bad record only if they come from a statement that writes records.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_offsets_table_that_refuses_blames_no_record() {
+async fn error_from_offsets_table_blames_no_record() {
     let mut pipeline = TestPipeline::new("refusing", 2).await;
-    let harm = "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
+    let fault_sql = "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
                 BEGIN RAISE EXCEPTION 'hands off'; END $$;
                 CREATE TRIGGER refuse BEFORE UPDATE ON kafka_offsets FOR EACH ROW EXECUTE FUNCTION refuse()";
-    survives(&mut pipeline, harm, "DROP TRIGGER refuse ON kafka_offsets").await;
+    assert_recovers(&mut pipeline, fault_sql, "DROP TRIGGER refuse ON kafka_offsets").await;
 }
 
-/// A server that refuses us at the start ends the start; one that refuses us later is waited for.
+/// A rejected login is fatal at startup, but a running sink retries it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_role_that_may_not_log_in_for_a_while_is_waited_for() {
+async fn sink_waits_while_its_role_cannot_log_in() {
     let mut pipeline = TestPipeline::new("nologin", 2).await;
-    let (schema, role) = (pipeline.schema.name().to_owned(), unique("nologin"));
+    let schema = pipeline.schema.name().to_owned();
+    let role = unique("nologin");
     pipeline
         .schema
         .execute(&format!(
@@ -60,8 +69,9 @@ async fn a_role_that_may_not_log_in_for_a_while_is_waited_for() {
         ))
         .await;
     pipeline.url = pipeline.url.replace("//postgres@", &format!("//{role}@"));
-    let harm = format!(
+
+    let fault_sql = format!(
         "ALTER ROLE {role} NOLOGIN; SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{role}'"
     );
-    survives(&mut pipeline, &harm, &format!("ALTER ROLE {role} LOGIN")).await;
+    assert_recovers(&mut pipeline, &fault_sql, &format!("ALTER ROLE {role} LOGIN")).await;
 }

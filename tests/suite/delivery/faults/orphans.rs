@@ -1,5 +1,5 @@
-//! A record that refers to a missing row waits for a limited time, without blocking the record that creates
-//! it.
+//! A record that violates a foreign key waits a limited time for its parent row. The wait does not block the
+//! record that creates the parent.
 
 use std::time::{Duration, Instant};
 
@@ -8,9 +8,10 @@ use oncesink_test_support::eventually_within;
 use super::metric;
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// The ledger's rows of partition 1 refer to a row of `parents`, into which the rows of partition 0 go as well.
-async fn rig_with_parents(stem: &str) -> TestPipeline {
-    let pipeline = TestPipeline::new(stem, 2).await;
+/// Creates a pipeline in which each row of partition 1 references the row of `parents` with the same `seq`. A
+/// trigger inserts that parent row when the matching row of partition 0 is written.
+async fn pipeline_with_parents(name: &str) -> TestPipeline {
+    let pipeline = TestPipeline::new(name, 2).await;
     let topic = &pipeline.topic;
     pipeline.schema
         .execute(&format!(
@@ -27,17 +28,19 @@ async fn rig_with_parents(stem: &str) -> TestPipeline {
     pipeline
 }
 
-/// Parent and child by way of one writer: a wait inside the writer would keep the parent out.
+/// One writer handles both partitions. If it blocked while the child waits, it could never write the parent.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_referred_to_that_comes_late_through_the_same_writer_is_waited_for() {
-    let mut pipeline = rig_with_parents("orphan").await;
+async fn child_waits_for_late_parent_on_the_same_writer() {
+    let mut pipeline = pipeline_with_parents("orphan").await;
     pipeline.sink_lines = "writers = 1".into();
     let process = pipeline.run();
     let address = metric::address(&process).await;
     process.wait_for_line(|line| line.text.contains("2 partitions claimed"), PATIENCE).await;
+
     let children = pipeline.records(1, 40);
     pipeline.kafka.produce(&pipeline.topic, children).await;
     process.wait_for_line(|line| line.text.contains("waiting up to 5 s"), PATIENCE).await;
+
     let parents = pipeline.records(0, 40);
     pipeline.kafka.produce(&pipeline.topic, parents).await;
     pipeline.all_once().await;
@@ -45,23 +48,27 @@ async fn a_row_referred_to_that_comes_late_through_the_same_writer_is_waited_for
     assert_eq!(metric::sum(&address, "oncesink_partition_state", &["state=\"stopped\""]).await, 0.0);
 }
 
+/// Only the first 25 of the 60 records have a parent row, so the partition stops at offset 25.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_referred_to_that_never_comes_stops_the_partition_after_the_wait() {
-    let mut pipeline = rig_with_parents("orphaned").await;
+async fn missing_parent_stops_the_partition_after_the_wait() {
+    let mut pipeline = pipeline_with_parents("orphaned").await;
     pipeline.schema.execute("INSERT INTO parents SELECT generate_series(1000, 1100)").await;
     pipeline.schema.execute("INSERT INTO parents SELECT generate_series(0, 24)").await;
     let children = pipeline.records(1, 60);
     pipeline.kafka.produce(&pipeline.topic, children).await;
+
     let began = Instant::now();
     let process = pipeline.run();
     let line = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
-    let took = began.elapsed();
+    let elapsed = began.elapsed();
+
     assert!(line.text.contains("/1@25 stopped: ") && line.text.contains("needs_parent"), "{}", line.text);
-    assert!(took > Duration::from_secs(5), "waited for {took:?}");
+    assert!(elapsed > Duration::from_secs(5), "waited for {elapsed:?}");
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(1).await), (25, 25));
+
     pipeline.schema.execute("INSERT INTO parents SELECT generate_series(25, 59)").await;
-    let place = format!("{}/1", pipeline.topic);
-    let (code, lines) = pipeline.command(&["resume", "ledger", &place]).run(PATIENCE).await;
+    let partition = format!("{}/1", pipeline.topic);
+    let (code, lines) = pipeline.command(&["resume", "ledger", &partition]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
     eventually_within(PATIENCE, || pipeline.schema.count(&pipeline.topic), |rows| *rows == 60).await;
 }

@@ -13,115 +13,129 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_poo
 
 on_both!(
     #[ignore = "slow"]
-    c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_resumed,
+    sink_stops_and_resumes_when_a_statement_hangs,
     #[slow_on(mysql)]
-    a_database_that_does_not_answer_to_a_new_connection_can_be_stopped,
+    sink_stops_while_a_connection_attempt_hangs,
     #[slow_on(mysql)]
-    c011_a_database_away_for_longer_than_the_poll_limit_costs_no_membership,
+    outage_longer_than_max_poll_interval_causes_no_rebalance,
     #[ignore = "slow"]
-    c117_every_call_to_the_database_may_fail_and_is_tried_again,
+    every_database_call_is_retried_after_a_disconnect,
     #[slow_on(mysql)]
-    a_network_that_falls_silent_and_heals_costs_no_row,
+    temporary_network_partition_loses_no_rows,
 );
 
 on_pooler!(
     #[ignore = "slow"]
-    c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_resumed,
+    sink_stops_and_resumes_when_a_statement_hangs,
     #[ignore = "slow"]
-    c117_every_call_to_the_database_may_fail_and_is_tried_again,
+    every_database_call_is_retried_after_a_disconnect,
 );
 
-async fn c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_resumed<
-    P: TestDatabaseServer,
->() {
+async fn sink_stops_and_resumes_when_a_statement_hangs<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("silent", 1).await;
     pipeline.sink_lines = "drain = \"2 s\"".into();
     pipeline.produce(20_000).await;
     let (point, action) = P::in_mid_statement(&pipeline.topic);
     proxy.arm(point, action);
+
     let process = pipeline.run();
     proxy.wait_for(|seen| seen.stalls == 1).await;
     proxy.black_hole();
-    assert!(pipeline.schema.open_transactions(&pipeline.topic).await >= 1, "in mid-statement");
-    let told = Instant::now();
+    assert!(pipeline.schema.open_transactions(&pipeline.topic).await >= 1, "a statement must be in progress");
+
+    let terminated_at = Instant::now();
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
-    assert!(told.elapsed() < Duration::from_secs(12), "{:?}", told.elapsed());
+    assert!(terminated_at.elapsed() < Duration::from_secs(12), "{:?}", terminated_at.elapsed());
     assert_eq!(
         pipeline.schema.count(&pipeline.topic).await,
         pipeline.stored_in_all().await,
-        "nothing half-committed"
+        "the rows must match the stored offsets"
     );
     if P::KIND == "postgres" {
-        assert!(pipeline.schema.open_transactions(&pipeline.topic).await >= 1, "frozen with its locks");
+        assert!(
+            pipeline.schema.open_transactions(&pipeline.topic).await >= 1,
+            "the hung transaction must still be open"
+        );
     }
+
     proxy.pass();
-    // The claim ends a session that is frozen in COPY, which no timeout of Postgres does; MySQL ends one that sends nothing more by itself.
+    // No Postgres timeout ends a session that hangs in COPY, so the next claim terminates it. MySQL ends a
+    // silent session by itself.
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }
 
-/// Also where nothing but a connection is being made.
-async fn a_database_that_does_not_answer_to_a_new_connection_can_be_stopped<P: TestDatabaseServer>() {
+/// SIGTERM also stops the sink while it is only trying to connect.
+async fn sink_stops_while_a_connection_attempt_hangs<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("dumb", 1).await;
     pipeline.sink_lines = "drain = \"1 s\"".into();
     pipeline.produce(10).await;
+
     let process = pipeline.run();
     pipeline.all_once().await;
+
     proxy.black_hole();
     proxy.cut_sessions();
     pipeline.produce(10).await;
     process.wait_for_line(|line| line.text.contains("trying again"), PATIENCE).await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+
     proxy.pass();
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }
 
-async fn c011_a_database_away_for_longer_than_the_poll_limit_costs_no_membership<P: TestDatabaseServer>() {
+async fn outage_longer_than_max_poll_interval_causes_no_rebalance<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("away", 2).await;
     pipeline.kafka_lines = "\"max.poll.interval.ms\" = 6000\n\"session.timeout.ms\" = 6000".into();
     pipeline.sink_lines = "writers = 1\nbatch = { rows = 100 }\nmemory = \"3 MiB\"".into();
     pipeline.produce(10).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
+
     let rebalances = async || metric::sum(&address, "oncesink_rebalances_total", &[]).await;
     let before = rebalances().await;
+
     proxy.refuse();
     proxy.cut_sessions();
-    let away = Instant::now();
-    // 20,000 records of more than 60 bytes. Half of the payload's budget, a third of the memory, may wait in the writer: 512 KiB.
+    let outage_began = Instant::now();
+    // This produces 20,000 records of more than 60 bytes each. A third of `memory` is available for payloads,
+    // and half of that may wait in the writer. The limit is therefore 512 KiB, or fewer than 9,000 records.
     pipeline.produce(10_000).await;
-    let look = async || {
+    let check_buffer_limit = async || {
         let buffered = metric::sum(&address, "oncesink_buffered_records", &[]).await;
-        assert!(buffered <= 9_000.0, "intake stops: {buffered} records held");
-        away.elapsed()
+        assert!(buffered <= 9_000.0, "the sink must stop reading, but buffers {buffered} records");
+        outage_began.elapsed()
     };
-    eventually_within(PATIENCE, look, |away| *away > Duration::from_secs(9)).await;
+    eventually_within(PATIENCE, check_buffer_limit, |elapsed| *elapsed > Duration::from_secs(9)).await;
     assert_eq!(rebalances().await, before, "{}", process.text());
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 20);
+
     proxy.pass();
-    let back = Instant::now();
+    let restored_at = Instant::now();
     pipeline.rows_reach(21).await;
-    assert!(back.elapsed() < Duration::from_secs(20), "resumed after {:?}", back.elapsed());
+    assert!(restored_at.elapsed() < Duration::from_secs(20), "resumed after {:?}", restored_at.elapsed());
     pipeline.all_once().await;
     assert_eq!(rebalances().await, before);
     let fenced = metric::sum(&address, "oncesink_fenced_total", &[]).await;
-    assert_eq!(fenced, 0.0, "what waited behind the failing batch was kept: {}", process.text());
+    assert_eq!(fenced, 0.0, "the records behind the failing batch must be kept: {}", process.text());
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
+async fn repeated_server_crashes_leave_each_row_once() {
     let server = PostgresServer::start().await;
     let pipeline = TestPipeline::on(&server, "killed", 2).await;
     server_killed(pipeline, || server.kill9(), async || server.restart().await).await;
 }
 
-/// The same on any server of the test's own.
+/// Kills and restarts a dedicated server three times while the sink writes. Every row must be written once.
+#[deprecated = "RENAME assert_survives_server_crashes"]
 pub(crate) async fn server_killed<P: TestDatabaseServer>(
     mut pipeline: TestPipeline<P>,
     kill: impl Fn(),
@@ -129,23 +143,30 @@ pub(crate) async fn server_killed<P: TestDatabaseServer>(
 ) {
     pipeline.sink_lines = "batch = { rows = 200 }".into();
     pipeline.produce(2_000).await;
+
     let process = pipeline.run();
+
     for round in 0..3 {
         pipeline.rows_reach(pipeline.expected() - 4_000 + 500 * round).await;
         kill();
         pipeline.produce(1_000).await;
         restart().await;
     }
+
     pipeline.all_once().await;
     assert!(process.text().contains("committing again after"), "{}", process.text());
 }
 
-/// Every call on the path is cut once, on either side: the first questions of a connection, the catalog, the fence, the settle.
-async fn c117_every_call_to_the_database_may_fail_and_is_tried_again<P: TestDatabaseServer>() {
+/// Cuts the connection once before and once after each kind of statement. This covers the first queries of a
+/// connection, the catalog queries, the offset update, the write, and the resolution of an in-doubt
+/// transaction.
+async fn every_database_call_is_retried_after_a_disconnect<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("calls", 1).await;
     pipeline.produce(10).await;
+
     let _process = pipeline.run();
     pipeline.all_once().await;
+
     for text in P::CALLS.iter().copied().chain([&*pipeline.topic.clone()]) {
         for cut in [Action::CutBefore, Action::CutAfter] {
             let cuts = proxy.seen().cuts;
@@ -153,11 +174,13 @@ async fn c117_every_call_to_the_database_may_fail_and_is_tried_again<P: TestData
             proxy.arm(Point::Statement(text.into()), cut);
             pipeline.produce(10).await;
             pipeline.all_once().await;
-            // What was cut behind the work of the server is seen before it is counted.
+            // If the cut follows the server's work, the rows can be visible before the proxy counts the cut.
             proxy.wait_for(move |seen| seen.cuts == cuts + 1).await;
         }
     }
-    // The settle: first a COMMIT whose answer is lost, then the settle's own statements.
+
+    // A lost response to COMMIT makes the sink resolve the transaction. Those statements are then cut as
+    // well.
     for text in P::SETTLES {
         for cut in [Action::CutBefore, Action::CutAfter] {
             let cuts = proxy.seen().cuts;
@@ -168,24 +191,34 @@ async fn c117_every_call_to_the_database_may_fail_and_is_tried_again<P: TestData
             proxy.wait_for(move |seen| seen.cuts == cuts + 2).await;
         }
     }
+
     pipeline.each_once().await;
 }
 
-/// A network that is silent and then heals: what was on its way arrives, and the process carries on where it was.
-async fn a_network_that_falls_silent_and_heals_costs_no_row<P: TestDatabaseServer>() {
+/// The network delivers nothing for 1 s, and later for 7 s. The delayed data then arrives, and the same
+/// process continues.
+async fn temporary_network_partition_loses_no_rows<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("heals", 2).await;
     pipeline.sink_lines = "timeout = \"1 s\"\nbatch = { rows = 200 }".into();
     pipeline.produce(1_000).await;
+
     let process = pipeline.run();
+
     for silence in [1, 7] {
         pipeline.rows_reach(1).await;
         proxy.black_hole();
         let began = Instant::now();
         pipeline.produce(1_000).await;
         eventually_within(PATIENCE, async || began.elapsed().as_secs(), |passed| *passed >= silence).await;
+
         proxy.pass();
-        let back = Instant::now();
+        let restored_at = Instant::now();
         pipeline.all_once().await;
-        assert!(back.elapsed() < Duration::from_secs(20), "{:?}: {}", back.elapsed(), process.text());
+        assert!(
+            restored_at.elapsed() < Duration::from_secs(20),
+            "{:?}: {}",
+            restored_at.elapsed(),
+            process.text()
+        );
     }
 }

@@ -1,8 +1,8 @@
-//! Rows for which a partitioned table has no partition.
+//! Tests rows for which a partitioned table has no partition.
 
 use oncesink_test_support::postgres::Schema;
 
-use super::unexplained::{dead_letters, reaches, skip};
+use super::unexplained::{dead_letters, skip, wait_for_state};
 use crate::harness::{Mysql, TestDatabase, TestPipeline, on_both};
 
 on_both!(
@@ -46,7 +46,7 @@ impl Partitioned for Mysql {
     }
 }
 
-async fn partitioned<P: Partitioned>(policy: &str) -> TestPipeline<P> {
+async fn partitioned_pipeline<P: Partitioned>(policy: &str) -> TestPipeline<P> {
     let mut pipeline = TestPipeline::<P>::of("partitioned", 1).await;
     pipeline.sink_lines = format!("on_bad_record = \"{policy}\"");
     pipeline
@@ -57,26 +57,30 @@ async fn partitioned<P: Partitioned>(policy: &str) -> TestPipeline<P> {
 }
 
 async fn a_missing_partition_is_waited_for<P: Partitioned>() {
-    let mut pipeline = partitioned::<P>("skip").await;
+    let mut pipeline = partitioned_pipeline::<P>("skip").await;
     pipeline.produce(500).await;
+
     let _process = pipeline.run();
-    let reason = reaches(&pipeline, "blocked", 40).await;
+    let reason = wait_for_state(&pipeline, "blocked", 40).await;
     assert!(reason.contains("no partition for the row") && !reason.contains("check"), "{reason}");
+
     pipeline.schema.execute(&P::extend(&pipeline.topic)).await;
     pipeline.all_once().await;
 }
 
 async fn an_operator_can_skip_a_row_without_a_partition<P: Partitioned>() {
-    let mut pipeline = partitioned::<P>("dead-letter").await;
+    let mut pipeline = partitioned_pipeline::<P>("dead-letter").await;
     let mut records = pipeline.records(0, 30);
-    let absurd = crate::harness::row(0, 9_999);
-    records.insert(10, oncesink_test_support::kafka::Record::to(0).value(absurd));
+    let out_of_range = crate::harness::row(0, 9_999);
+    records.insert(10, oncesink_test_support::kafka::Record::to(0).value(out_of_range));
     pipeline.kafka.produce(&pipeline.topic, records).await;
+
     let _process = pipeline.run();
-    reaches(&pipeline, "blocked", 10).await;
-    assert_ne!(skip(&pipeline, 11).await.0, 0, "the partition waits at another offset");
-    let (code, said) = skip(&pipeline, 10).await;
-    assert_eq!(code, 0, "{said}");
+    wait_for_state(&pipeline, "blocked", 10).await;
+
+    assert_ne!(skip(&pipeline, 11).await.0, 0, "skip must refuse an offset other than the blocked one");
+    let (code, output) = skip(&pipeline, 10).await;
+    assert_eq!(code, 0, "{output}");
     pipeline.all_once().await;
     assert!(dead_letters(&pipeline).await.is_empty());
 }

@@ -6,26 +6,31 @@ use oncesink_test_support::postgres::PostgresServer;
 use super::metric;
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// Lifted for our own session, whatever the default is.
+/// Lets the test's own session write, whatever the server's default is.
 const WRITABLE: &str = "SET default_transaction_read_only = off";
 
-async fn order(server: &PostgresServer, statements: &[&str]) {
+async fn execute_all(server: &PostgresServer, statements: &[&str]) {
     let mut connection = server.connection().await;
     for statement in std::iter::once(&WRITABLE).chain(statements) {
-        oncesink::sqlx::Executor::execute(&mut connection, *statement).await.expect("an order to the server");
+        oncesink::sqlx::Executor::execute(&mut connection, *statement)
+            .await
+            .expect("the statement should succeed");
     }
 }
 
-/// Both ways to make a server read-only: the first one is seen by sessions that are open, the second one by new ones.
+/// Makes the server read-only in two ways. `ALTER SYSTEM` affects the open sessions, whereas `ALTER DATABASE`
+/// affects only new ones.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_read_only_server_is_waited_for_and_work_goes_on() {
+async fn sink_waits_until_read_only_server_is_writable() {
     let server = PostgresServer::start().await;
     let mut pipeline = TestPipeline::on(&server, "readonly", 1).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
-    let wrong = async || metric::sum(&address, "oncesink_retries_total", &["class=\"wrong_server\""]).await;
+
+    let wrong_server_retries =
+        async || metric::sum(&address, "oncesink_retries_total", &["class=\"wrong_server\""]).await;
     let mut before = 0.0;
     let ways = [
         (
@@ -40,17 +45,20 @@ async fn a_read_only_server_is_waited_for_and_work_goes_on() {
             &["ALTER DATABASE postgres RESET default_transaction_read_only"][..],
         ),
     ];
-    for (close, open) in ways {
-        order(&server, close).await;
+
+    for (make_read_only, make_writable) in ways {
+        execute_all(&server, make_read_only).await;
         let rows = pipeline.schema.count(&pipeline.topic).await;
         pipeline.produce(100).await;
-        // Several times: it does not come back to a session that may not write.
-        eventually_within(PATIENCE, wrong, |count| *count >= before + 3.0).await;
+        // The sink must retry several times without writing anything.
+        eventually_within(PATIENCE, wrong_server_retries, |count| *count >= before + 3.0).await;
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, rows, "{}", process.text());
-        order(&server, open).await;
+
+        execute_all(&server, make_writable).await;
         pipeline.all_once().await;
-        before = wrong().await;
+        before = wrong_server_retries().await;
     }
+
     assert!(!process.text().contains("stopped"), "{}", process.text());
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);

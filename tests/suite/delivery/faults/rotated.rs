@@ -1,12 +1,13 @@
 //! A password change needs no restart, because the password file is read for every new connection.
 
-use super::several::says;
+use super::several::wait_for_log;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_password_changed_in_postgres_is_read_again_from_its_file() {
     let pipeline = TestPipeline::new("rotated", 2).await;
-    let (schema, topic) = (pipeline.schema.name().to_owned(), pipeline.topic.clone());
+    let schema = pipeline.schema.name().to_owned();
+    let topic = pipeline.topic.clone();
     let role = format!("r_{schema}");
     pipeline
         .schema
@@ -16,47 +17,54 @@ async fn a_password_changed_in_postgres_is_read_again_from_its_file() {
              GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {schema} TO {role}"
         ))
         .await;
+
     let url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
-    let change = format!("ALTER ROLE {role} PASSWORD 'second-4711'");
-    let end = format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{role}'");
-    rotated(pipeline, &url, [&change, &end], "28P01").await;
+    let change_password = format!("ALTER ROLE {role} PASSWORD 'second-4711'");
+    let end_sessions =
+        format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{role}'");
+    rotated(pipeline, &url, [&change_password, &end_sessions], "28P01").await;
 }
 
-/// A sink at a URL without a password, which is `first-4711`; statements by which it becomes `second-4711` and by which sessions are ended; and what a
-/// login with another password is told.
+/// Changes the sink's password from `first-4711` to `second-4711` while it runs.
+///
+/// `url` contains no password. The two statements change the password and terminate the account's sessions.
+/// `login_error` is the error code that the server returns for a wrong password.
+#[deprecated = "RENAME assert_survives_password_rotation"]
 pub(crate) async fn rotated<P: TestDatabaseServer>(
     mut pipeline: TestPipeline<P>,
     url: &str,
-    [change, end]: [&str; 2],
-    refused: &'static str,
+    [change_password, end_sessions]: [&str; 2],
+    login_error: &'static str,
 ) {
     let file = std::env::temp_dir().join(format!("secret-{}", pipeline.topic));
     std::fs::write(&file, "first-4711\n").expect("writing the secret");
-    let mut foreign = pipeline.schema.foreign().await;
+    let mut admin = pipeline.schema.foreign().await;
     let config = pipeline.config().replace(
         &format!("url = \"{}\"", pipeline.url),
         &format!("url = \"{url}\", password = \"${{file:{}}}\"", file.display()),
     );
+
     let process = pipeline.command(&["run"]).file("oncesink.toml", &config).env("RUST_LOG", "info").start();
     pipeline.produce(10).await;
     pipeline.all_once().await;
 
-    // The server first: until the file follows, it refuses, and that is waited for.
-    P::run(&mut foreign, change).await;
-    P::run(&mut foreign, end).await;
+    // The password changes on the server first. The sink retries its login until the file is updated.
+    P::run(&mut admin, change_password).await;
+    P::run(&mut admin, end_sessions).await;
     pipeline.produce(10).await;
-    says(&process, &[refused]).await;
+    wait_for_log(&process, &[login_error]).await;
     std::fs::write(&file, "second-4711\n").expect("writing the secret");
     pipeline.all_once().await;
     assert!(process.is_running(), "{}", process.text());
 
-    // The file is gone for a moment, as when it is replaced by hand.
+    // The file is missing for a moment, as it can be while an operator replaces it.
     std::fs::remove_file(&file).expect("removing the secret");
-    P::run(&mut foreign, end).await;
+    P::run(&mut admin, end_sessions).await;
     pipeline.produce(10).await;
-    says(&process, &["cannot read "]).await;
+    wait_for_log(&process, &["cannot read "]).await;
     std::fs::write(&file, "second-4711").expect("writing the secret");
     pipeline.all_once().await;
+
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     std::fs::remove_file(&file).expect("removing the secret");

@@ -1,4 +1,4 @@
-//! An unusable table holds up only its own topic, which resumes by itself once the table is fixed.
+//! An unusable table blocks only its own topic, which resumes automatically once the table is fixed.
 
 use std::time::Instant;
 
@@ -10,22 +10,22 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
     #[slow_on(mysql)]
-    a_locked_offset_row_holds_up_its_own_partition_alone
+    locked_offset_row_blocks_only_its_own_partition
 );
 
-const EACH: i64 = 200;
+const RECORDS: i64 = 200;
 
-/// A second topic with a table like the first one's, through one writer.
-struct Two {
+/// A pipeline with a second topic, which has a table of its own. One writer handles both topics.
+struct TwoTopics {
     pipeline: TestPipeline,
     second: String,
     produced: i64,
 }
 
-impl Two {
-    async fn new(stem: &str) -> Self {
-        let mut pipeline = TestPipeline::new(stem, 2).await;
-        let second = unique(&format!("{stem}_second"));
+impl TwoTopics {
+    async fn new(name: &str) -> Self {
+        let mut pipeline = TestPipeline::new(name, 2).await;
+        let second = unique(&format!("{name}_second"));
         pipeline.kafka.create_topic(&second, 1, &[]).await;
         pipeline
             .schema
@@ -36,9 +36,9 @@ impl Two {
         Self { pipeline, second, produced: 0 }
     }
 
-    /// More records for both topics.
+    /// Produces more records to both topics.
     async fn produce(&mut self) {
-        self.produce_each(EACH).await;
+        self.produce_each(RECORDS).await;
     }
 
     async fn produce_each(&mut self, count: i64) {
@@ -48,7 +48,8 @@ impl Two {
         self.pipeline.produce(count).await;
     }
 
-    async fn second_is_whole(&self) {
+    /// Waits until the second table has all records of its topic, and asserts that each is there once.
+    async fn wait_for_second_table(&self) {
         eventually_within(
             PATIENCE,
             || self.pipeline.schema.count(&self.second),
@@ -59,72 +60,82 @@ impl Two {
             "SELECT format('%s %s %s %s', count(*), count(DISTINCT seq), min(seq), max(seq)) FROM \"{}\"",
             self.second
         );
-        let (rows, last) = (self.produced, self.produced - 1);
+        let rows = self.produced;
+        let last = self.produced - 1;
         assert_eq!(self.pipeline.schema.value::<String>(&sql).await, format!("{rows} {rows} 0 {last}"));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_locked_table_holds_up_its_own_topic_alone() {
-    let mut two = Two::new("locked").await;
-    two.produce().await;
-    let process = two.pipeline.run();
+async fn locked_table_blocks_only_its_own_topic() {
+    let mut topics = TwoTopics::new("locked").await;
+    topics.produce().await;
+    let process = topics.pipeline.run();
     let address = metric::address(&process).await;
-    two.pipeline.all_once().await;
-    two.second_is_whole().await;
+    topics.pipeline.all_once().await;
+    topics.wait_for_second_table().await;
+
     let began = Instant::now();
-    let mut foreign = two.pipeline.schema.connection().await;
-    let lock = format!("BEGIN; LOCK TABLE \"{}\" IN ACCESS EXCLUSIVE MODE", two.second);
-    oncesink::sqlx::Executor::execute(&mut foreign, &*lock).await.expect("the lock");
-    let sick = async || metric::sum(&address, "oncesink_retries_total", &["class=\"sick_object\""]).await;
-    while sick().await < 5.0 {
+    let mut other_session = topics.pipeline.schema.connection().await;
+    let lock = format!("BEGIN; LOCK TABLE \"{}\" IN ACCESS EXCLUSIVE MODE", topics.second);
+    oncesink::sqlx::Executor::execute(&mut other_session, &*lock).await.expect("locking the table");
+    let table_retries =
+        async || metric::sum(&address, "oncesink_retries_total", &["class=\"sick_object\""]).await;
+    while table_retries().await < 5.0 {
         assert!(began.elapsed() < PATIENCE, "{}", process.text());
-        two.produce().await;
-        two.pipeline.all_once().await;
+        topics.produce().await;
+        topics.pipeline.all_once().await;
     }
-    oncesink::sqlx::Executor::execute(&mut foreign, "COMMIT").await.expect("the end of the lock");
-    two.second_is_whole().await;
-    // However many attempts: one line at the begin, one at the end.
-    let said = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
-    assert_eq!(said("trying again"), 1, "{}", process.text());
-    assert_eq!((said("recovered after"), said(" claimed from ")), (1, 1), "{}", process.text());
-    two.pipeline.each_once().await;
+
+    oncesink::sqlx::Executor::execute(&mut other_session, "COMMIT").await.expect("releasing the lock");
+    topics.wait_for_second_table().await;
+
+    // The sink logs the failure once and the recovery once, regardless of the number of attempts.
+    let count_lines = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
+    assert_eq!(count_lines("trying again"), 1, "{}", process.text());
+    assert_eq!((count_lines("recovered after"), count_lines(" claimed from ")), (1, 1), "{}", process.text());
+    topics.pipeline.each_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dropped_table_holds_up_its_own_topic_alone() {
-    let mut two = Two::new("dropped").await;
-    two.produce().await;
-    let process = two.pipeline.run();
-    two.pipeline.all_once().await;
-    two.second_is_whole().await;
-    two.pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO elsewhere", two.second)).await;
+async fn missing_table_blocks_only_its_own_topic() {
+    let mut topics = TwoTopics::new("dropped").await;
+    topics.produce().await;
+    let process = topics.pipeline.run();
+    topics.pipeline.all_once().await;
+    topics.wait_for_second_table().await;
+
+    topics.pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO elsewhere", topics.second)).await;
     for _ in 0..2 {
-        two.produce().await;
-        two.pipeline.all_once().await;
+        topics.produce().await;
+        topics.pipeline.all_once().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
-    two.pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", two.second)).await;
-    two.second_is_whole().await;
-    two.pipeline.each_once().await;
+
+    topics.pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", topics.second)).await;
+    topics.wait_for_second_table().await;
+    topics.pipeline.each_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
-/// By a rule the server swallows rows in silence, and what was prepared under it goes on to do so when the rule is gone; an unlogged table is emptied by a crash.
+/// A rule can make the server discard rows silently. A statement that was prepared under the rule keeps doing
+/// so after the rule is dropped. An unlogged table loses its rows in a crash.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_table_that_would_lose_rows_holds_up_its_own_topic_until_it_is_mended() {
-    // Few enough for statements that are prepared and kept.
+async fn table_that_would_lose_rows_blocks_its_topic_until_fixed() {
+    // Batches of this size are written with cached prepared statements.
     const FEW: i64 = 5;
-    let mut two = Two::new("losing").await;
-    two.produce_each(FEW).await;
-    let process = two.pipeline.run();
-    two.pipeline.all_once().await;
-    two.second_is_whole().await;
-    let table = two.second.clone();
-    for (loses, keeps, told) in [
+
+    let mut topics = TwoTopics::new("losing").await;
+    topics.produce_each(FEW).await;
+    let process = topics.pipeline.run();
+    topics.pipeline.all_once().await;
+    topics.wait_for_second_table().await;
+
+    let table = topics.second.clone();
+    for (break_table, fix_table, message) in [
         (
             format!("CREATE RULE nothing AS ON INSERT TO \"{table}\" DO INSTEAD NOTHING"),
             format!("DROP RULE nothing ON \"{table}\""),
@@ -136,24 +147,27 @@ async fn a_table_that_would_lose_rows_holds_up_its_own_topic_until_it_is_mended(
             "is unlogged",
         ),
     ] {
-        two.pipeline.schema.execute(&loses).await;
-        two.produce_each(FEW).await;
-        two.pipeline.all_once().await;
-        process.wait_for_line(move |line| line.text.contains(told), PATIENCE).await;
-        two.pipeline.schema.execute(&keeps).await;
-        two.second_is_whole().await;
-        two.produce_each(FEW).await;
-        two.second_is_whole().await;
+        topics.pipeline.schema.execute(&break_table).await;
+        topics.produce_each(FEW).await;
+        topics.pipeline.all_once().await;
+        process.wait_for_line(move |line| line.text.contains(message), PATIENCE).await;
+
+        topics.pipeline.schema.execute(&fix_table).await;
+        topics.wait_for_second_table().await;
+        topics.produce_each(FEW).await;
+        topics.wait_for_second_table().await;
     }
-    two.pipeline.all_once().await;
+    topics.pipeline.all_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revoked_grant_holds_up_its_own_topic_alone() {
-    let mut two = Two::new("revoked").await;
-    let (schema, role) = (two.pipeline.schema.name().to_owned(), unique("writer"));
-    two.pipeline
+async fn revoked_privilege_blocks_only_its_own_topic() {
+    let mut topics = TwoTopics::new("revoked").await;
+    let schema = topics.pipeline.schema.name().to_owned();
+    let role = unique("writer");
+    topics
+        .pipeline
         .schema
         .execute(&format!(
             "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA {schema} TO {role};
@@ -161,48 +175,57 @@ async fn a_revoked_grant_holds_up_its_own_topic_alone() {
              GRANT USAGE ON ALL SEQUENCES IN SCHEMA {schema} TO {role}"
         ))
         .await;
-    two.pipeline.url = two.pipeline.url.replace("//postgres@", &format!("//{role}@"));
-    assert!(two.pipeline.url.contains(&role), "{}", two.pipeline.url);
-    two.produce().await;
-    let process = two.pipeline.run();
-    two.pipeline.all_once().await;
-    two.second_is_whole().await;
-    two.pipeline.schema.execute(&format!("REVOKE INSERT ON \"{}\" FROM {role}", two.second)).await;
+    topics.pipeline.url = topics.pipeline.url.replace("//postgres@", &format!("//{role}@"));
+    assert!(topics.pipeline.url.contains(&role), "{}", topics.pipeline.url);
+
+    topics.produce().await;
+    let process = topics.pipeline.run();
+    topics.pipeline.all_once().await;
+    topics.wait_for_second_table().await;
+
+    topics.pipeline.schema.execute(&format!("REVOKE INSERT ON \"{}\" FROM {role}", topics.second)).await;
     for _ in 0..2 {
-        two.produce().await;
-        two.pipeline.all_once().await;
+        topics.produce().await;
+        topics.pipeline.all_once().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
-    two.pipeline.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", two.second)).await;
-    two.second_is_whole().await;
-    two.pipeline.each_once().await;
+
+    topics.pipeline.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", topics.second)).await;
+    topics.wait_for_second_table().await;
+    topics.pipeline.each_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
-/// Somebody looks at one row of the offsets table and goes to lunch.
-async fn a_locked_offset_row_holds_up_its_own_partition_alone<P: TestDatabaseServer>() {
+/// Another session locks one row of the offsets table and leaves its transaction open.
+async fn locked_offset_row_blocks_only_its_own_partition<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("lunch", 3).await;
     pipeline.sink_lines = "writers = 1".into();
-    pipeline.produce(EACH).await;
+    pipeline.produce(RECORDS).await;
     let process = pipeline.run();
     pipeline.all_once().await;
-    let mut foreign = pipeline.schema.foreign().await;
-    // One row by its whole key, which no server takes for more.
+
+    let mut other_session = pipeline.schema.foreign().await;
+    // The condition names the complete primary key, so that no database locks more than this row.
     let lock = format!(
         "BEGIN; SELECT last_offset FROM kafka_offsets
          WHERE consumer_group = '{topic}' AND topic = '{topic}' AND partition_id = 1 FOR UPDATE",
         topic = pipeline.topic
     );
-    P::run(&mut foreign, &lock).await;
-    pipeline.produce(EACH).await;
+    P::run(&mut other_session, &lock).await;
+    pipeline.produce(RECORDS).await;
+
     let others = format!("{} WHERE partition_id <> 1", pipeline.topic);
-    eventually_within(PATIENCE, || pipeline.schema.count(&others), |rows| *rows == 4 * EACH).await;
-    assert_eq!((pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await), (EACH, 5 * EACH));
-    let line = "is locked by another transaction";
-    process.wait_for_line(move |text| text.text.contains(line), PATIENCE).await;
-    // A foreign session is never ended, however long it takes.
-    let said = "has been locked by another transaction for";
-    process.wait_for_line(move |line| line.text.contains(said), PATIENCE).await;
-    P::run(&mut foreign, "COMMIT").await;
+    eventually_within(PATIENCE, || pipeline.schema.count(&others), |rows| *rows == 4 * RECORDS).await;
+    assert_eq!(
+        (pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await),
+        (RECORDS, 5 * RECORDS)
+    );
+    let first_warning = "is locked by another transaction";
+    process.wait_for_line(move |line| line.text.contains(first_warning), PATIENCE).await;
+    // The sink never terminates another program's session, however long it holds the lock.
+    let later_warning = "has been locked by another transaction for";
+    process.wait_for_line(move |line| line.text.contains(later_warning), PATIENCE).await;
+
+    P::run(&mut other_session, "COMMIT").await;
     pipeline.all_once().await;
 }

@@ -1,4 +1,4 @@
-//! Tables that are slow, and batches that exceed the statement timeout.
+//! Tests slow tables, and batches that exceed the statement timeout.
 
 use crate::harness::TestPipeline;
 
@@ -12,31 +12,35 @@ async fn slow_down(pipeline: &TestPipeline, seconds_per_row: f64) {
     pipeline.schema.execute(&trigger).await;
 }
 
+/// Transactions must be short at startup, and also when a burst follows batches of a single record.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_slow_table_gets_short_transactions_at_the_start_and_after_single_records() {
+async fn slow_table_gets_short_transactions() {
     let mut pipeline = TestPipeline::new("short", 1).await;
     slow_down(&pipeline, 0.008).await;
     pipeline.produce(300).await;
+
     let _process = pipeline.run();
     pipeline.all_once().await;
     for records in [1, 1, 300] {
         pipeline.produce(records).await;
         pipeline.all_once().await;
     }
+
     let largest =
         format!("SELECT count(*) FROM \"{}\" GROUP BY xmin::text ORDER BY 1 DESC LIMIT 1", pipeline.topic);
     let largest: i64 = pipeline.schema.value(&largest).await;
     assert!(largest <= 200, "{largest} rows in one transaction");
 }
 
-/// A whole batch takes longer than the limit of a statement, its parts do not.
+/// The 100 rows take 2 s, which exceeds the timeout of 1 s. Smaller parts of the batch finish in time.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batch_that_is_too_slow_for_one_statement_goes_in_parts() {
+async fn batch_that_exceeds_statement_timeout_is_split() {
     let mut pipeline = TestPipeline::new("slow", 1).await;
     pipeline.sink_lines = "timeout = \"1 s\"".into();
     slow_down(&pipeline, 0.02).await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
     pipeline.all_once().await;
-    assert!(process.text().contains("57014"), "the limit was met: {}", process.text());
+    assert!(process.text().contains("57014"), "a statement must have timed out: {}", process.text());
 }

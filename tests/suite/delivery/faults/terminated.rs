@@ -1,4 +1,5 @@
-//! An operator repeatedly terminates the sink's sessions. Triggers count the rows that reach the table.
+//! Repeatedly terminates the sink's database sessions or kills its process. Each row must still be inserted
+//! once.
 
 use oncesink_test_support::eventually_within;
 
@@ -6,15 +7,15 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_poo
 
 on_both!(
     #[ignore = "slow"]
-    c003_a_trigger_fires_once_for_each_record_through_crashes
+    trigger_fires_once_per_record_despite_crashes
 );
 on_pooler!(
     #[ignore = "slow"]
-    c003_a_trigger_fires_once_for_each_record_through_crashes
+    trigger_fires_once_per_record_despite_crashes
 );
 
-/// Ends one backend of the sink that holds a transaction now; answers how many were ended.
-async fn terminate(pipeline: &TestPipeline) -> i64 {
+/// Terminates the sink's sessions that have an open transaction, and returns their number.
+async fn terminate_busy_sessions(pipeline: &TestPipeline) -> i64 {
     let sql = format!(
         "SELECT count(*) FILTER (WHERE pg_terminate_backend(pid)) FROM pg_stat_activity
          WHERE application_name = 'oncesink {}' AND xact_start IS NOT NULL",
@@ -24,40 +25,48 @@ async fn terminate(pipeline: &TestPipeline) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sessions_ended_again_and_again_cost_no_row() {
+async fn repeatedly_terminated_sessions_lose_no_rows() {
     let mut pipeline = TestPipeline::new("ended", 3).await;
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(2_000).await;
     let process = pipeline.run();
     pipeline.rows_reach(1).await;
-    let mut ended = 0;
-    while ended < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected() - 500 {
-        ended += terminate(&pipeline).await;
+
+    let mut terminated = 0;
+    while terminated < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected() - 500 {
+        terminated += terminate_busy_sessions(&pipeline).await;
     }
-    assert!(ended > 0, "a transaction was ended");
+    assert!(terminated > 0, "at least one transaction must have been terminated");
+
     pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
-/// Idempotent upserts alone do not pass this: the trigger would fire for a replay.
-async fn c003_a_trigger_fires_once_for_each_record_through_crashes<P: TestDatabaseServer>() {
+/// A sink that relied on idempotent upserts would fail this test, because the trigger would fire again for
+/// each repeated record.
+async fn trigger_fires_once_per_record_despite_crashes<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::of("audit", 2).await;
     pipeline.sink_lines = "batch = { rows = 50 }".into();
-    let note = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
-    let trigger = P::after_insert("note", &pipeline.topic, "NEW.seq >= 0", note);
+    let insert_audit_row = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
+    let trigger = P::after_insert("note", &pipeline.topic, "NEW.seq >= 0", insert_audit_row);
     pipeline
         .schema
         .execute(&format!("CREATE TABLE audit (partition_id integer, seq bigint); {trigger}"))
         .await;
     pipeline.produce(3_000).await;
+
     for crash in 1..=3 {
         let process = pipeline.run();
         let enough = crash * 500;
         eventually_within(PATIENCE, || pipeline.schema.count("audit"), |count| *count >= enough).await;
         process.kill9();
     }
-    assert!(pipeline.schema.count("audit").await < pipeline.expected(), "the crashes came in the middle");
+    assert!(
+        pipeline.schema.count("audit").await < pipeline.expected(),
+        "the crashes must happen before the last record is written"
+    );
+
     pipeline.run_until_end().await;
     pipeline.each_once().await;
     let audited: i64 = pipeline.schema.count("audit").await;

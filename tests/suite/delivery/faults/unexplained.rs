@@ -1,4 +1,4 @@
-//! Database errors that do not say whether the server, the batch size or a record is at fault.
+//! Tests database errors that do not say whether the server, the batch size or a record is at fault.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
@@ -57,8 +57,8 @@ impl Failing for Sqlite {
 }
 
 /// Sets up one partition whose rows fail if the table `failing` lists their `seq`, or lists -1.
-async fn failing<P: Failing>(stem: &str, policy: &str, seqs: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, 1).await;
+async fn failing_pipeline<P: Failing>(name: &str, policy: &str, seqs: &str) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(name, 1).await;
     pipeline.sink_lines = format!("on_bad_record = \"{policy}\"");
     pipeline
         .schema
@@ -88,11 +88,14 @@ pub(super) async fn command<P: TestDatabase>(
     (code, text)
 }
 
+/// Runs `skip` for this offset of partition 0, and returns the exit code and the output.
 pub(super) async fn skip<P: TestDatabase>(pipeline: &TestPipeline<P>, offset: i64) -> (i32, String) {
-    let (place, offset) = (format!("{}/0", pipeline.topic), offset.to_string());
-    command(pipeline, &["skip", "ledger", &place, "--expect", &offset, "--reason", "test"]).await
+    let partition = format!("{}/0", pipeline.topic);
+    let offset = offset.to_string();
+    command(pipeline, &["skip", "ledger", &partition, "--expect", &offset, "--reason", "test"]).await
 }
 
+/// Returns the offset and the reason of each new dead letter.
 pub(super) async fn dead_letters<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String> {
     let sql = "SELECT concat(record_offset, ' ', reason) FROM oncesink_dead_letters WHERE status = 'new'
                ORDER BY record_offset";
@@ -100,7 +103,11 @@ pub(super) async fn dead_letters<P: TestDatabase>(pipeline: &TestPipeline<P>) ->
 }
 
 /// Waits until the partition's row has this state at this offset, and returns the reason.
-pub(super) async fn reaches<P: TestDatabase>(pipeline: &TestPipeline<P>, state: &str, offset: i64) -> String {
+pub(super) async fn wait_for_state<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    state: &str,
+    offset: i64,
+) -> String {
     let sql =
         format!("SELECT state_reason FROM kafka_offsets WHERE state = '{state}' AND last_offset = {offset}");
     let reasons =
@@ -109,13 +116,14 @@ pub(super) async fn reaches<P: TestDatabase>(pipeline: &TestPipeline<P>, state: 
     reasons[0].clone()
 }
 
-async fn says(process: &Process, words: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(words), PATIENCE).await;
+async fn wait_for_log(process: &Process, message: &'static str) {
+    process.wait_for_line(move |line| line.text.contains(message), PATIENCE).await;
 }
 
 async fn records_that_fail_alone_become_dead_letters_and_can_be_replayed<P: Failing>() {
-    let mut pipeline = failing::<P>("alone", "dead-letter", "(0), (37), (38), (39), (99)").await;
+    let mut pipeline = failing_pipeline::<P>("alone", "dead-letter", "(0), (37), (38), (39), (99)").await;
     pipeline.produce(100).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert_eq!(code, 0, "{log}");
     assert!(log.contains("/0@37 dead-lettered: ") && log.contains("fails alone"), "{log}");
@@ -127,33 +135,39 @@ async fn records_that_fail_alone_become_dead_letters_and_can_be_replayed<P: Fail
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (95, 100));
 
     pipeline.schema.execute("DELETE FROM failing WHERE seq <> 38").await;
-    let (code, said) = command(&pipeline, &["dead-letters", "replay"]).await;
-    assert_eq!((code, dead_letters(&pipeline).await), (4, vec!["38 server_data".to_owned()]), "{said}");
+    let (code, output) = command(&pipeline, &["dead-letters", "replay"]).await;
+    assert_eq!((code, dead_letters(&pipeline).await), (4, vec!["38 server_data".to_owned()]), "{output}");
+
     pipeline.schema.execute("DELETE FROM failing").await;
     assert_eq!(command(&pipeline, &["dead-letters", "replay"]).await.0, 0);
     pipeline.each_once().await;
 }
 
 async fn skip_stops_before_a_record_that_fails_alone<P: Failing>() {
-    let mut pipeline = failing::<P>("inferred", "skip", "(37)").await;
+    let mut pipeline = failing_pipeline::<P>("inferred", "skip", "(37)").await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
-    let reason = reaches(&pipeline, "stopped", 37).await;
+    let reason = wait_for_state(&pipeline, "stopped", 37).await;
     assert!(reason.contains("fails alone") && reason.contains("does not drop it"), "{reason}");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 37);
+
     assert_eq!(skip(&pipeline, 37).await.0, 0);
     pipeline.rows_reach(99).await;
     assert!(!process.text().contains("SECRET"), "{}", process.text());
 }
 
 async fn no_record_is_blamed_when_every_record_fails<P: Failing>() {
-    let mut pipeline = failing::<P>("everything", "dead-letter", "(-1)").await;
+    let mut pipeline = failing_pipeline::<P>("everything", "dead-letter", "(-1)").await;
     pipeline.produce(100).await;
+
     let process = pipeline.run();
-    let reason = reaches(&pipeline, "blocked", 0).await;
+    let reason = wait_for_state(&pipeline, "blocked", 0).await;
     assert!(!reason.contains("offset 0"), "{reason}");
-    let (code, said) = skip(&pipeline, 0).await;
-    assert!(code != 0 && said.contains("blocked"), "{said}");
+
+    let (code, output) = skip(&pipeline, 0).await;
+    assert!(code != 0 && output.contains("blocked"), "{output}");
+
     pipeline.schema.execute("DELETE FROM failing").await;
     pipeline.all_once().await;
     assert!(
@@ -170,10 +184,12 @@ async fn a_batch_that_exceeds_a_limit_is_written_in_smaller_transactions<P: Fail
     let more_than_40 = "(SELECT last_offset FROM kafka_offsets) - NEW.seq > 40";
     pipeline.schema.execute(&P::trigger(&pipeline.topic, more_than_40)).await;
     pipeline.produce(1_000).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
-    says(&process, "commits at most").await;
+    wait_for_log(&process, "commits at most").await;
+
     let failed = metric::sum(&address, "oncesink_retries_total", &[]).await;
     assert!(failed <= 12.0, "{failed} failures in ten batches: the smaller size was not kept");
     assert!(dead_letters(&pipeline).await.is_empty());
@@ -193,29 +209,33 @@ async fn the_smaller_size_is_kept_after_a_timeout() {
         ))
         .await;
     pipeline.produce(600).await;
+
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
     assert_eq!(metric::sum(&address, "oncesink_retries_total", &["class=\"timeout\""]).await, 2.0);
 }
 
+/// A record can be blamed only after another record has succeeded. Until then, the server may be at fault.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failing_record_without_any_other_waits_until_one_arrives() {
-    let mut pipeline = failing::<Schema>("lonely", "dead-letter", "(0)").await;
+async fn lone_failing_record_waits_for_another_record() {
+    let mut pipeline = failing_pipeline::<Schema>("lonely", "dead-letter", "(0)").await;
     pipeline.produce(1).await;
+
     let _process = pipeline.run();
-    let reason = reaches(&pipeline, "blocked", 0).await;
+    let reason = wait_for_state(&pipeline, "blocked", 0).await;
     assert!(reason.starts_with("waiting at offset 0: ") && reason.contains("skip ledger"), "{reason}");
     assert!(dead_letters(&pipeline).await.is_empty());
+
     pipeline.produce(1).await;
     pipeline.rows_reach(1).await;
     assert_eq!(dead_letters(&pipeline).await, ["0 server_data"]);
 }
 
-/// Each letter of a script says whether one transaction fails (`F`) or passes, whatever its record is. The
-/// first record fails twice and then once in the examination, after which the second record passes.
+/// Each character of a script says whether one transaction fails (`F`) or succeeds (`.`), whatever its record
+/// is. The first record fails twice, and once more when it is tried alone. The second record then succeeds.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_outage_that_comes_and_goes_during_the_search_blames_no_record() {
+async fn intermittent_outage_during_the_search_blames_no_record() {
     let scripted = async |script: String| {
         let mut pipeline = TestPipeline::new("flapping", 1).await;
         pipeline.sink_lines = "on_bad_record = \"dead-letter\"\nbatch = { rows = 1 }".into();
@@ -223,6 +243,7 @@ async fn an_outage_that_comes_and_goes_during_the_search_blames_no_record() {
         pipeline.schema.execute("CREATE SEQUENCE calls").await;
         pipeline.schema.execute(&Schema::trigger(&pipeline.topic, &condition)).await;
         pipeline.produce(2).await;
+
         let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
         assert_eq!((code, dead_letters(&pipeline).await), (0, Vec::new()), "{script}: {log}");
         pipeline.each_once().await;
@@ -243,20 +264,24 @@ async fn records_of_another_section_do_not_prove_that_a_record_is_at_fault() {
         table = [{ table = 'broken', when = { 'value.seq' = [3, 6] } }, { when = { 'value.seq' = [0, 1, 2, 4, 5, 7] } }]"
         .into();
     pipeline.produce(8).await;
+
     let _process = pipeline.run();
-    reaches(&pipeline, "blocked", 3).await;
+    wait_for_state(&pipeline, "blocked", 3).await;
+
     pipeline.schema.execute("DROP TRIGGER fail ON broken").await;
     pipeline.rows_reach(6).await;
     assert_eq!((pipeline.schema.count("broken").await, dead_letters(&pipeline).await), (2, Vec::new()));
 }
 
-/// Runs `sql` for 20 records whose field `v` is `good`, except for the eighth, and expects one dead letter.
-pub(super) async fn one_bad_value(setup: &str, sql: &str, good: &str, bad: &str) -> String {
+/// Runs `sql` for 20 records whose field `v` is `good`, except for the eighth. Asserts that only this record
+/// becomes a dead letter, and returns the log.
+pub(super) async fn assert_one_dead_letter(setup: &str, sql: &str, good: &str, bad: &str) -> String {
     let mut pipeline = TestPipeline::new("value", 1).await;
     pipeline.schema.execute(setup).await;
     pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ntable = {{ sql = \"{sql}\" }}");
     let value = |id| format!("{{\"id\":{id},\"v\":\"{}\"}}", if id == 7 { bad } else { good });
     pipeline.kafka.produce(&pipeline.topic, (0..20).map(|id| Record::to(0).value(value(id)))).await;
+
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert_eq!((code, pipeline.schema.count("t").await), (0, 19), "{log}");
     assert_eq!(dead_letters(&pipeline).await, ["7 server_data"]);
@@ -266,13 +291,13 @@ pub(super) async fn one_bad_value(setup: &str, sql: &str, good: &str, bad: &str)
 #[tokio::test(flavor = "multi_thread")]
 async fn a_value_that_postgres_cannot_parse_is_a_dead_letter_and_is_not_logged() {
     let (query, configuration) = tokio::join!(
-        one_bad_value(
+        assert_one_dead_letter(
             "CREATE TABLE t (id int, q tsquery)",
             "INSERT INTO t VALUES (:id, to_tsquery(:v))",
             "word",
             "SECRET words"
         ),
-        one_bad_value(
+        assert_one_dead_letter(
             "CREATE TABLE t (id int, language regconfig)",
             "INSERT INTO t VALUES (:id, :v::text::regconfig)",
             "english",
@@ -283,11 +308,12 @@ async fn a_value_that_postgres_cannot_parse_is_a_dead_letter_and_is_not_logged()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn check_says_that_sql_beside_another_section_runs_record_by_record() {
+async fn check_reports_sections_that_run_record_by_record() {
     let mut pipeline = TestPipeline::new("by_record", 1).await;
     pipeline.schema.execute("CREATE TABLE totals (n bigint)").await;
     pipeline.sink_lines = "table = [{ mode = 'insert' }, { sql = 'UPDATE totals SET n = n + :seq' }]".into();
     pipeline.produce(5).await;
-    let (code, said) = command(&pipeline, &["check"]).await;
-    assert!(code == 0 && said.contains("these sections run record by record"), "{said}");
+
+    let (code, output) = command(&pipeline, &["check"]).await;
+    assert!(code == 0 && output.contains("these sections run record by record"), "{output}");
 }

@@ -7,40 +7,46 @@ use oncesink::sqlx::{Connection, Executor};
 use crate::harness::{PATIENCE, TestPipeline};
 
 const PARTITIONS: i32 = 40;
-/// Writers, looks, and the claims that wait, each with a watch beside it.
+/// This allows for the writers, the queries that poll the offset rows, and the waiting claims. Each waiting
+/// claim can use a second connection to watch the session that blocks it.
 const SESSIONS_MAX: i64 = 15;
-/// Longer than a row is waited for once.
-const HELD: Duration = Duration::from_secs(3);
+/// The locks are held for longer than a single attempt of a claim waits.
+const LOCK_DURATION: Duration = Duration::from_secs(3);
 
-/// As a frozen owner holds them, whose transaction had a part of every partition.
+/// Locks all offset rows, as a frozen owner would whose transaction covered every partition.
 #[tokio::test(flavor = "multi_thread")]
-async fn many_rows_that_are_held_are_waited_for_on_few_connections() {
+async fn waiting_for_many_locked_rows_uses_few_connections() {
     let mut pipeline = TestPipeline::new("crowd", PARTITIONS).await;
     pipeline.produce(1).await;
     pipeline.run_until_end().await;
+
     let mut holder = pipeline.schema.connection().await;
-    let mut holding = holder.begin().await.expect("a transaction");
-    holding.execute("SELECT FROM kafka_offsets FOR UPDATE").await.expect("the rows");
+    let mut transaction = holder.begin().await.expect("a transaction");
+    transaction.execute("SELECT FROM kafka_offsets FOR UPDATE").await.expect("locking the rows");
     pipeline.produce(1).await;
     let process = pipeline.run();
+
     let sessions = |waiting: &str| {
         format!(
             "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}'{waiting}",
             pipeline.topic
         )
     };
-    let (began, mut most, mut waited) = (Instant::now(), 0, false);
-    let mut first = None;
-    while first.is_none_or(|first: Instant| first.elapsed() < HELD) {
-        most = most.max(pipeline.schema.value::<i64>(&sessions("")).await);
+    let began = Instant::now();
+    let mut peak_sessions = 0;
+    let mut waited = false;
+    let mut first_wait = None;
+    while first_wait.is_none_or(|first_wait: Instant| first_wait.elapsed() < LOCK_DURATION) {
+        peak_sessions = peak_sessions.max(pipeline.schema.value::<i64>(&sessions("")).await);
         waited = waited || pipeline.schema.value::<i64>(&sessions(" AND wait_event_type = 'Lock'")).await > 0;
         if waited {
-            first.get_or_insert_with(Instant::now);
+            first_wait.get_or_insert_with(Instant::now);
         }
         assert!(began.elapsed() < PATIENCE, "{}", process.text());
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    holding.rollback().await.expect("letting go");
+
+    transaction.rollback().await.expect("releasing the locks");
     pipeline.all_once().await;
-    assert!(most <= SESSIONS_MAX, "{most} sessions at once");
+    assert!(peak_sessions <= SESSIONS_MAX, "{peak_sessions} sessions at once");
 }
