@@ -1,4 +1,4 @@
-//! The database statements of the control consumers.
+//! Runs the SQL statements of the control consumers.
 //!
 //! Sessions keep the driver's default settings, as those of a typical program do.
 
@@ -24,22 +24,22 @@ const ADD_ON_DUPLICATE: &str = "ON DUPLICATE KEY UPDATE
 
 impl Session {
     /// Records the owner of a partition, and returns its stored offset.
-    pub(super) async fn take(&mut self, partition: i32, owner: &str) -> sqlx::Result<i64> {
-        let take = "INSERT INTO kafka_offsets (topic, partition_id, owner) VALUES ($1, $2, $3)
+    pub(super) async fn take_partition(&mut self, partition: i32, owner: &str) -> sqlx::Result<i64> {
+        let upsert = "INSERT INTO kafka_offsets (topic, partition_id, owner) VALUES ($1, $2, $3)
                     ON CONFLICT (topic, partition_id) DO UPDATE SET owner = EXCLUDED.owner RETURNING last_offset";
         match self {
             Self::Postgres(connection) => {
-                let take = sqlx::query(take).bind(TOPIC).bind(partition).bind(owner);
-                take.fetch_one(connection).await?.try_get(0)
+                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(owner);
+                upsert.fetch_one(connection).await?.try_get(0)
             }
             Self::Sqlite(connection) => {
-                let take = sqlx::query(take).bind(TOPIC).bind(partition).bind(owner);
-                take.fetch_one(connection).await?.try_get(0)
+                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(owner);
+                upsert.fetch_one(connection).await?.try_get(0)
             }
             Self::Mysql(connection) => {
-                let take = "INSERT INTO kafka_offsets (topic, partition_id, owner) VALUES (?, ?, ?)
+                let upsert = "INSERT INTO kafka_offsets (topic, partition_id, owner) VALUES (?, ?, ?)
                             ON DUPLICATE KEY UPDATE owner = VALUES(owner)";
-                sqlx::query(take).bind(TOPIC).bind(partition).bind(owner).execute(&mut *connection).await?;
+                sqlx::query(upsert).bind(TOPIC).bind(partition).bind(owner).execute(&mut *connection).await?;
                 let stored = "SELECT last_offset FROM kafka_offsets WHERE topic = ? AND partition_id = ?";
                 sqlx::query(stored).bind(TOPIC).bind(partition).fetch_one(connection).await?.try_get(0)
             }
@@ -56,27 +56,29 @@ impl Session {
         self.execute(if matches!(self, Self::Sqlite(_)) { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
         match rows {
             Rows::Orders { upsert } => self.insert(chunk, upsert).await?,
-            Rows::Sums => self.add(chunk).await?,
+            Rows::Sums => self.add_to_sums(chunk).await?,
         }
         for (partition, offset) in offsets.into_iter().flatten() {
-            self.store(partition, offset).await?;
+            self.store_offset(partition, offset).await?;
         }
         self.execute("COMMIT").await
     }
 
     /// Adds to the sums. Postgres requires one row per account, and sorting makes all owners lock in the same
     /// order.
-    async fn add(&mut self, chunk: &[Fetched]) -> sqlx::Result<()> {
+    async fn add_to_sums(&mut self, chunk: &[Fetched]) -> sqlx::Result<()> {
         let mut accounts = BTreeMap::<_, (i64, Vec<String>)>::new();
         for (_, order) in chunk {
             let (last, amounts) = accounts.entry((order.partition_id, order.customer)).or_default();
             *last = order.seq;
             amounts.push(order.amount.to_string());
         }
+
         let rows = accounts.iter().map(|((partition, customer), (last, amounts))| {
             format!("({partition}, {customer}, {last}, {}, {})", amounts.join(" + "), amounts.len())
         });
         let rows = rows.collect::<Vec<_>>().join(", ");
+
         let add = if matches!(self, Self::Mysql(_)) { ADD_ON_DUPLICATE } else { ADD_ON_CONFLICT };
         self.execute(&format!(
             "INSERT INTO orders (partition_id, customer, seq, total, times) VALUES {rows} {add}"
@@ -133,23 +135,23 @@ impl Session {
     }
 
     /// Stores the offset unconditionally.
-    async fn store(&mut self, partition: i32, offset: i64) -> sqlx::Result<()> {
-        let store = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES ($1, $2, $3)
+    async fn store_offset(&mut self, partition: i32, offset: i64) -> sqlx::Result<()> {
+        let upsert = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES ($1, $2, $3)
                      ON CONFLICT (topic, partition_id) DO UPDATE SET last_offset = EXCLUDED.last_offset";
         match self {
             Self::Postgres(connection) => {
-                let store = sqlx::query(store).bind(TOPIC).bind(partition).bind(offset);
-                store.execute(connection).await.map(drop)
+                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                upsert.execute(connection).await.map(drop)
             }
             Self::Sqlite(connection) => {
-                let store = sqlx::query(store).bind(TOPIC).bind(partition).bind(offset);
-                store.execute(connection).await.map(drop)
+                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                upsert.execute(connection).await.map(drop)
             }
             Self::Mysql(connection) => {
-                let store = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES (?, ?, ?)
+                let upsert = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES (?, ?, ?)
                              ON DUPLICATE KEY UPDATE last_offset = VALUES(last_offset)";
-                let store = sqlx::query(store).bind(TOPIC).bind(partition).bind(offset);
-                store.execute(connection).await.map(drop)
+                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                upsert.execute(connection).await.map(drop)
             }
         }
     }

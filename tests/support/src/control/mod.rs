@@ -1,5 +1,6 @@
-//! The controls are conventional consumers, which must produce duplicates under the faults that oncesink
-//! survives. A harness runs them as copies of its own program, on the topic and the table `orders`.
+//! Provides the controls of the fault experiments. They are conventional consumers, which must produce
+//! duplicates under the faults that oncesink survives. A harness runs them as copies of its own program, on
+//! the topic and the table `orders`.
 //!
 //! They are careful in everything but their handling of offsets. They skip bad orders, release partitions
 //! only between transactions, and discard what they had read from those partitions.
@@ -27,11 +28,11 @@ use crate::process::Launch;
 /// The name of both the topic and the table.
 const TOPIC: &str = "orders";
 /// The maximum number of records that are fetched before writing, like `max.poll.records` in other clients.
-const FETCHED: usize = 2_000;
+const MAX_POLL_RECORDS: usize = 2_000;
 /// A control prints this prefix and the number of records when it starts writing.
 pub const WRITING: &str = "writing ";
 /// The maximum time spent collecting records.
-const GATHER: Duration = Duration::from_millis(200);
+const MAX_FETCH_TIME: Duration = Duration::from_millis(200);
 
 /// The offsets table of the unfenced control, in its commonly recommended form.
 pub const OFFSETS: &str = "CREATE TABLE kafka_offsets (
@@ -71,9 +72,11 @@ pub struct Arguments {
 impl Arguments {
     /// Prepares another instance of this program, which must pass the arguments after `control` to [`run`].
     pub fn launch(&self) -> Launch {
-        let own = std::env::current_exe().expect("our own path");
-        let (session, rows) = (self.session.to_string(), self.rows.to_string());
-        let launch = Launch::new(own).args(["control", "--kind", &self.kind, "--brokers", &self.brokers]);
+        let program = std::env::current_exe().expect("our own path");
+        let session = self.session.to_string();
+        let rows = self.rows.to_string();
+
+        let launch = Launch::new(program).args(["control", "--kind", &self.kind, "--brokers", &self.brokers]);
         let launch = launch.args(["--url", &self.url, "--session", &session, "--rows", &rows]);
         let launch = launch.args(["--instance", &self.instance, "--spread", &self.spread.to_string()]);
         if self.upsert { launch.arg("--upsert") } else { launch }
@@ -91,7 +94,7 @@ pub struct Order {
     pub customer: i64,
     /// The amount, with two decimal places.
     pub amount: serde_json::Number,
-    /// Filler.
+    /// Text that pads the record.
     pub note: String,
 }
 
@@ -140,10 +143,11 @@ impl ConsumerContext for Context {
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
         self.rebalanced.store(true, Ordering::Relaxed);
         if code != RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
-            consumer.unassign().expect("giving partitions up");
+            consumer.unassign().expect("releasing partitions");
             return;
         }
-        self.runtime.block_on(self.take(list)).expect("reading the offsets");
+
+        self.runtime.block_on(self.take_partitions(list)).expect("reading the offsets");
         consumer.assign(list).expect("taking partitions");
         println!("assigned {}", list.count());
     }
@@ -151,12 +155,13 @@ impl ConsumerContext for Context {
 
 impl Context {
     /// Records the owner of the partitions, and sets their positions to the stored offsets.
-    async fn take(&self, list: &mut TopicPartitionList) -> sqlx::Result<()> {
+    async fn take_partitions(&self, list: &mut TopicPartitionList) -> sqlx::Result<()> {
         let mut connection = Session::open(&self.url).await?;
         let owner = format!("control/{}", std::process::id());
         let partitions: Vec<i32> = list.elements().iter().map(|element| element.partition()).collect();
+
         for partition in partitions {
-            let stored = connection.take(partition, &owner).await?;
+            let stored = connection.take_partition(partition, &owner).await?;
             if self.unfenced {
                 list.set_partition_offset(TOPIC, partition, Offset::Offset(stored)).expect("an offset");
             }
@@ -172,6 +177,7 @@ fn consumer(arguments: &Arguments, runtime: &Runtime) -> Result<BaseConsumer<Con
         runtime: runtime.handle().clone(),
         rebalanced: AtomicBool::new(false),
     };
+
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", &arguments.brokers)
@@ -186,6 +192,7 @@ fn consumer(arguments: &Arguments, runtime: &Runtime) -> Result<BaseConsumer<Con
     if !arguments.instance.is_empty() {
         config.set("group.instance.id", &arguments.instance).set("client.id", &arguments.instance);
     }
+
     let consumer: BaseConsumer<Context> = config.create_with_context(context)?;
     consumer.subscribe(&[TOPIC])?;
     Ok(consumer)
@@ -196,24 +203,28 @@ fn consume(arguments: &Arguments, rows: Rows, runtime: &Runtime) -> Result<(), B
     let mut connection = runtime.block_on(Session::open(&arguments.url))?;
     let consumer = consumer(arguments, runtime)?;
     let unfenced = arguments.kind == "unfenced";
+
     while !stop.load(Ordering::Relaxed) {
         // After a fatal error, such as being fenced, a client never receives anything again.
         if let Some((_, reason)) = consumer.client().fatal_error() {
             return Err(reason.into());
         }
+
         let fetched = fetch(&consumer);
         if !fetched.is_empty() {
             println!("{WRITING}{}", fetched.len());
         }
+
         let pause =
             Duration::from_millis(arguments.spread) / fetched.len().div_ceil(arguments.rows).max(1) as u32;
         for chunk in fetched.chunks(arguments.rows) {
-            runtime.block_on(connection.write(chunk, rows, unfenced.then(|| next(chunk))))?;
+            runtime.block_on(connection.write(chunk, rows, unfenced.then(|| next_offsets(chunk))))?;
             std::thread::sleep(pause);
         }
+
         if arguments.kind == "naive" && !fetched.is_empty() {
             // The commit fails after a rebalance. The next owner then starts from the previous commit.
-            let _ = consumer.commit(&ends(&fetched), CommitMode::Sync);
+            let _ = consumer.commit(&offsets_to_commit(&fetched), CommitMode::Sync);
         }
     }
     Ok(())
@@ -221,12 +232,13 @@ fn consume(arguments: &Arguments, rows: Rows, runtime: &Runtime) -> Result<(), B
 
 fn stop_at_sigterm(runtime: &Runtime) -> std::io::Result<std::sync::Arc<AtomicBool>> {
     let stop = std::sync::Arc::new(AtomicBool::new(false));
-    let told = std::sync::Arc::clone(&stop);
+    let stop_flag = std::sync::Arc::clone(&stop);
     let _guard = runtime.enter();
     let mut terminate = signal(SignalKind::terminate())?;
+
     runtime.spawn(async move {
         terminate.recv().await;
-        told.store(true, Ordering::Relaxed);
+        stop_flag.store(true, Ordering::Relaxed);
     });
     Ok(stop)
 }
@@ -236,8 +248,8 @@ type Fetched = (i64, Order);
 
 fn fetch(consumer: &BaseConsumer<Context>) -> Vec<Fetched> {
     let mut fetched = Vec::new();
-    let until = Instant::now() + GATHER;
-    while fetched.len() < FETCHED && Instant::now() < until {
+    let until = Instant::now() + MAX_FETCH_TIME;
+    while fetched.len() < MAX_POLL_RECORDS && Instant::now() < until {
         let polled = consumer.poll(Duration::from_millis(20));
         if consumer.context().rebalanced.swap(false, Ordering::Relaxed) {
             fetched.clear();
@@ -253,13 +265,13 @@ fn fetch(consumer: &BaseConsumer<Context>) -> Vec<Fetched> {
 
 /// Returns the next offset of each partition in a chunk, sorted so that all owners lock rows in the same
 /// order.
-fn next(chunk: &[Fetched]) -> BTreeMap<i32, i64> {
+fn next_offsets(chunk: &[Fetched]) -> BTreeMap<i32, i64> {
     chunk.iter().map(|(offset, order)| (order.partition_id, offset + 1)).collect()
 }
 
-fn ends(fetched: &[Fetched]) -> TopicPartitionList {
+fn offsets_to_commit(fetched: &[Fetched]) -> TopicPartitionList {
     let mut list = TopicPartitionList::new();
-    for (partition, offset) in next(fetched) {
+    for (partition, offset) in next_offsets(fetched) {
         list.add_partition_offset(TOPIC, partition, Offset::Offset(offset)).expect("an offset");
     }
     list

@@ -1,4 +1,5 @@
-//! Kafka ACLs. A resource without an ACL is open to everyone, and one with ACLs only to their principals.
+//! Creates Kafka ACLs. A resource without an ACL is open to everyone, and one with ACLs only to their
+//! principals.
 //!
 //! This module destroys every native object that it creates, on every path.
 
@@ -19,21 +20,22 @@ struct Event(*mut native::rd_kafka_event_t);
 
 impl Drop for Binding {
     fn drop(&mut self) {
-        // SAFETY: made by `allow`, not null, destroyed once.
+        // SAFETY: `allow` created the pointer, which is not null and is destroyed only once.
         unsafe { native::rd_kafka_AclBinding_destroy(self.0) }
     }
 }
 
 impl Drop for Queue {
     fn drop(&mut self) {
-        // SAFETY: made by `allow`, not null, destroyed once, and before the client it belongs to.
+        // SAFETY: `allow` created the pointer, which is not null. It is destroyed only once, and
+        // before the client that it belongs to.
         unsafe { native::rd_kafka_queue_destroy(self.0) }
     }
 }
 
 impl Drop for Event {
     fn drop(&mut self) {
-        // SAFETY: given by queue_poll, destroyed once; null is allowed.
+        // SAFETY: `rd_kafka_queue_poll` returned the pointer, which is destroyed only once. It may be null.
         unsafe { native::rd_kafka_event_destroy(self.0) }
     }
 }
@@ -43,15 +45,18 @@ impl Kafka {
     /// are supported, on a group, a topic or a transactional.id.
     ///
     /// # Panics
-    /// For any other argument, and when the broker refuses.
+    /// For any other argument, and if the broker rejects the ACL.
     pub async fn acls(&self, arguments: &[&str]) {
-        let (mut bootstrap, mut principal, mut resource) = (None, None, None);
+        let mut bootstrap = None;
+        let mut principal = None;
+        let mut resource = None;
         let mut operation = native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_READ;
         let mut pattern = native::rd_kafka_ResourcePatternType_t::RD_KAFKA_RESOURCE_PATTERN_LITERAL;
-        let mut words = arguments.iter();
-        while let Some(word) = words.next() {
-            let mut value = || (*words.next().expect("a value behind the last option")).to_owned();
-            match *word {
+
+        let mut remaining = arguments.iter();
+        while let Some(option) = remaining.next() {
+            let mut value = || (*remaining.next().expect("a value after the last option")).to_owned();
+            match *option {
                 "--add" => {}
                 "--bootstrap-server" => bootstrap = Some(value()),
                 "--allow-principal" => principal = Some(value()),
@@ -76,15 +81,17 @@ impl Kafka {
                 "--topic" => {
                     resource = Some((native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_TOPIC, value()))
                 }
-                other => panic!("kafka-acls.sh is not asked for {other} here"),
+                other => panic!("the kafka-acls.sh option {other} is not supported"),
             }
         }
+
         let (kind, name) = resource.expect("a group or a topic");
         let principal = principal.expect("a principal");
         let bootstrap = bootstrap.unwrap_or_else(|| self.bootstrap().to_owned());
-        let allowing =
+
+        let create =
             move || allow(&plain_consumer(&bootstrap, &[]), kind, &name, pattern, &principal, operation);
-        tokio::task::spawn_blocking(allowing).await.expect("giving a right");
+        tokio::task::spawn_blocking(create).await.expect("creating an ACL");
     }
 }
 
@@ -98,6 +105,7 @@ fn allow(
 ) {
     let client = client.client().native_ptr();
     let [name, principal, host] = [name, principal, "*"].map(|text| CString::new(text).expect("a text"));
+
     // SAFETY: the pointers are valid for the calls; the library copies the texts; the event outlives what is
     // read out of it.
     unsafe {
@@ -112,21 +120,24 @@ fn allow(
             ptr::null_mut(),
             0,
         ));
-        assert!(!binding.0.is_null(), "a right that librdkafka takes");
+        assert!(!binding.0.is_null(), "librdkafka rejected the ACL");
+
         let queue = Queue(native::rd_kafka_queue_new(client));
         let mut bindings = [binding.0];
         native::rd_kafka_CreateAcls(client, bindings.as_mut_ptr(), 1, ptr::null(), queue.0);
         let event = Event(native::rd_kafka_queue_poll(queue.0, TIMEOUT_MS));
-        assert!(!event.0.is_null(), "no answer to the wish for a right");
-        let words = native::rd_kafka_event_error_string(event.0);
-        let words = if words.is_null() { "".into() } else { CStr::from_ptr(words).to_string_lossy() };
+        assert!(!event.0.is_null(), "no response to CreateAcls");
+
+        let message = native::rd_kafka_event_error_string(event.0);
+        let message = if message.is_null() { "".into() } else { CStr::from_ptr(message).to_string_lossy() };
         let result = native::rd_kafka_event_CreateAcls_result(event.0);
-        assert!(!result.is_null(), "giving a right: {words}");
+        assert!(!result.is_null(), "creating an ACL: {message}");
+
         let mut count = 0;
         let results = native::rd_kafka_CreateAcls_result_acls(result, &mut count);
-        assert_eq!(count, 1, "an answer for the right: {words}");
+        assert_eq!(count, 1, "expected one result for the ACL: {message}");
         let error = native::rd_kafka_acl_result_error(*results);
         let code = native::rd_kafka_error_code(error);
-        assert_eq!(code, native::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR, "giving a right");
+        assert_eq!(code, native::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR, "creating an ACL");
     }
 }

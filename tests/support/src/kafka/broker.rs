@@ -1,5 +1,5 @@
-//! One broker, which is also a controller: its process, its data folder, and the faults that tests can
-//! inject.
+//! Manages the process and the data folder of one broker, which is also a controller, and injects faults
+//! into it.
 
 use std::fs::{self, File};
 use std::io::{Error, ErrorKind};
@@ -22,7 +22,7 @@ pub(super) const START_DEADLINE: Duration = Duration::from_secs(240);
 
 /// The properties of a broker that stay the same across restarts.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub(super) struct BrokerConfig {
     pub(super) id: i32,
     pub(super) port: u16,
     pub(super) properties: Vec<(String, String)>,
@@ -35,30 +35,32 @@ pub(super) struct Plan {
 /// One broker of a cluster.
 #[derive(Debug)]
 pub struct Broker {
-    plan: Plan,
+    config: BrokerConfig,
     java: Vec<String>,
     process: Mutex<Option<Guarded>>,
 }
 
 impl Broker {
-    /// Lays out the data folder and starts the process, without waiting until it answers.
-    pub(super) fn spawn(plan: Plan, installed: &Installed) -> Self {
-        let data = plan.folder.join("data");
+    /// Creates the data folder and starts the process, without waiting until it is ready.
+    pub(super) fn spawn(config: BrokerConfig, installed: &Installed) -> Self {
+        let data = config.folder.join("data");
         copy_folder(&installed.formatted, &data);
         let meta = format!(
             "version=1\ncluster.id={}\nnode.id={}\ndirectory.id={}\n",
-            plan.cluster_id,
-            plan.id,
+            config.cluster_id,
+            config.id,
             client::random_kafka_id()
         );
         fs::write(data.join("meta.properties"), meta).expect("writing meta.properties");
+
         let mut text = format!("log.dirs={}\n", data.display());
-        for (key, value) in &plan.properties {
+        for (key, value) in &config.properties {
             text.push_str(&format!("{key}={value}\n"));
         }
-        fs::write(plan.folder.join("server.properties"), text).expect("writing server.properties");
-        let java = java_arguments(&plan, installed);
-        let broker = Self { plan, java, process: Mutex::new(None) };
+        fs::write(config.folder.join("server.properties"), text).expect("writing server.properties");
+
+        let java = java_arguments(&config, installed);
+        let broker = Self { config, java, process: Mutex::new(None) };
         broker.spawn_process();
         broker
     }
@@ -67,16 +69,17 @@ impl Broker {
         let log = File::options()
             .create(true)
             .append(true)
-            .open(self.plan.folder.join("broker.log"))
+            .open(self.config.folder.join("broker.log"))
             .expect("opening the broker's log");
+
         let mut command = Command::new(programs::java());
         command.args(&self.java).stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the broker's log")).stderr(log);
         let process = Guarded::spawn(command, Signal::SIGKILL).expect("starting java");
-        *self.slot() = Some(process);
+        *self.lock_process() = Some(process);
     }
 
-    fn slot(&self) -> std::sync::MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> std::sync::MutexGuard<'_, Option<Guarded>> {
         self.process.lock().expect("the broker's lock")
     }
 
@@ -99,13 +102,13 @@ impl Broker {
         loop {
             self.assert_running();
             let metadata = consumer.client().fetch_metadata(None, Duration::from_millis(500));
-            if metadata.is_ok_and(|metadata| metadata.brokers().iter().any(|b| b.id() == self.plan.id)) {
+            if metadata.is_ok_and(|metadata| metadata.brokers().iter().any(|b| b.id() == self.config.id)) {
                 return;
             }
             assert!(
                 begin.elapsed() < START_DEADLINE,
                 "broker {} does not answer:\n{}",
-                self.plan.id,
+                self.config.id,
                 self.log_tail()
             );
             std::thread::sleep(Duration::from_millis(25));
@@ -113,38 +116,38 @@ impl Broker {
     }
 
     fn assert_running(&self) {
-        if let Some(status) = self.slot().as_ref().and_then(Guarded::ended) {
-            panic!("broker {} ended with {status}:\n{}", self.plan.id, self.log_tail());
+        if let Some(status) = self.lock_process().as_ref().and_then(Guarded::ended) {
+            panic!("broker {} ended with {status}:\n{}", self.config.id, self.log_tail());
         }
     }
 
     fn log_tail(&self) -> String {
-        let log = fs::read_to_string(self.plan.folder.join("broker.log")).unwrap_or_default();
+        let log = fs::read_to_string(self.config.folder.join("broker.log")).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         lines[lines.len().saturating_sub(40)..].join("\n")
     }
 
-    /// The broker's id, from 1.
+    /// Returns the broker's id. Ids start at 1.
     pub fn id(&self) -> i32 {
-        self.plan.id
+        self.config.id
     }
 
-    /// `127.0.0.1:port` of the listener for clients.
+    /// Returns the address of the listener for clients, as `127.0.0.1:port`.
     pub fn address(&self) -> String {
-        format!("127.0.0.1:{}", self.plan.port)
+        format!("127.0.0.1:{}", self.config.port)
     }
 
-    /// The process id.
+    /// Returns the process id.
     ///
     /// # Panics
-    /// When the broker has been stopped.
+    /// If the broker has been stopped.
     pub fn pid(&self) -> u32 {
-        self.slot().as_ref().expect("the broker was stopped").pid()
+        self.lock_process().as_ref().expect("the broker was stopped").pid()
     }
 
     /// Whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
-        self.slot().as_ref().is_some_and(|process| process.ended().is_none())
+        self.lock_process().as_ref().is_some_and(|process| process.ended().is_none())
     }
 
     /// Sends SIGKILL and waits until the process has exited.
@@ -153,7 +156,7 @@ impl Broker {
     }
 
     fn stop_now(&self) {
-        *self.slot() = None;
+        *self.lock_process() = None;
     }
 
     /// Sends SIGTERM and waits for the broker to exit. It is killed after 60 seconds.
@@ -163,7 +166,7 @@ impl Broker {
     }
 
     pub(super) fn stop_blocking(&self) {
-        let process = self.slot().take();
+        let process = self.lock_process().take();
         if let Some(process) = process {
             process.signal(Signal::SIGTERM);
             process.wait(Duration::from_secs(60));
@@ -181,21 +184,22 @@ impl Broker {
     }
 
     fn signal(&self, signal: Signal) {
-        self.slot().as_ref().expect("the broker was stopped").signal(signal);
+        self.lock_process().as_ref().expect("the broker was stopped").signal(signal);
     }
 
-    /// The folder of the partition's log on this broker.
+    /// Returns the folder of the partition's log on this broker.
     pub fn partition_folder(&self, topic: &str, partition: i32) -> PathBuf {
-        self.plan.folder.join("data").join(format!("{topic}-{partition}"))
+        self.config.folder.join("data").join(format!("{topic}-{partition}"))
     }
 
     /// Copies the broker's data and logs to a subfolder of `folder`.
+    #[deprecated = "RENAME copy_files_to"]
     pub fn keep(&self, folder: &Path) {
-        copy_folder(&self.plan.folder, &folder.join(format!("broker-{}", self.plan.id)));
+        copy_folder(&self.config.folder, &folder.join(format!("broker-{}", self.config.id)));
     }
 
-    /// The partition's first segment, which holds all of a short log. The broker reads it anew for each
-    /// fetch, so that a byte flipped here reaches consumers.
+    /// Returns the partition's first segment, which holds all of a short log. The broker reads the file for
+    /// each fetch, so a bit that is flipped here reaches consumers.
     pub fn segment(&self, topic: &str, partition: i32) -> PathBuf {
         self.partition_folder(topic, partition).join("00000000000000000000.log")
     }
@@ -206,6 +210,7 @@ impl Broker {
         let segment = self.segment(topic, partition);
         let file = File::options().read(true).write(true).open(segment).expect("opening a segment");
         let at = file.metadata().expect("a segment's size").len() - 1 - back;
+
         let flipped = FlippedBit { file, at };
         flipped.flip();
         flipped
@@ -221,6 +226,7 @@ pub struct FlippedBit {
 
 impl FlippedBit {
     /// Restores the bit.
+    #[deprecated = "RENAME restore"]
     pub fn mend(self) {
         self.flip();
     }
@@ -232,9 +238,9 @@ impl FlippedBit {
     }
 }
 
-fn java_arguments(plan: &Plan, installed: &Installed) -> Vec<String> {
+fn java_arguments(config: &BrokerConfig, installed: &Installed) -> Vec<String> {
     let mut arguments = vec![
-        format!("-Xmx{}m", plan.heap_mb),
+        format!("-Xmx{}m", config.heap_mb),
         "-XX:+UseSerialGC".into(),
         "-XX:TieredStopAtLevel=1".into(),
         "-XX:-UsePerfData".into(),
@@ -245,27 +251,29 @@ fn java_arguments(plan: &Plan, installed: &Installed) -> Vec<String> {
     if let Some(archive) = &installed.archive {
         arguments.push(format!("-XX:SharedArchiveFile={}", archive.display()));
     }
-    arguments.extend(plan.java_options.iter().cloned());
+    arguments.extend(config.java_options.iter().cloned());
     arguments.extend(["-cp".into(), installed.class_path.clone(), "kafka.Kafka".into()]);
-    arguments.push(plan.folder.join("server.properties").display().to_string());
+    arguments.push(config.folder.join("server.properties").display().to_string());
     arguments
 }
 
 /// Copies a folder, skipping files that a running broker renames or deletes in the meantime.
 fn copy_folder(from: &Path, to: &Path) {
-    let there = |error: &Error| error.kind() != ErrorKind::NotFound;
-    fs::create_dir_all(to).expect("making a folder");
+    let is_real_error = |error: &Error| error.kind() != ErrorKind::NotFound;
+    fs::create_dir_all(to).expect("creating a folder");
     let entries = match fs::read_dir(from) {
-        Err(error) if there(&error) => panic!("reading {}: {error}", from.display()),
+        Err(error) if is_real_error(&error) => panic!("reading {}: {error}", from.display()),
         entries => entries.into_iter().flatten(),
     };
+
     for entry in entries {
         let entry = entry.expect("reading a folder");
-        let (source, target) = (entry.path(), to.join(entry.file_name()));
+        let source = entry.path();
+        let target = to.join(entry.file_name());
         if source.is_dir() {
             copy_folder(&source, &target);
         } else if let Err(error) = fs::copy(&source, target)
-            && there(&error)
+            && is_real_error(&error)
         {
             panic!("copying {}: {error}", source.display());
         }

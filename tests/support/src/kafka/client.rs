@@ -21,7 +21,7 @@ use super::topic_id;
 pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 pub(super) const CALL: Duration = Duration::from_secs(10);
 
-/// The ends of a partition.
+/// The first and last offsets of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Watermarks {
     /// The first offset that still exists.
@@ -53,12 +53,12 @@ impl ClientContext for Quiet {
 
 impl ConsumerContext for Quiet {}
 
-/// 22 characters of base64url, as Kafka writes its ids.
+/// Returns a random id in Kafka's format, which is 22 characters of base64url.
 pub(super) fn random_kafka_id() -> String {
     const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let mut rest = uuid::Uuid::new_v4().as_u128();
-    // 128 bits are 21 digits of six bits and one of two; the decoder wants the last digit's low bits empty. A
-    // first digit "-" would read as an option on a command line, so the first one is a letter.
+    // 128 bits are 21 digits of six bits and one digit of two bits, whose low bits must be zero. The first
+    // digit is a letter, because a leading "-" would look like an option on a command line.
     let mut text = String::from("A");
     for _ in 0..20 {
         text.push(char::from(DIGITS[(rest & 63) as usize]));
@@ -80,22 +80,22 @@ pub(super) fn config(bootstrap: &str) -> ClientConfig {
     config
 }
 
-/// A consumer without a group.
+/// Creates a consumer that belongs to no group, unless `settings` name one.
 pub(super) fn plain_consumer(bootstrap: &str, settings: &[(&str, &str)]) -> BaseConsumer<Quiet> {
     let mut config = config(bootstrap);
     for (key, value) in settings {
         config.set(*key, *value);
     }
-    config.create_with_context(Quiet).expect("making a consumer")
+    config.create_with_context(Quiet).expect("creating a consumer")
 }
 
 impl Kafka {
-    /// A client of the cluster behind `bootstrap` (`host:port`, comma-separated). Nothing is contacted yet.
+    /// Creates a client for `bootstrap`, a comma-separated list of `host:port`. It does not connect yet.
     pub fn connect(bootstrap: &str) -> Self {
         Self { bootstrap: bootstrap.to_owned() }
     }
 
-    /// The value for `bootstrap.servers`.
+    /// Returns the value for `bootstrap.servers`.
     pub fn bootstrap(&self) -> &str {
         &self.bootstrap
     }
@@ -107,7 +107,7 @@ impl Kafka {
 
     fn admin(&self) -> AdminClient<DefaultClientContext> {
         let mut config = config(&self.bootstrap);
-        config.set("log_level", "0").create().expect("making an admin client")
+        config.set("log_level", "0").create().expect("creating an admin client")
     }
 
     pub(super) async fn blocking<T: Send + 'static>(
@@ -118,9 +118,9 @@ impl Kafka {
         tokio::task::spawn_blocking(move || work(own)).await.expect("a blocking call to Kafka")
     }
 
-    /// Creates a topic with a unique name that starts with `stem`, and returns the name.
-    pub async fn topic(&self, stem: &str, partitions: i32) -> String {
-        let name = crate::topic(stem);
+    /// Creates a topic with a unique name that starts with `prefix`, and returns the name.
+    pub async fn topic(&self, prefix: &str, partitions: i32) -> String {
+        let name = crate::topic(prefix);
         self.create_topic(&name, partitions, &[]).await;
         name
     }
@@ -143,28 +143,30 @@ impl Kafka {
             ..NewTopic::new(name, *partitions, TopicReplication::Fixed(-1))
         });
         let new: Vec<NewTopic<'_>> = new.collect();
-        for answer in self.admin().create_topics(&new, &options()).await.expect("asking for topics") {
-            answer.unwrap_or_else(|(name, e)| panic!("creating {name}: {e}"));
+        for result in self.admin().create_topics(&new, &options()).await.expect("asking for topics") {
+            result.unwrap_or_else(|(name, e)| panic!("creating {name}: {e}"));
         }
+
         // All topics of a request appear in the metadata together.
         if let Some((name, partitions)) = topics.last_key_value() {
             self.wait_for_partitions(name, *partitions).await;
         }
     }
 
-    /// Creates a topic with one partition on these brokers; the first one leads it.
+    /// Creates a topic with one partition on these brokers. The first one is its leader.
     pub async fn create_topic_on(&self, name: &str, brokers: &[i32]) {
         self.create(&NewTopic::new(name, 1, TopicReplication::Variable(&[brokers]))).await;
     }
 
     async fn create(&self, topic: &NewTopic<'_>) {
         let NewTopic { name, num_partitions, .. } = *topic;
-        let answers = self.admin().create_topics([topic], &options()).await.expect("asking for a topic");
-        answers
+        let results = self.admin().create_topics([topic], &options()).await.expect("asking for a topic");
+        results
             .into_iter()
             .next()
-            .expect("an answer")
+            .expect("a result")
             .unwrap_or_else(|(name, e)| panic!("creating {name}: {e}"));
+
         self.wait_for_partitions(name, num_partitions).await;
     }
 
@@ -177,9 +179,10 @@ impl Kafka {
             poll_until(&format!("{wanted} partitions of {name}"), || {
                 let metadata = consumer.fetch_metadata(Some(&name), CALL).ok()?;
                 let found = metadata.topics().iter().find(|topic| topic.name() == name)?.partitions();
-                let led = found.iter().filter(|p| p.leader() > 0 && p.error().is_none()).count();
-                (found.len() == wanted && led == wanted).then_some(())
+                let with_leader = found.iter().filter(|p| p.leader() > 0 && p.error().is_none()).count();
+                (found.len() == wanted && with_leader == wanted).then_some(())
             });
+
             // DescribeTopics may trail the metadata by some milliseconds.
             poll_until(&format!("the id of {name}"), || topic_id::describe(&consumer, &name));
         })
@@ -188,17 +191,18 @@ impl Kafka {
 
     /// Deletes a topic and waits until the metadata no longer show it.
     pub async fn delete_topic(&self, name: &str) {
-        let answers =
+        let results =
             self.admin().delete_topics(&[name], &options()).await.expect("asking to delete a topic");
-        answers
+        results
             .into_iter()
             .next()
-            .expect("an answer")
+            .expect("a result")
             .unwrap_or_else(|(name, e)| panic!("deleting {name}: {e}"));
+
         let name = name.to_owned();
         self.blocking(move |kafka| {
             let consumer = plain_consumer(&kafka.bootstrap, &[]);
-            poll_until(&format!("the end of {name}"), || {
+            poll_until(&format!("the deletion of {name}"), || {
                 let metadata = consumer.fetch_metadata(Some(&name), CALL).ok()?;
                 let topic = metadata.topics().iter().find(|topic| topic.name() == name);
                 topic.is_none_or(|topic| topic.error().is_some()).then_some(())
@@ -211,30 +215,32 @@ impl Kafka {
     pub async fn grow(&self, name: &str, total: i32) {
         let count = usize::try_from(total).expect("a count of partitions");
         let growth = NewPartitions::new(name, count);
-        let answers =
+        let results =
             self.admin().create_partitions([&growth], &options()).await.expect("asking to grow a topic");
-        answers
+        results
             .into_iter()
             .next()
-            .expect("an answer")
+            .expect("a result")
             .unwrap_or_else(|(name, e)| panic!("growing {name}: {e}"));
+
         self.wait_for_partitions(name, total).await;
     }
 
-    /// Returns every setting of a topic to the broker's default.
+    /// Resets every setting of a topic to the broker's default.
     pub async fn clear_topic_config(&self, name: &str) {
         let empty = AlterConfig::new(ResourceSpecifier::Topic(name));
-        let answers =
+        let results =
             self.admin().alter_configs([&empty], &options()).await.expect("asking to alter a topic");
-        assert!(answers.iter().all(Result::is_ok), "altering {name}: {answers:?}");
+        assert!(results.iter().all(Result::is_ok), "altering {name}: {results:?}");
     }
 
     /// Deletes the partition's records below `before`, as retention would.
     pub async fn delete_records(&self, topic: &str, partition: i32, before: i64) {
         let mut list = TopicPartitionList::new();
         list.add_partition_offset(topic, partition, Offset::Offset(before)).expect("an offset");
-        let answer = self.admin().delete_records(&list, &options()).await.expect("asking to delete records");
-        let element = answer.find_partition(topic, partition).expect("an answer for the partition");
+
+        let result = self.admin().delete_records(&list, &options()).await.expect("asking to delete records");
+        let element = result.find_partition(topic, partition).expect("a result for the partition");
         element.error().expect("deleting records");
     }
 
@@ -255,7 +261,7 @@ impl Kafka {
         .await
     }
 
-    /// The high watermark.
+    /// Returns the high watermark.
     pub async fn high_watermark(&self, topic: &str, partition: i32) -> i64 {
         self.watermarks(topic, partition).await.high
     }
@@ -290,10 +296,12 @@ impl Kafka {
 
     /// Commits offsets for a group without a member, as another tool may have left them.
     pub async fn commit_offsets(&self, group: &str, topic: &str, offsets: &[(i32, i64)]) {
-        let (group, mut list) = (group.to_owned(), TopicPartitionList::new());
+        let group = group.to_owned();
+        let mut list = TopicPartitionList::new();
         for (partition, offset) in offsets {
             list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).expect("an offset");
         }
+
         self.blocking(move |kafka| {
             let consumer = plain_consumer(&kafka.bootstrap, &[("group.id", &group)]);
             consumer.commit(&list, CommitMode::Sync).expect("committing offsets");
@@ -301,7 +309,7 @@ impl Kafka {
         .await;
     }
 
-    /// The topic's id in Kafka's base64 form. It changes when a topic is deleted and made again.
+    /// Returns the topic's id in Kafka's base64 form. It changes when a topic is deleted and created again.
     pub async fn topic_id(&self, topic: &str) -> String {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {
@@ -311,7 +319,7 @@ impl Kafka {
         .await
     }
 
-    /// The cluster's id.
+    /// Returns the cluster's id.
     pub async fn cluster_id(&self) -> String {
         self.blocking(|kafka| {
             let consumer = plain_consumer(&kafka.bootstrap, &[]);
@@ -326,7 +334,7 @@ impl Kafka {
         self.blocking(move |kafka| is_in_sync(&kafka, &topic) == Some(true)).await
     }
 
-    /// The broker that leads the partition now.
+    /// Returns the id of the partition's current leader.
     pub async fn leader(&self, topic: &str, partition: i32) -> i32 {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {
@@ -336,7 +344,7 @@ impl Kafka {
         .await
     }
 
-    /// Waits until the cluster knows that nobody leads the partition.
+    /// Waits until the cluster knows that the partition has no leader.
     pub async fn wait_leaderless(&self, topic: &str, partition: i32) {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {
@@ -346,7 +354,7 @@ impl Kafka {
         .await;
     }
 
-    /// The brokers that follow the partition's leader.
+    /// Returns the ids of the brokers that follow the partition's leader.
     pub async fn followers(&self, topic: &str, partition: i32) -> Vec<i32> {
         let leader = self.leader(topic, partition).await;
         let topic = topic.to_owned();
@@ -389,7 +397,11 @@ impl Kafka {
 }
 
 /// Fetches the metadata of the topic's partitions and passes it to `read`.
-fn described<T>(kafka: &Kafka, topic: &str, read: impl Fn(&[MetadataPartition]) -> Option<T>) -> Option<T> {
+fn with_metadata<T>(
+    kafka: &Kafka,
+    topic: &str,
+    read: impl Fn(&[MetadataPartition]) -> Option<T>,
+) -> Option<T> {
     // Each call uses a new client, because a client can keep asking a suspended broker.
     let metadata = plain_consumer(&kafka.bootstrap, &[]).fetch_metadata(Some(topic), CALL).ok()?;
     read(metadata.topics().first()?.partitions())
@@ -397,11 +409,11 @@ fn described<T>(kafka: &Kafka, topic: &str, read: impl Fn(&[MetadataPartition]) 
 
 /// Returns the partition's leader according to the metadata, or -1 if it has none.
 fn leader(kafka: &Kafka, topic: &str, partition: i32) -> Option<i32> {
-    described(kafka, topic, |all| Some(all.iter().find(|p| p.id() == partition)?.leader()))
+    with_metadata(kafka, topic, |all| Some(all.iter().find(|p| p.id() == partition)?.leader()))
 }
 
 fn is_in_sync(kafka: &Kafka, topic: &str) -> Option<bool> {
-    described(kafka, topic, |all| {
+    with_metadata(kafka, topic, |all| {
         Some(!all.is_empty() && all.iter().all(|p| p.isr().len() == p.replicas().len()))
     })
 }
@@ -411,10 +423,11 @@ fn options() -> AdminOptions {
     AdminOptions::new().operation_timeout(Some(CALL)).request_timeout(Some(DEADLINE))
 }
 
-pub(super) fn poll_until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+/// Calls `check` until it returns a value, and panics after [`DEADLINE`].
+pub(super) fn poll_until<T>(what: &str, mut check: impl FnMut() -> Option<T>) -> T {
     let begin = Instant::now();
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = check() {
             return found;
         }
         assert!(begin.elapsed() < DEADLINE, "Kafka did not show {what} within {DEADLINE:?}");

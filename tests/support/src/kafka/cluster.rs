@@ -1,14 +1,14 @@
-//! A cluster of one or three brokers in KRaft's combined mode, tuned for a quick start and quick rebalances.
+//! Starts a cluster of one or three brokers in KRaft's combined mode, tuned for fast startup and rebalances.
 
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::broker::{Broker, Plan};
+use super::broker::{Broker, BrokerConfig};
 use super::client::{Kafka, random_kafka_id};
 use super::fetches::Fetches;
 use super::install::{Installed, installed};
-use super::network::{Network, Way};
+use super::network::{Network, Route};
 use super::produce::Record;
 use crate::ports;
 use crate::workdir::Workdir;
@@ -20,13 +20,13 @@ pub struct KafkaOptions {
     heap_mb: u32,
     java_options: Vec<String>,
     /// Additional listeners. The advertised port differs from the broker's port if there is a relay.
-    listeners: Vec<(String, Way)>,
+    listeners: Vec<(String, Route)>,
     has_network: bool,
     overrides: Vec<(String, String)>,
 }
 
 impl KafkaOptions {
-    /// One broker, every replication factor 1.
+    /// Selects one broker, with every replication factor set to 1.
     pub fn one() -> Self {
         Self {
             brokers: 1,
@@ -38,12 +38,12 @@ impl KafkaOptions {
         }
     }
 
-    /// Three brokers, with a replication factor of 3 and a minimum of two in-sync replicas.
+    /// Selects three brokers, with a replication factor of 3 and a minimum of two in-sync replicas.
     pub fn three() -> Self {
         Self { brokers: 3, ..Self::one() }
     }
 
-    /// A line of `server.properties` for every broker; the last one for a key wins.
+    /// Sets a property in every broker's `server.properties`. The last value for a key applies.
     pub fn set(mut self, key: &str, value: &str) -> Self {
         self.overrides.push((key.into(), value.into()));
         self
@@ -51,7 +51,7 @@ impl KafkaOptions {
 
     /// Adds a listener, advertised as `localhost`, to a single broker. Configure it with [`set`](Self::set).
     pub fn listener(mut self, name: &str, port: u16) -> Self {
-        self.listeners.push((name.into(), Way { from: port, to: port }));
+        self.listeners.push((name.into(), Route { from: port, to: port }));
         self
     }
 
@@ -70,7 +70,7 @@ impl KafkaOptions {
 
     /// Adds a listener behind a relay to a single broker.
     pub fn behind(mut self, relay: &Fetches) -> Self {
-        self.listeners.push(("RELAY".into(), relay.way));
+        self.listeners.push(("RELAY".into(), relay.route));
         self.set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,RELAY:PLAINTEXT")
     }
 
@@ -85,7 +85,7 @@ impl KafkaOptions {
 
     /// Enables [`Kafka::acls`]. Resources without an ACL are open to everyone. Such a broker cannot restart
     /// after a kill, because it refuses all connections, including its own, until it has loaded the ACLs.
-    pub fn with_rights(self) -> Self {
+    pub fn with_acls(self) -> Self {
         self.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
             .set("allow.everyone.if.no.acl.found", "true")
     }
@@ -95,7 +95,7 @@ impl KafkaOptions {
     pub fn shared() -> Self {
         // On a busy machine, heartbeats can be late by more than the usual three seconds. The controller would
         // then fence the broker in the middle of unrelated tests. No test needs it to detect a failure here.
-        Self::one().with_rights().heap_mb(512).set("broker.session.timeout.ms", "600000")
+        Self::one().with_acls().heap_mb(512).set("broker.session.timeout.ms", "600000")
     }
 
     /// Sets each broker's maximum heap in MB. The default of 96 is enough for a test. A broker needs 48 to
@@ -128,11 +128,11 @@ pub struct KafkaCluster {
 struct Ports {
     clients: u16,
     controller: u16,
-    network: Option<Way>,
+    network: Option<Route>,
 }
 
 impl KafkaCluster {
-    /// Starts a cluster and waits until all its brokers serve.
+    /// Starts a cluster and waits until all of its brokers are ready.
     pub async fn start(options: KafkaOptions) -> Self {
         tokio::task::spawn_blocking(move || Self::start_blocking(&options)).await.expect("starting Kafka")
     }
@@ -156,14 +156,15 @@ impl KafkaCluster {
         let ports = (1..=i32::from(options.brokers)).map(|id| Ports {
             clients: ports::free(),
             controller: ports::free(),
-            network: network.as_ref().map(|network| network.way(id)),
+            network: network.as_ref().map(|network| network.route(id)),
         });
         let ports: Vec<Ports> = ports.collect();
+
         let brokers: Vec<Arc<Broker>> = ports
             .iter()
             .zip(1..)
             .map(|(own, id)| {
-                let plan = Plan {
+                let config = BrokerConfig {
                     id,
                     port: own.clients,
                     properties: properties(options, id, *own, &ports),
@@ -172,19 +173,20 @@ impl KafkaCluster {
                     heap_mb: options.heap_mb,
                     java_options: java_options.to_vec(),
                 };
-                Arc::new(Broker::spawn(plan, installed))
+                Arc::new(Broker::spawn(config, installed))
             })
             .collect();
         for broker in &brokers {
             broker.wait_ready();
         }
+
         let addresses: Vec<String> = brokers.iter().map(|broker| broker.address()).collect();
         let kafka = Kafka::connect(&addresses.join(","));
         kafka.wait_for_brokers(usize::from(options.brokers));
         Self { kafka, brokers, network, _folder: folder }
     }
 
-    /// The brokers, in the order of their ids, which begin with 1.
+    /// Returns the brokers, in the order of their ids, which begin with 1.
     pub fn brokers(&self) -> &[Arc<Broker>] {
         &self.brokers
     }
@@ -197,7 +199,7 @@ impl KafkaCluster {
         self.network.as_ref().expect("a cluster that was started with a network")
     }
 
-    /// The broker with this id.
+    /// Returns the broker with this id.
     pub fn broker(&self, id: i32) -> &Arc<Broker> {
         self.brokers.iter().find(|broker| broker.id() == id).expect("a broker has this id")
     }
@@ -220,6 +222,7 @@ pub(super) fn record_classes(installed: &Installed, archive: &Path) {
     for broker in cluster.brokers() {
         broker.stop_blocking();
     }
+
     assert!(archive.exists(), "the JVM wrote no archive of classes");
 }
 
@@ -243,17 +246,19 @@ fn properties(options: &KafkaOptions, id: i32, own: Ports, all: &[Ports]) -> Vec
     let mut properties: Vec<(String, String)> = vec![
         ("node.id".into(), id.to_string()),
         ("process.roles".into(), "broker,controller".into()),
-        ("listeners".into(), listeners(options, "127.0.0.1", own, |way| way.to, true)),
-        ("advertised.listeners".into(), listeners(options, "localhost", own, |way| way.from, false)),
+        ("listeners".into(), listeners(options, "127.0.0.1", own, |route| route.to, true)),
+        ("advertised.listeners".into(), listeners(options, "localhost", own, |route| route.from, false)),
         ("controller.quorum.voters".into(), voters.join(",")),
         ("min.insync.replicas".into(), in_sync.clone()),
         ("transaction.state.log.min.isr".into(), in_sync.clone()),
         ("share.coordinator.state.topic.min.isr".into(), in_sync),
     ];
+
     for key in ["default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"] {
         properties.push((format!("{key}.replication.factor"), replicas.clone()));
     }
     properties.extend(TUNING.iter().map(|(key, value)| ((*key).into(), (*value).into())));
+
     for (key, value) in &options.overrides {
         properties.retain(|(known, _)| known != key);
         properties.push((key.clone(), value.clone()));
@@ -267,12 +272,12 @@ fn listeners(
     options: &KafkaOptions,
     host: &str,
     own: Ports,
-    side: fn(Way) -> u16,
+    side: fn(Route) -> u16,
     with_controller: bool,
 ) -> String {
     let mut all = vec![format!("PLAINTEXT://127.0.0.1:{}", own.clients)];
-    all.extend(options.listeners.iter().map(|(name, way)| format!("{name}://{host}:{}", side(*way))));
-    all.extend(own.network.map(|way| format!("NETWORK://127.0.0.1:{}", side(way))));
+    all.extend(options.listeners.iter().map(|(name, route)| format!("{name}://{host}:{}", side(*route))));
+    all.extend(own.network.map(|route| format!("NETWORK://127.0.0.1:{}", side(route))));
     all.extend(with_controller.then(|| format!("CONTROLLER://127.0.0.1:{}", own.controller)));
     all.join(",")
 }

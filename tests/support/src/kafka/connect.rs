@@ -1,5 +1,5 @@
-//! Kafka Connect in standalone mode, with Debezium's sources for Postgres and MySQL, or its JDBC sink, on its
-//! class path.
+//! Runs Kafka Connect in standalone mode. Its class path has either Debezium's sources for Postgres and MySQL
+//! or Debezium's JDBC sink.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -11,11 +11,11 @@ use super::{Kafka, install};
 use crate::process::{Launch, Process};
 use crate::{cache, ports, programs};
 
-const JDBC: &str = include_str!("../../connect-jdbc/pom.xml");
+const JDBC_POM: &str = include_str!("../../connect-jdbc/pom.xml");
 /// JVM options for fast startup and low resource use.
-const MODEST: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+const SMALL_JVM: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
-/// A worker. Dropping it kills it.
+/// A Kafka Connect worker, which is killed when it is dropped.
 #[derive(Debug)]
 pub struct Connect {
     process: Process,
@@ -27,48 +27,65 @@ impl Connect {
     /// Starts a worker with the properties of each connector, without waiting for it. Keys and values are
     /// JSON. Files that the connectors name are removed with the worker.
     pub fn start(kafka: &Kafka, connectors: &[String]) -> Self {
-        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, "", connectors)
+        Self::launch(kafka, "connect", include_str!("../../connect/pom.xml"), SMALL_JVM, "", connectors)
     }
 
     /// Like [`Self::start`], with the source offsets in a file from which a later worker can continue.
     pub fn with_offsets_file(kafka: &Kafka, connectors: &[String], file: &std::path::Path) -> Self {
-        let more = format!("offset.storage.file.filename={}", file.display());
-        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, &more, connectors)
+        let extra_properties = format!("offset.storage.file.filename={}", file.display());
+        Self::launch(
+            kafka,
+            "connect",
+            include_str!("../../connect/pom.xml"),
+            SMALL_JVM,
+            &extra_properties,
+            connectors,
+        )
     }
 
     /// Starts a worker with JDBC sinks that commit their offsets only when they are stopped.
     pub fn with_jdbc_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
-        let more = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
-        Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
+        let extra_properties = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
+        Self::launch(kafka, "connect-jdbc", JDBC_POM, SMALL_JVM, extra_properties, connectors)
     }
 
     /// Starts a worker with JDBC sinks that commit their offsets every two seconds.
     pub fn with_committing_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
-        let more = "offset.flush.interval.ms=2000\noffset.flush.timeout.ms=60000";
-        Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
+        let extra_properties = "offset.flush.interval.ms=2000\noffset.flush.timeout.ms=60000";
+        Self::launch(kafka, "connect-jdbc", JDBC_POM, SMALL_JVM, extra_properties, connectors)
     }
 
     /// Starts a worker with JDBC sinks, Connect's default heap, the optimizing compiler and the throughput
     /// collector.
+    #[deprecated = "RENAME tuned_for_throughput"]
     pub fn at_its_best(kafka: &Kafka, connectors: &[String]) -> Self {
         let jvm = ["-Xms256m", "-Xmx2g", "-XX:+UseParallelGC"];
-        Self::of(kafka, "connect-jdbc", JDBC, &jvm, "consumer.session.timeout.ms=10000", connectors)
+        Self::launch(kafka, "connect-jdbc", JDBC_POM, &jvm, "consumer.session.timeout.ms=10000", connectors)
     }
 
     /// Returns the versions of Connect and of the JDBC sink, for reports.
     pub fn jdbc_versions() -> String {
-        let [kafka, debezium] = ["<kafka.version>", "<debezium.version>"]
-            .map(|tag| JDBC.split_once(tag).and_then(|(_, rest)| rest.split('<').next()).expect("a version"));
+        let [kafka, debezium] = ["<kafka.version>", "<debezium.version>"].map(|tag| {
+            JDBC_POM.split_once(tag).and_then(|(_, rest)| rest.split('<').next()).expect("a version")
+        });
         format!("Connect {kafka}, Debezium {debezium}")
     }
 
-    fn of(kafka: &Kafka, folder: &str, jars: &str, jvm: &[&str], more: &str, connectors: &[String]) -> Self {
+    fn launch(
+        kafka: &Kafka,
+        folder: &str,
+        pom: &str,
+        jvm: &[&str],
+        extra_properties: &str,
+        connectors: &[String],
+    ) -> Self {
         let port = ports::free();
-        let mut pom = DefaultHasher::new();
-        jars.hash(&mut pom);
-        let jars = cache::entry(&format!("connect-{:016x}", pom.finish()), |place| {
-            install::fetch_jars(folder, place)
+        let mut hasher = DefaultHasher::new();
+        pom.hash(&mut hasher);
+        let jars = cache::entry(&format!("connect-{:016x}", hasher.finish()), |target| {
+            install::fetch_jars(folder, target)
         });
+
         let worker = format!(
             "bootstrap.servers={}
              listeners=http://127.0.0.1:{port}
@@ -80,9 +97,10 @@ impl Connect {
              plugin.discovery=service_load
              producer.compression.type=lz4
              producer.batch.size=262144
-             {more}",
+             {extra_properties}",
             kafka.bootstrap(),
         );
+
         let mut launch = Launch::new(programs::java())
             .args(jvm.iter().copied())
             .arg("-XX:+ExitOnOutOfMemoryError")
@@ -94,14 +112,16 @@ impl Connect {
         Self { process: launch.start(), port }
     }
 
-    /// Tells a connector to `stop` or to `resume`.
-    pub async fn order(&self, connector: &str, verb: &str) {
+    /// Sends the command `stop` or `resume` to a connector.
+    #[deprecated = "RENAME send_command"]
+    pub async fn order(&self, connector: &str, command: &str) {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).await.expect("the REST API");
-        let request = format!("PUT /connectors/{connector}/{verb} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
+        let request = format!("PUT /connectors/{connector}/{command} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
         stream.write_all(request.as_bytes()).await.expect("a request");
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.expect("an answer");
-        assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{answer}");
+
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.expect("a response");
+        assert!(response.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{response}");
     }
 
     /// Returns the process id of the JVM.
@@ -114,7 +134,7 @@ impl Connect {
         self.process.kill9();
     }
 
-    /// The errors that it has logged.
+    /// Returns the errors that the worker has logged.
     pub fn log(&self) -> String {
         self.process.text()
     }
@@ -125,6 +145,7 @@ impl Connect {
     }
 
     /// Whether the worker is running and none of its tasks has failed.
+    #[deprecated = "RENAME is_healthy"]
     pub fn works(&self) -> bool {
         self.process.is_running() && !self.log().contains("unrecoverable exception")
     }

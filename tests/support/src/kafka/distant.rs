@@ -1,4 +1,4 @@
-//! A relay that makes a broker distant or slow, and counts its requests.
+//! Provides a relay that makes a broker distant or slow, and counts its requests.
 //!
 //! Like a broker, it serves one request of a connection at a time. The delays of the network overlap, but the
 //! times that the requests take add up. Producers with `acks = 0` are not supported.
@@ -15,7 +15,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use super::network::{Way, split_frame};
+use super::network::{Route, split_frame};
 use super::replies::replace_address;
 use crate::relay::{self, Relay};
 
@@ -28,7 +28,7 @@ pub struct DistantBroker {
 
 #[derive(Debug)]
 struct Link {
-    way: Way,
+    route: Route,
     delay: Duration,
     request_time: Duration,
     requests: AtomicU64,
@@ -38,11 +38,11 @@ impl DistantBroker {
     /// Starts a relay in front of a single broker on this machine. Each request occupies its connection for
     /// at least `request_time`, and its response then travels for `delay`.
     pub fn in_front_of(address: &str, delay: Duration, request_time: Duration) -> Self {
-        let way = Way::to_running_broker(address);
-        let link = Arc::new(Link { way, delay, request_time, requests: AtomicU64::new(0) });
+        let route = Route::to_running_broker(address);
+        let link = Arc::new(Link { route, delay, request_time, requests: AtomicU64::new(0) });
 
         let on_thread = Arc::clone(&link);
-        let relay = Relay::start(way.from, async move |client| on_thread.serve(client).await);
+        let relay = Relay::start(route.from, async move |client| on_thread.serve(client).await);
         Self { link, relay }
     }
 
@@ -59,7 +59,7 @@ impl DistantBroker {
 
 impl Link {
     async fn serve(&self, mut client: TcpStream) -> io::Result<()> {
-        let mut broker = relay::connect((Ipv4Addr::LOCALHOST, self.way.to)).await?;
+        let mut broker = relay::connect((Ipv4Addr::LOCALHOST, self.route.to)).await?;
         let (mut from_client, mut to_client) = client.split();
         let (queue, mut queued) = mpsc::unbounded_channel();
 
@@ -93,7 +93,7 @@ impl Link {
         let mut response = relay::read_message(broker, &mut BytesMut::new(), split_frame).await?;
         let api = ApiKey::try_from(i16::from_be_bytes([request[4], request[5]]));
         if matches!(api, Ok(ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::DescribeCluster)) {
-            replace_address(&mut response, self.way);
+            replace_address(&mut response, self.route);
         }
 
         relay::sleep_until(due).await;

@@ -33,10 +33,13 @@ impl GroupOffsets {
     /// Returns each partition's committed offset, or 0 if it has none. Returns `None` if the coordinator does
     /// not answer.
     pub async fn of(&self, topic: &str, partitions: i32) -> Option<Vec<i64>> {
-        let (consumer, mut list) = (Arc::clone(&self.0), TopicPartitionList::new());
+        let consumer = Arc::clone(&self.0);
+        let mut list = TopicPartitionList::new();
         list.add_partition_range(topic, 0, partitions - 1);
-        let asked = tokio::task::spawn_blocking(move || consumer.committed_offsets(list, CALL));
-        let list = asked.await.expect("asking for offsets").ok()?;
+
+        let request = tokio::task::spawn_blocking(move || consumer.committed_offsets(list, CALL));
+        let list = request.await.expect("asking for offsets").ok()?;
+
         let offset = |partition| {
             let element = list.find_partition(topic, partition).filter(|element| element.error().is_ok())?;
             Some(if let Offset::Offset(offset) = element.offset() { offset } else { 0 })

@@ -1,4 +1,4 @@
-//! A broker that verifies signatures like Amazon MSK. `kafka/SignedUrls.java` defines whom it admits.
+//! Starts a broker that verifies signatures like Amazon MSK. `kafka/SignedUrls.java` defines whom it admits.
 
 use std::process::Command;
 
@@ -25,7 +25,10 @@ impl IamKafka {
     }
 
     fn start_blocking() -> Self {
-        let (usual, classes, port) = (installed(), Workdir::new("iam"), ports::free());
+        let base = installed();
+        let classes = Workdir::new("iam");
+        let port = ports::free();
+
         // Debian's Java runtime includes the compiler module, but not the javac command.
         let mut compile = Command::new(programs::java());
         compile.args([
@@ -33,17 +36,18 @@ impl IamKafka {
             "jdk.compiler/com.sun.tools.javac.Main",
             "-proc:none",
             "-cp",
-            &usual.class_path,
+            &base.class_path,
             "-d",
         ]);
         compile.arg(classes.path()).arg(concat!(env!("CARGO_MANIFEST_DIR"), "/kafka/SignedUrls.java"));
         run(compile);
-        let class_path = format!("{}:{}", usual.class_path, classes.path().display());
+
+        let class_path = format!("{}:{}", base.class_path, classes.path().display());
         let options = KafkaOptions::one().token_listener(port, "SignedUrls").set(
             "listener.security.protocol.map",
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TOKEN:SASL_PLAINTEXT",
         );
-        let cluster = KafkaCluster::start_with(&options, &Installed { class_path, ..usual.clone() }, &[]);
+        let cluster = KafkaCluster::start_with(&options, &Installed { class_path, ..base.clone() }, &[]);
         Self { cluster, address: format!("localhost:{port}"), _classes: classes }
     }
 }

@@ -1,5 +1,5 @@
-//! What a broker needs on disk before its first start: jars, a formatted folder, an archive of loaded
-//! classes.
+//! Installs what a broker needs on disk before its first start: the jars, a formatted data folder, and an
+//! archive of loaded classes.
 //!
 //! All three are created once and cached outside the repository. The archive reduces the CPU time of a start
 //! from 5.5 seconds to about 3.
@@ -16,7 +16,7 @@ use crate::{cache, programs};
 /// The Kafka version in the POM. It is part of the cache folder's name.
 const VERSION: &str = "4.4.0";
 
-/// Paths of the cached pieces.
+/// The paths of the cached files.
 #[derive(Clone, Debug)]
 pub(super) struct Installed {
     pub(super) class_path: String,
@@ -29,34 +29,35 @@ pub(super) struct Installed {
 pub(super) fn installed() -> &'static Installed {
     static INSTALLED: OnceLock<Installed> = OnceLock::new();
     INSTALLED.get_or_init(|| {
-        let jars = cache::entry(&format!("kafka-{VERSION}/jars"), |place| fetch_jars("kafka", place));
+        let jars = cache::entry(&format!("kafka-{VERSION}/jars"), |target| fetch_jars("kafka", target));
         let class_path = class_path(&jars);
         let formatted =
-            cache::entry(&format!("kafka-{VERSION}/formatted"), |place| format(&class_path, place));
+            cache::entry(&format!("kafka-{VERSION}/formatted"), |target| format(&class_path, target));
+
         let name = format!("kafka-{VERSION}/classes-{:016x}.jsa", java_identity(&class_path));
-        let archive = cache::entry(&name, |place| {
-            let bare =
+        let archive = cache::entry(&name, |target| {
+            let without_archive =
                 Installed { class_path: class_path.clone(), formatted: formatted.clone(), archive: None };
-            super::cluster::record_classes(&bare, place);
+            super::cluster::record_classes(&without_archive, target);
         });
         Installed { class_path, formatted, archive: Some(archive) }
     })
 }
 
-/// The version of the broker's jar, as installed.
+/// Returns the version of the installed broker jar.
 pub fn installed_version() -> String {
     let jar = installed().class_path.rsplit("kafka_2.13-").next().expect("the broker's jar");
     jar.split(".jar").next().expect("a version").to_owned()
 }
 
 /// Downloads the jars that the POM in this folder of the package lists.
-pub(crate) fn fetch_jars(folder: &str, place: &Path) {
+pub(crate) fn fetch_jars(folder: &str, target: &Path) {
     eprintln!("{folder}: fetching the jars by Maven, once");
     let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join("pom.xml");
     programs::run_maven(|maven| {
         maven.arg("--file").arg(pom);
         maven.args(["dependency:copy-dependencies", "-DincludeScope=runtime"]);
-        maven.arg(format!("-DoutputDirectory={}", place.display()));
+        maven.arg(format!("-DoutputDirectory={}", target.display()));
     });
 }
 
@@ -72,22 +73,24 @@ pub(crate) fn class_path(jars: &Path) -> String {
 
 /// Formats a template data folder, which saves starting a JVM for each cluster. Only `meta.properties`
 /// differs between clusters, and it is written separately for each broker.
-fn format(class_path: &str, place: &Path) {
-    fs::create_dir_all(place).expect("making the folder to format");
-    let properties = place.join("format.properties");
+fn format(class_path: &str, target: &Path) {
+    fs::create_dir_all(target).expect("making the folder to format");
+    let properties = target.join("format.properties");
     let text = format!(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:9093\n\
          listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
          controller.listener.names=CONTROLLER\nlog.dirs={}\n",
-        place.display()
+        target.display()
     );
     fs::write(&properties, text).expect("writing the properties to format with");
+
     let mut java = Command::new(programs::java());
     java.args(["-XX:TieredStopAtLevel=1", "-cp", class_path, "kafka.tools.StorageTool", "format"]);
     java.args(["--cluster-id", "b25jZXNpbmstdGVzdHM", "--config"]).arg(&properties);
     run(java);
+
     fs::remove_file(properties).expect("removing the properties");
-    fs::remove_file(place.join("meta.properties")).expect("formatting wrote meta.properties");
+    fs::remove_file(target.join("meta.properties")).expect("formatting wrote meta.properties");
 }
 
 /// Returns a hash of the JVM version and the class path, on both of which a class archive depends.

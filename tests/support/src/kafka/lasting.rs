@@ -1,9 +1,9 @@
-//! A long-lived producer that keeps writing while brokers restart. Its calls block, so it needs its own
-//! thread.
+//! Provides a long-lived producer that keeps writing while brokers restart. Its calls block, so it needs its
+//! own thread.
 //!
 //! An acknowledged record is in the log once, at the returned offset. The outcome of a transaction is the one
 //! that the coordinator reports. A partition can disagree if all of its replicas were down; see
-//! [`Broker::ended`](super::Broker::ended).
+//! [`Broker::ended_records`](super::Broker::ended_records).
 
 use std::time::{Duration, Instant};
 
@@ -13,12 +13,12 @@ use rdkafka::producer::{BaseProducer, Producer as _};
 use super::client::Kafka;
 use super::produce::{Deliveries, Record, producer, send_each};
 
-const CALL: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A long-lived producer.
 pub struct Producer {
     inner: BaseProducer<Deliveries>,
-    patience: Duration,
+    retry_timeout: Duration,
 }
 
 /// How a transaction ended.
@@ -31,45 +31,47 @@ pub enum Outcome {
 }
 
 impl Kafka {
-    /// Returns an idempotent producer that retries each record for up to `patience`.
-    pub fn producer(&self, patience: Duration) -> Producer {
-        self.producer_called("rdkafka", patience)
+    /// Returns an idempotent producer that retries each record for up to `retry_timeout`.
+    pub fn producer(&self, retry_timeout: Duration) -> Producer {
+        self.producer_called("rdkafka", retry_timeout)
     }
 
     /// Like [`Self::producer`], with this `client.id`.
-    pub fn producer_called(&self, client: &str, patience: Duration) -> Producer {
+    #[deprecated = "RENAME producer_with_client_id"]
+    pub fn producer_called(&self, client: &str, retry_timeout: Duration) -> Producer {
         let mut config = self.client_config();
         config.set("client.id", client);
         config.set("enable.idempotence", "true").set("topic.metadata.refresh.interval.ms", "1000");
-        config.set("message.timeout.ms", patience.as_millis().to_string());
-        Producer { inner: producer(config), patience }
+        config.set("message.timeout.ms", retry_timeout.as_millis().to_string());
+        Producer { inner: producer(config), retry_timeout }
     }
 
     /// Returns a transactional producer, which fences earlier producers with this `transactional.id`. The
     /// coordinator aborts a transaction after `timeout`.
     ///
     /// # Panics
-    /// When the coordinator does not answer within `patience`.
-    pub fn transactional(&self, id: &str, timeout: Duration, patience: Duration) -> Producer {
+    /// If the coordinator does not answer within `retry_timeout`.
+    pub fn transactional(&self, id: &str, timeout: Duration, retry_timeout: Duration) -> Producer {
         let mut config = self.client_config();
         config.set("transactional.id", id);
         config.set("transaction.timeout.ms", timeout.as_millis().to_string());
+
         let inner = producer(config);
-        inner.init_transactions(patience).expect("initialising transactions");
-        Producer { inner, patience }
+        inner.init_transactions(retry_timeout).expect("initialising transactions");
+        Producer { inner, retry_timeout }
     }
 }
 
 impl Producer {
     /// Sends the records in order and waits for all of them. Returns the offset or the error of each.
     pub fn send(&self, topic: &str, records: &[Record]) -> Vec<Result<i64, KafkaError>> {
-        send_each(&self.inner, topic, records, self.patience + CALL)
+        send_each(&self.inner, topic, records, self.retry_timeout + CALL_TIMEOUT)
     }
 
     /// Begins a transaction.
     ///
     /// # Errors
-    /// When this producer cannot be used any more.
+    /// If this producer cannot be used any more.
     pub fn begin(&self) -> Result<(), KafkaError> {
         self.inner.begin_transaction()
     }
@@ -80,22 +82,24 @@ impl Producer {
     /// If the outcome is unknown, because the producer is fenced or the coordinator did not answer in time.
     pub fn end(&self, wanted: Outcome) -> Result<Outcome, KafkaError> {
         if wanted == Outcome::Committed {
-            match self.persist(|| self.inner.commit_transaction(CALL)) {
+            match self.retry(|| self.inner.commit_transaction(CALL_TIMEOUT)) {
                 Ok(()) => return Ok(Outcome::Committed),
                 Err(KafkaError::Transaction(error)) if error.txn_requires_abort() => {}
                 Err(error) => return Err(error),
             }
         }
-        self.persist(|| self.inner.abort_transaction(CALL)).map(|()| Outcome::Aborted)
+
+        self.retry(|| self.inner.abort_transaction(CALL_TIMEOUT)).map(|()| Outcome::Aborted)
     }
 
     /// Retries a call while librdkafka reports that its error is retriable.
-    fn persist(&self, call: impl Fn() -> Result<(), KafkaError>) -> Result<(), KafkaError> {
+    fn retry(&self, call: impl Fn() -> Result<(), KafkaError>) -> Result<(), KafkaError> {
         let begin = Instant::now();
-        let again = |error: &RDKafkaError| error.is_retriable() && begin.elapsed() < self.patience;
+        let should_retry =
+            |error: &RDKafkaError| error.is_retriable() && begin.elapsed() < self.retry_timeout;
         loop {
             match call() {
-                Err(KafkaError::Transaction(error)) if again(&error) => {}
+                Err(KafkaError::Transaction(error)) if should_retry(&error) => {}
                 done => return done,
             }
         }

@@ -15,7 +15,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 use super::broker::Broker;
 
 /// More partitions than any topic of the tests has, `__consumer_offsets` included.
-const PARTITIONS_MAX: i32 = 50;
+const MAX_PARTITIONS: i32 = 50;
 
 /// The marker that ends a transaction in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,15 +46,17 @@ impl Broker {
     pub fn open_transactions(&self, topic: &str) -> Vec<OpenTransaction> {
         let wanted = TopicRequest::default()
             .with_name(name(topic))
-            .with_partition_indexes((0..PARTITIONS_MAX).collect());
-        let answer: DescribeProducersResponse = self.request(
+            .with_partition_indexes((0..MAX_PARTITIONS).collect());
+        let response: DescribeProducersResponse = self.request(
             ApiKey::DescribeProducers,
             &DescribeProducersRequest::default().with_topics(vec![wanted]),
             0,
         );
+
         let mut open = Vec::new();
-        for partition in answer.topics.iter().flat_map(|topic| &topic.partitions) {
-            let producers = partition.active_producers.iter().filter(|it| it.current_txn_start_offset >= 0);
+        for partition in response.topics.iter().flat_map(|topic| &topic.partitions) {
+            let producers =
+                partition.active_producers.iter().filter(|producer| producer.current_txn_start_offset >= 0);
             open.extend(producers.map(|producer| OpenTransaction {
                 topic: topic.to_owned(),
                 partition: partition.partition_index,
@@ -77,12 +79,13 @@ impl Broker {
             .with_coordinator_epoch(open.coordinator_epoch)
             .with_transaction_result(marker == Marker::Commit)
             .with_topics(vec![topic]);
-        let answer: WriteTxnMarkersResponse = self.request(
+
+        let response: WriteTxnMarkersResponse = self.request(
             ApiKey::WriteTxnMarkers,
             &WriteTxnMarkersRequest::default().with_markers(vec![marker]),
             1,
         );
-        assert_eq!(answer.markers[0].topics[0].partitions[0].error_code, 0, "{open:?}");
+        assert_eq!(response.markers[0].topics[0].partitions[0].error_code, 0, "{open:?}");
     }
 
     fn request<R: Decodable>(&self, api: ApiKey, request: &impl Encodable, version: i16) -> R {
@@ -91,13 +94,16 @@ impl Broker {
             RequestHeader::default().with_request_api_key(api as i16).with_request_api_version(version);
         header.encode(&mut frame, api.request_header_version(version)).expect("encoding a header");
         request.encode(&mut frame, version).expect("encoding a request");
+
         let mut stream = TcpStream::connect(self.address()).expect("connecting to the broker");
         let mut length = u32::try_from(frame.len()).expect("a small request").to_be_bytes();
         stream.write_all(&[&length[..], &frame].concat()).expect("sending a request");
+
         stream.read_exact(&mut length).expect("reading the length of a response");
-        let mut answer = vec![0; u32::from_be_bytes(length) as usize];
-        stream.read_exact(&mut answer).expect("reading a response");
-        let mut rest = answer.as_slice();
+        let mut response = vec![0; u32::from_be_bytes(length) as usize];
+        stream.read_exact(&mut response).expect("reading a response");
+
+        let mut rest = response.as_slice();
         ResponseHeader::decode(&mut rest, api.response_header_version(version)).expect("a response header");
         R::decode(&mut rest, version).expect("a response")
     }

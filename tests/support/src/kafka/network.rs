@@ -20,21 +20,21 @@ use tokio::net::tcp::WriteHalf;
 use tokio::sync::watch;
 
 use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
-use super::snare::{Awaited, Cut, Harm, Late, Snare, Snares};
+use super::snare::{AwaitedResponses, Cut, FaultKind, Late, RequestFaults, Snare};
 use crate::ports;
 use crate::relay::{self, Hooks, Relay};
 
 /// The bytes of a request before the client id: size, API key, version, correlation id and the id's length.
-const HEADER: usize = 14;
+const HEADER_SIZE: usize = 14;
 
 /// The port that clients connect to, and the broker port that it forwards to.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Way {
+pub(super) struct Route {
     pub(super) from: u16,
     pub(super) to: u16,
 }
 
-impl Way {
+impl Route {
     /// Chooses a port in front of the single local broker at this address.
     pub(super) fn to_running_broker(address: &str) -> Self {
         let port = address.strip_prefix("127.0.0.1:").or_else(|| address.strip_prefix("localhost:"));
@@ -45,44 +45,44 @@ impl Way {
 
 /// Whether a client's traffic is forwarded, delayed or held.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Pace {
+enum Traffic {
     #[default]
-    Prompt,
-    Late(Duration),
-    Silent,
+    Forwarded,
+    Delayed(Duration),
+    Held,
 }
 
 /// The faults that apply to a client's connections.
 #[derive(Debug, Clone, Copy, Default)]
 struct Faults {
-    pace: Pace,
-    /// `cuts` counts how often all connections were cut, and `halves` how often only the brokers' side was
-    /// closed.
+    traffic: Traffic,
+    /// How often all connections were cut.
     cuts: u64,
-    halves: u64,
+    /// How often only the brokers' side of the connections was closed.
+    half_opens: u64,
 }
 
-/// A client, by its id.
+/// The faults and counters of one `client.id`.
 #[derive(Debug, Default)]
 struct Client {
     faults: watch::Sender<Faults>,
     opened: AtomicU64,
     broken: AtomicU64,
     late: AtomicU64,
-    snares: Snares,
+    request_faults: RequestFaults,
     replies: Replies,
     /// The number of forwarded requests, by API key.
     requests: Mutex<HashMap<i16, u64>>,
 }
 
-/// Counts of one client since the start.
+/// The counters of one client since the network was started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Connections {
     /// Connections that reached a broker.
     pub opened: u64,
     /// Connections that were cut or left half open.
     pub broken: u64,
-    /// Pieces of traffic that were delayed.
+    /// Reads and connection attempts that were delayed.
     pub late: u64,
 }
 
@@ -91,7 +91,7 @@ type Clients = Mutex<HashMap<String, Arc<Client>>>;
 /// The relays of a cluster. Dropping it closes all connections.
 #[derive(Debug)]
 pub struct Network {
-    ways: Vec<Way>,
+    routes: Vec<Route>,
     clients: Arc<Clients>,
     _relays: Vec<Relay>,
 }
@@ -99,35 +99,36 @@ pub struct Network {
 impl Network {
     /// Starts one relay for each broker.
     pub(super) fn start(brokers: u16) -> Self {
-        Self::along((0..brokers).map(|_| Way { from: ports::free(), to: ports::free() }).collect())
+        Self::with_routes((0..brokers).map(|_| Route { from: ports::free(), to: ports::free() }).collect())
     }
 
     /// Starts a relay in front of a running broker, such as the shared one.
     ///
     /// # Panics
-    /// Unless the address is that of a single broker on this machine.
+    /// If the address is not that of a single broker on this machine.
     pub fn in_front_of(address: &str) -> Self {
-        Self::along(vec![Way::to_running_broker(address)])
+        Self::with_routes(vec![Route::to_running_broker(address)])
     }
 
-    fn along(ways: Vec<Way>) -> Self {
+    fn with_routes(routes: Vec<Route>) -> Self {
         let clients = Arc::<Clients>::default();
         let mut relays = Vec::new();
-        for &way in &ways {
+        for &route in &routes {
             let clients = Arc::clone(&clients);
-            relays.push(Relay::start(way.from, async move |stream| serve(stream, way, &clients).await));
+            relays.push(Relay::start(route.from, async move |stream| serve(stream, route, &clients).await));
         }
-        Self { ways, clients, _relays: relays }
+        Self { routes, clients, _relays: relays }
     }
 
     /// Returns the ports for a broker. Broker ids start at 1.
-    pub(super) fn way(&self, id: i32) -> Way {
-        self.ways[id as usize - 1]
+    pub(super) fn route(&self, id: i32) -> Route {
+        self.routes[id as usize - 1]
     }
 
     /// Returns the `bootstrap.servers` for clients that should connect through the relay.
     pub fn bootstrap(&self) -> String {
-        let addresses: Vec<String> = self.ways.iter().map(|way| format!("127.0.0.1:{}", way.from)).collect();
+        let addresses: Vec<String> =
+            self.routes.iter().map(|route| format!("127.0.0.1:{}", route.from)).collect();
         addresses.join(",")
     }
 
@@ -136,87 +137,87 @@ impl Network {
         self.change(client, |faults| faults.cuts += 1);
     }
 
-    /// Closes the brokers' side of the client's connections without telling the client, and discards what it
-    /// sends on them. New connections work.
+    /// Closes the brokers' side of the client's connections without notifying the client, and discards what
+    /// it sends on them. New connections work.
     pub fn half_open(&self, client: &str) {
-        self.change(client, |faults| faults.halves += 1);
+        self.change(client, |faults| faults.half_opens += 1);
     }
 
     /// Delays all further traffic of the client, in both directions.
-    pub fn delay(&self, client: &str, late: Duration) {
-        self.change(client, |faults| faults.pace = Pace::Late(late));
+    pub fn delay(&self, client: &str, delay: Duration) {
+        self.change(client, |faults| faults.traffic = Traffic::Delayed(delay));
     }
 
     /// Holds all traffic of the client in both directions. New connections are accepted but held too, and
     /// none is closed.
     pub fn silence(&self, client: &str) {
-        self.change(client, |faults| faults.pace = Pace::Silent);
+        self.change(client, |faults| faults.traffic = Traffic::Held);
     }
 
     /// Ends `delay` and `silence`, and delivers the traffic that was held.
     pub fn pass(&self, client: &str) {
-        self.change(client, |faults| faults.pace = Pace::Prompt);
+        self.change(client, |faults| faults.traffic = Traffic::Forwarded);
     }
 
-    /// The client's next EndTxn loses its connection, so that the client sends it again; the first copy
+    /// Cuts the connection of the client's next EndTxn, so that the client sends it again. The first copy
     /// reaches the broker late.
     pub fn delay_end(&self, client: &str, late: Late) -> Snare {
-        known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Late(late))
+        client_state(&self.clients, client).request_faults.add(ApiKey::EndTxn, FaultKind::Late(late))
     }
 
-    /// The client's next EndTxn loses its connection.
+    /// Cuts the connection of the client's next EndTxn.
     pub fn cut_end(&self, client: &str, cut: Cut) -> Snare {
-        known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Cut(cut))
+        client_state(&self.clients, client).request_faults.add(ApiKey::EndTxn, FaultKind::Cut(cut))
     }
 
     /// Holds the client's next request of this type, and all later ones on its connection, until it is
     /// released or discarded.
     pub fn hold(&self, client: &str, api: ApiKey) -> Snare {
-        known(&self.clients, client).snares.lay(api, Harm::Hold)
+        client_state(&self.clients, client).request_faults.add(api, FaultKind::Hold)
     }
 
-    /// The broker carries out one request of this client, but the reply is lost.
+    /// Drops the reply to one request of this client, after the broker has executed the request.
     pub fn lose_reply(&self, client: &str, reply: Reply, loss: Loss) -> LostReply {
-        known(&self.clients, client).replies.lose(reply, loss)
+        client_state(&self.clients, client).replies.lose(reply, loss)
     }
 
-    /// The broker seems to implement this request only up to the `highest` version, or not at all.
+    /// Makes the broker seem to implement this request only up to the `highest` version, or not at all.
     pub fn limit_versions(&self, client: &str, api: ApiKey, highest: Option<i16>) {
-        known(&self.clients, client).replies.limit_versions(api, highest);
+        client_state(&self.clients, client).replies.limit_versions(api, highest);
     }
 
-    /// The broker seems to have the `reported` cluster id, or none, instead of its `real` one.
+    /// Makes the broker seem to have the `reported` cluster id, or none, instead of its `real` one.
     pub fn replace_cluster_id(&self, client: &str, real: &str, reported: Option<&str>) {
-        known(&self.clients, client).replies.replace_cluster_id(real, reported);
+        client_state(&self.clients, client).replies.replace_cluster_id(real, reported);
     }
 
     /// Sets whether the Metadata replies to this client list no brokers.
     pub fn hide_brokers(&self, client: &str, are_hidden: bool) {
-        known(&self.clients, client).replies.hide_brokers(are_hidden);
+        client_state(&self.clients, client).replies.hide_brokers(are_hidden);
     }
 
     /// Returns how many of the client's Metadata requests asked for its permissions on topics.
     pub fn permission_checks(&self, client: &str) -> u64 {
-        known(&self.clients, client).replies.permission_checks()
+        client_state(&self.clients, client).replies.permission_checks()
     }
 
     /// Returns the type of every request that the client has sent.
     pub fn request_types(&self, client: &str) -> Vec<ApiKey> {
-        let client = known(&self.clients, client);
+        let client = client_state(&self.clients, client);
         let requests = client.requests.lock().expect("the requests' lock");
         requests.keys().map(|key| ApiKey::try_from(*key).expect("a known API key")).collect()
     }
 
-    /// How many requests of this kind have passed from the client to a broker.
+    /// Returns how many requests of this type were forwarded from the client to a broker.
     pub fn requests(&self, client: &str, api: ApiKey) -> u64 {
-        let client = known(&self.clients, client);
+        let client = client_state(&self.clients, client);
         let requests = client.requests.lock().expect("the requests' lock");
         requests.get(&(api as i16)).copied().unwrap_or(0)
     }
 
     /// Returns the connection counters of a client.
     pub fn seen(&self, client: &str) -> Connections {
-        let client = known(&self.clients, client);
+        let client = client_state(&self.clients, client);
         let count = |counter: &AtomicU64| counter.load(Ordering::SeqCst);
         Connections {
             opened: count(&client.opened),
@@ -226,17 +227,17 @@ impl Network {
     }
 
     fn change(&self, client: &str, change: impl FnOnce(&mut Faults)) {
-        known(&self.clients, client).faults.send_modify(change);
+        client_state(&self.clients, client).faults.send_modify(change);
     }
 }
 
-fn known(clients: &Clients, id: &str) -> Arc<Client> {
+fn client_state(clients: &Clients, id: &str) -> Arc<Client> {
     Arc::clone(clients.lock().expect("the clients' lock").entry(id.to_owned()).or_default())
 }
 
 /// Returns the `client.id` of the first request, and leaves the request in the buffer.
 fn client_id(buffer: &mut BytesMut) -> Option<String> {
-    let (header, rest) = buffer.split_at_checked(HEADER)?;
+    let (header, rest) = buffer.split_at_checked(HEADER_SIZE)?;
     let length = i16::from_be_bytes(*header.last_chunk()?).max(0);
     Some(String::from_utf8_lossy(rest.get(..length as usize)?).into_owned())
 }
@@ -247,50 +248,55 @@ pub(super) fn split_frame(buffer: &mut BytesMut) -> Option<BytesMut> {
     (size <= buffer.len()).then(|| buffer.split_to(size))
 }
 
-async fn serve(mut client_stream: TcpStream, way: Way, clients: &Clients) -> io::Result<()> {
+async fn serve(mut client_stream: TcpStream, route: Route, clients: &Clients) -> io::Result<()> {
     let mut buffer = BytesMut::new();
-    let client = known(clients, &relay::read_message(&mut client_stream, &mut buffer, client_id).await?);
+    let client =
+        client_state(clients, &relay::read_message(&mut client_stream, &mut buffer, client_id).await?);
 
     wait_while_held(&client).await;
     let mut faults = client.faults.subscribe();
     let initial = *faults.borrow();
-    let mut broker_stream = relay::connect((Ipv4Addr::LOCALHOST, way.to)).await?;
+    let mut broker_stream = relay::connect((Ipv4Addr::LOCALHOST, route.to)).await?;
     client.opened.fetch_add(1, Ordering::SeqCst);
 
-    let in_flight = InFlight::new(way);
-    let awaited = Awaited::default();
+    let in_flight = InFlight::new(route);
+    let awaited = AwaitedResponses::default();
     let (from_client, to_client) = client_stream.split();
     let (from_broker, to_broker) = broker_stream.split();
     let flow = |direction, to| Flow {
         direction,
         to,
-        broker_port: way.to,
+        broker_port: route.to,
         client: &client,
         in_flight: &in_flight,
         awaited: &awaited,
         initial_cuts: initial.cuts,
     };
+
     let requests = relay::forward(from_client, buffer, flow(Direction::Requests, to_broker));
     let responses = relay::forward(from_broker, BytesMut::new(), flow(Direction::Responses, to_client));
     tokio::select! {
         end = async { tokio::try_join!(requests, responses) } => return end.map(drop),
-        _ = faults.wait_for(|now| now.halves != initial.halves) => {}
+        _ = faults.wait_for(|now| now.half_opens != initial.half_opens) => {}
     }
+
     drop(broker_stream);
     drop(awaited);
     client.broken.fetch_add(1, Ordering::SeqCst);
+
     // Discard the client's data until it closes the connection.
     tokio::io::copy(&mut client_stream, &mut tokio::io::sink()).await.map(drop)
 }
 
 /// Waits while the client's traffic is held or delayed.
 async fn wait_while_held(client: &Client) {
-    let pace = client.faults.borrow().pace;
-    if let Pace::Late(late) = pace {
-        tokio::time::sleep(late).await;
+    let traffic = client.faults.borrow().traffic;
+    if let Traffic::Delayed(delay) = traffic {
+        tokio::time::sleep(delay).await;
         client.late.fetch_add(1, Ordering::SeqCst);
     }
-    let _ = client.faults.subscribe().wait_for(|now| now.pace != Pace::Silent).await;
+
+    let _ = client.faults.subscribe().wait_for(|now| now.traffic != Traffic::Held).await;
 }
 
 /// What one direction of a connection carries.
@@ -307,7 +313,7 @@ struct Flow<'a> {
     broker_port: u16,
     client: &'a Client,
     in_flight: &'a InFlight,
-    awaited: &'a Awaited,
+    awaited: &'a AwaitedResponses,
     /// The value of [`Faults::cuts`] when the connection was opened.
     initial_cuts: u64,
 }
@@ -323,7 +329,7 @@ impl Hooks for Flow<'_> {
         wait_while_held(self.client).await;
         if self.client.faults.borrow().cuts != self.initial_cuts {
             self.to.write_all(&buffer[..buffer.len() - new_bytes.div_ceil(2)]).await?;
-            return Err(self.broken());
+            return Err(self.cut_connection());
         }
         Ok(())
     }
@@ -343,26 +349,29 @@ impl Hooks for Flow<'_> {
 
 impl Flow<'_> {
     async fn on_request(&mut self, frame: &[u8]) -> io::Result<()> {
-        if self.client.snares.pass(frame, self.broker_port, self.awaited).await.is_err() {
-            return Err(self.broken());
+        if self.client.request_faults.intercept(frame, self.broker_port, self.awaited).await.is_err() {
+            return Err(self.cut_connection());
         }
+
         self.client.replies.sent(frame, self.in_flight);
         self.to.write_all(frame).await?;
+
         let api = i16::from_be_bytes([frame[4], frame[5]]);
         *self.client.requests.lock().expect("the requests' lock").entry(api).or_default() += 1;
         Ok(())
     }
 
     async fn on_response(&mut self, mut frame: BytesMut) -> io::Result<()> {
-        self.awaited.came(&frame);
+        self.awaited.on_response(&frame);
         match self.client.replies.received(&mut frame, self.in_flight) {
             None => self.to.write_all(&frame).await,
             Some(Loss::Swallow) => Ok(()),
-            Some(Loss::Cut) => Err(self.broken()),
+            Some(Loss::Cut) => Err(self.cut_connection()),
         }
     }
 
-    fn broken(&self) -> io::Error {
+    /// Counts the connection as broken, and returns the error that closes it.
+    fn cut_connection(&self) -> io::Error {
         self.client.broken.fetch_add(1, Ordering::SeqCst);
         relay::cut()
     }

@@ -26,7 +26,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// A record for this partition.
+    /// Creates a record for this partition.
     pub fn to(partition: i32) -> Self {
         Self { partition, key: None, value: None, timestamp: None, headers: Vec::new() }
     }
@@ -91,13 +91,13 @@ impl ProducerContext for Deliveries {
     }
 }
 
-/// Counts what was written.
+/// Counts the records that the broker has acknowledged.
 #[derive(Default)]
-struct Counted(AtomicU64);
+struct DeliveryCounter(AtomicU64);
 
-impl ClientContext for Counted {}
+impl ClientContext for DeliveryCounter {}
 
-impl ProducerContext for Counted {
+impl ProducerContext for DeliveryCounter {
     type DeliveryOpaque = ();
 
     fn delivery(&self, result: &DeliveryResult<'_>, (): ()) {
@@ -115,10 +115,10 @@ pub(super) fn producer(mut config: ClientConfig) -> BaseProducer<Deliveries> {
         .set("message.max.bytes", "100000000")
         .set("queue.buffering.max.messages", "1000000")
         .create_with_context(Deliveries)
-        .expect("making a producer")
+        .expect("creating a producer")
 }
 
-/// Sends all records and waits for all acknowledgements; the offsets come in the order of the records.
+/// Sends all records and waits for their acknowledgements. Returns the offsets in the order of the records.
 pub(super) fn send_all(producer: &BaseProducer<Deliveries>, topic: &str, records: &[Record]) -> Vec<i64> {
     let outcomes = send_each(producer, topic, records, DEADLINE);
     outcomes.into_iter().map(|outcome| outcome.expect("writing a record")).collect()
@@ -129,14 +129,15 @@ pub(super) fn send_each(
     producer: &BaseProducer<Deliveries>,
     topic: &str,
     records: &[Record],
-    patience: Duration,
+    timeout: Duration,
 ) -> Vec<Result<i64, KafkaError>> {
     let outcomes: Outcomes = Arc::new(Mutex::new(vec![None; records.len()]));
     for (position, record) in records.iter().enumerate() {
         send(producer, topic, record, position, &outcomes);
         producer.poll(Duration::ZERO);
     }
-    producer.flush(patience).expect("flushing the producer");
+
+    producer.flush(timeout).expect("flushing the producer");
     let mut outcomes = outcomes.lock().expect("the outcomes' lock");
     outcomes.drain(..).map(|outcome| outcome.expect("an acknowledgement")).collect()
 }
@@ -154,11 +155,12 @@ fn send(
     message.payload = record.value.as_deref();
     message.timestamp = record.timestamp;
     message.headers = record.headers();
+
     let begin = Instant::now();
     loop {
         match producer.send(message) {
             Ok(()) => return,
-            // The queue is full, or the topic has grown and the producer has not heard of it.
+            // The queue is full, or the producer's metadata does not list a new partition yet.
             Err((KafkaError::MessageProduction(code), unsent))
                 if code == RDKafkaErrorCode::QueueFull
                     || (code == RDKafkaErrorCode::UnknownPartition && begin.elapsed() < DEADLINE) =>
@@ -172,10 +174,12 @@ fn send(
 }
 
 impl Kafka {
-    /// Writes the records with `acks=all` in their order and returns their offsets in that order.
+    /// Produces the records in order with `acks=all`, and returns their offsets in the same order.
     pub async fn produce(&self, topic: &str, records: impl IntoIterator<Item = Record>) -> Vec<i64> {
         let records: Vec<Record> = records.into_iter().collect();
-        let (config, topic) = (self.client_config(), topic.to_owned());
+        let config = self.client_config();
+        let topic = topic.to_owned();
+
         tokio::task::spawn_blocking(move || send_all(&producer(config), &topic, &records))
             .await
             .expect("producing records")
@@ -199,6 +203,7 @@ impl Kafka {
         }
         // Idempotence preserves the order if a new partition rejects its first records.
         config.set("enable.idempotence", "true");
+
         let work = move || {
             let producer = producer(config);
             let outcomes: Outcomes = Arc::new(Mutex::new(vec![None; records.len()]));
@@ -206,11 +211,13 @@ impl Kafka {
                 send(&producer, topic, record, position, &outcomes);
                 std::thread::sleep(interval);
             }
+
             producer.flush(DEADLINE).expect("flushing the producer");
             for outcome in outcomes.lock().expect("the outcomes' lock").drain(..) {
                 outcome.expect("an acknowledgement").expect("writing a record");
             }
         };
+
         tokio::task::spawn_blocking(work).await.expect("producing records");
     }
 
@@ -246,14 +253,17 @@ impl Kafka {
         count: u64,
         record: impl Fn(u64) -> (Option<String>, String) + Send + 'static,
     ) {
-        let (mut config, topic) = (self.client_config(), topic.to_owned());
+        let topic = topic.to_owned();
+        let mut config = self.client_config();
         config.set("acks", "all").set("linger.ms", "50");
         for (key, value) in properties {
             config.set(*key, *value);
         }
+
         let work = move || {
-            let producer: BaseProducer<Counted> =
-                config.create_with_context(Counted::default()).expect("making a producer");
+            let producer: BaseProducer<DeliveryCounter> =
+                config.create_with_context(DeliveryCounter::default()).expect("creating a producer");
+
             for (n, partition) in (0..count).zip((0..partitions).cycle()) {
                 let (key, value) = record(n);
                 let mut record = BaseRecord::<str, str>::to(&topic).partition(partition).payload(&value);
@@ -267,9 +277,11 @@ impl Kafka {
                     producer.poll(Duration::ZERO);
                 }
             }
+
             producer.flush(DEADLINE).expect("flushing the producer");
             assert_eq!(producer.context().0.load(Ordering::Relaxed), count, "records written");
         };
+
         tokio::task::spawn_blocking(work).await.expect("filling a topic");
     }
 
@@ -280,28 +292,33 @@ impl Kafka {
         topic: &str,
         partitions: i32,
         count: u64,
-        a_second: u64,
+        records_per_second: u64,
         value: fn(u64) -> String,
     ) {
-        let (mut config, topic) = (self.client_config(), topic.to_owned());
+        let topic = topic.to_owned();
+        let mut config = self.client_config();
         config.set("linger.ms", "1");
+
         let work = move || {
-            let producer: BaseProducer<Counted> =
-                config.create_with_context(Counted::default()).expect("making a producer");
-            producer.client().fetch_metadata(Some(&topic), DEADLINE).expect("its leaders");
+            let producer: BaseProducer<DeliveryCounter> =
+                config.create_with_context(DeliveryCounter::default()).expect("creating a producer");
+            producer.client().fetch_metadata(Some(&topic), DEADLINE).expect("the topic's metadata");
+
             let begin = std::time::Instant::now();
             for (n, partition) in (0..count).zip((0..partitions).cycle()) {
                 std::thread::sleep(
-                    Duration::from_millis(n * 1000 / a_second).saturating_sub(begin.elapsed()),
+                    Duration::from_millis(n * 1000 / records_per_second).saturating_sub(begin.elapsed()),
                 );
                 let value = value(n);
                 let record = BaseRecord::<str, str>::to(&topic).partition(partition).payload(&value);
                 producer.send(record).expect("a broker that keeps up");
                 producer.poll(Duration::ZERO);
             }
+
             producer.flush(DEADLINE).expect("flushing the producer");
             assert_eq!(producer.context().0.load(Ordering::Relaxed), count, "records written");
         };
+
         tokio::task::spawn_blocking(work).await.expect("producing");
     }
 }

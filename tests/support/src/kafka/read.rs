@@ -1,4 +1,4 @@
-//! Topics as a `read_committed` reader sees them.
+//! Reads topics as a `read_committed` consumer sees them.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -28,7 +28,7 @@ pub struct Read {
 }
 
 impl Read {
-    fn of(message: &BorrowedMessage<'_>) -> Self {
+    fn from_message(message: &BorrowedMessage<'_>) -> Self {
         let headers = message.headers().into_iter().flat_map(Headers::iter);
         Self {
             partition: message.partition(),
@@ -40,17 +40,17 @@ impl Read {
         }
     }
 
-    /// The key, which must be text.
+    /// Returns the key, which must be text.
     pub fn key_text(&self) -> &str {
         str::from_utf8(self.key.as_deref().expect("a key")).expect("a key that is text")
     }
 
-    /// The value, which must be text.
+    /// Returns the value, which must be text.
     pub fn value_text(&self) -> &str {
         str::from_utf8(self.value.as_deref().expect("a value")).expect("a value that is text")
     }
 
-    /// The first header of this name, which must be text.
+    /// Returns the first header of this name, which must be text.
     pub fn header(&self, name: &str) -> Option<&str> {
         let value = self.headers.iter().find(|(key, _)| key == name)?.1.as_deref()?;
         Some(str::from_utf8(value).expect("a header that is text"))
@@ -65,24 +65,24 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// The next record, if one comes within this time.
+    /// Returns the next record, if one arrives within this time.
     pub fn next(&self, wait: Duration) -> Option<Read> {
-        self.consumer.poll(wait)?.ok().map(|message| Read::of(&message))
+        self.consumer.poll(wait)?.ok().map(|message| Read::from_message(&message))
     }
 
     /// Reads each partition up to its end or its first open transaction. The reader must not have been used
     /// yet.
     pub fn to_end(self, mut each: impl FnMut(Read)) {
         let mut ended = vec![false; self.partitions as usize];
-        let mut last = Instant::now();
+        let mut last_record_at = Instant::now();
         while ended.contains(&false) {
             match self.consumer.poll(CALL) {
                 Some(Ok(message)) => {
-                    last = Instant::now();
-                    each(Read::of(&message));
+                    last_record_at = Instant::now();
+                    each(Read::from_message(&message));
                 }
                 Some(Err(KafkaError::PartitionEOF(partition))) => ended[partition as usize] = true,
-                other => assert!(last.elapsed() < DEADLINE, "reading {}: {other:?}", self.topic),
+                other => assert!(last_record_at.elapsed() < DEADLINE, "reading {}: {other:?}", self.topic),
             }
         }
     }
@@ -102,6 +102,7 @@ impl Kafka {
         ];
         let consumer = plain_consumer(self.bootstrap(), &settings);
         let partitions = partitions(&consumer, topic);
+
         let mut list = TopicPartitionList::new();
         for partition in 0..partitions {
             list.add_partition_offset(topic, partition, Offset::Beginning).expect("an offset");
@@ -129,10 +130,12 @@ impl Kafka {
         self.blocking(move |kafka| {
             let [all, stable] = ["read_uncommitted", "read_committed"]
                 .map(|isolation| plain_consumer(kafka.bootstrap(), &[("isolation.level", isolation)]));
+
             for partition in 0..partitions(&all, &topic) {
                 let what = format!("the end of all transactions in {topic}/{partition}");
-                let end =
-                    |of: &BaseConsumer<Quiet>| Some(of.fetch_watermarks(&topic, partition, CALL).ok()?.1);
+                let end = |consumer: &BaseConsumer<Quiet>| {
+                    Some(consumer.fetch_watermarks(&topic, partition, CALL).ok()?.1)
+                };
                 let high = poll_until(&what, || end(&all));
                 poll_until(&what, || end(&stable).filter(|stable| *stable >= high));
             }

@@ -1,5 +1,5 @@
-//! What the [`Network`](super::Network) does to a broker's replies: it loses one, hides request types in
-//! `ApiVersions`, changes the cluster id, and replaces the broker's address with its own.
+//! Edits a broker's replies for the [`Network`](super::Network). It can drop a reply, hide request types in
+//! `ApiVersions`, change the cluster id, and replace the broker's address with that of the relay.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex};
 use bytes::BytesMut;
 use kafka_protocol::messages::ApiKey;
 
-use super::network::Way;
+use super::network::Route;
 
 /// How a reply is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Loss {
-    /// The connection is closed in its place.
+    /// The connection is closed instead of delivering the reply.
     Cut,
-    /// It never arrives, and the connection stays open.
+    /// The reply never arrives, and the connection stays open.
     Swallow,
 }
 
@@ -26,7 +26,7 @@ pub struct Reply {
     pub api: ApiKey,
     /// Only requests that contain these bytes count. If it is empty, all do.
     pub containing: Vec<u8>,
-    /// Which of their replies is meant, starting at 1.
+    /// The position of the reply among those to the matching requests, starting at 1.
     pub nth: u64,
 }
 
@@ -43,7 +43,7 @@ impl LostReply {
 
 /// The requests on one connection that have no reply yet, by correlation id.
 pub(super) struct InFlight {
-    way: Way,
+    route: Route,
     requests: Mutex<HashMap<[u8; 4], Request>>,
 }
 
@@ -54,12 +54,12 @@ struct Request {
 }
 
 impl InFlight {
-    pub(super) fn new(way: Way) -> Self {
-        Self { way, requests: Mutex::default() }
+    pub(super) fn new(route: Route) -> Self {
+        Self { route, requests: Mutex::default() }
     }
 }
 
-/// What is done to the replies of one client.
+/// The changes that apply to the replies to one client.
 #[derive(Debug, Default)]
 pub(super) struct Replies(Mutex<State>);
 
@@ -100,16 +100,18 @@ impl Replies {
         self.state().permission_checks
     }
 
-    /// Notes a request. A frame starts with its size, API key, version and correlation id.
+    /// Records a request. A frame starts with its size, API key, version and correlation id.
     pub(super) fn sent(&self, frame: &[u8], in_flight: &InFlight) {
         let Ok(api) = ApiKey::try_from(i16::from_be_bytes([frame[4], frame[5]])) else { return };
         let version = i16::from_be_bytes([frame[6], frame[7]]);
         let mut state = self.state();
+
         // From version 9 on, the request ends with include_topic_authorized_operations and an empty list of
         // tags.
         if api == ApiKey::Metadata && version >= 9 && frame.ends_with(&[1, 0]) {
             state.permission_checks += 1;
         }
+
         let counts_for_loss = state.to_lose.as_ref().is_some_and(|(reply, ..)| {
             reply.api == api && (reply.containing.is_empty() || find(frame, &reply.containing).is_some())
         });
@@ -123,17 +125,20 @@ impl Replies {
         let correlation = [frame[4], frame[5], frame[6], frame[7]];
         let request = in_flight.requests.lock().expect("the requests' lock").remove(&correlation)?;
         let mut state = self.state();
+
         match request.api {
             ApiKey::Metadata if state.hides_brokers => remove_brokers(frame),
-            ApiKey::Metadata | ApiKey::FindCoordinator => replace_address(frame, in_flight.way),
+            ApiKey::Metadata | ApiKey::FindCoordinator => replace_address(frame, in_flight.route),
             ApiKey::ApiVersions if request.version >= 3 => limit_versions(frame, &state.limits),
             _ => {}
         }
+
         if let (ApiKey::Metadata, Some([real, reported])) = (request.api, &state.cluster_id) {
             let at = find(frame, real).expect("the cluster id in a Metadata reply");
             let body = [&frame[4..at], reported, &frame[at + real.len()..]].concat();
             *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
         }
+
         let (_, loss, lost) = state.to_lose.take_if(|(reply, ..)| {
             reply.nth -= u64::from(request.counts_for_loss);
             reply.nth == 0
@@ -163,10 +168,10 @@ fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
 }
 
 /// In every version of these replies, a broker's port follows its host name.
-pub(super) fn replace_address(frame: &mut [u8], way: Way) {
+pub(super) fn replace_address(frame: &mut [u8], route: Route) {
     for host in ["127.0.0.1", "localhost"] {
         let address = |port: u16| [host.as_bytes(), &i32::from(port).to_be_bytes()].concat();
-        let (old, new) = (address(way.to), address(way.from));
+        let (old, new) = (address(route.to), address(route.from));
         while let Some(at) = find(frame, &old) {
             frame[at..at + new.len()].copy_from_slice(&new);
         }
@@ -179,6 +184,7 @@ fn limit_versions(frame: &mut [u8], limits: &[(ApiKey, Option<i16>)]) {
     if limits.is_empty() {
         return;
     }
+
     assert!(frame[10] < 128, "the length of the array fits into one byte");
     let count = usize::from(frame[10]).saturating_sub(1);
     for entry in frame[11..].chunks_exact_mut(7).take(count) {

@@ -20,21 +20,22 @@ struct Event(*mut native::rd_kafka_event_t);
 
 impl Drop for Alteration {
     fn drop(&mut self) {
-        // SAFETY: made by `set_password`, not null, destroyed once.
+        // SAFETY: `set_password` created the pointer, which is not null and is destroyed only once.
         unsafe { native::rd_kafka_UserScramCredentialAlteration_destroy(self.0) }
     }
 }
 
 impl Drop for Queue {
     fn drop(&mut self) {
-        // SAFETY: made by `set_password`, not null, destroyed once, and before the client it belongs to.
+        // SAFETY: `set_password` created the pointer, which is not null. It is destroyed only once, and
+        // before the client that it belongs to.
         unsafe { native::rd_kafka_queue_destroy(self.0) }
     }
 }
 
 impl Drop for Event {
     fn drop(&mut self) {
-        // SAFETY: given by queue_poll, destroyed once; null is allowed.
+        // SAFETY: `rd_kafka_queue_poll` returned the pointer, which is destroyed only once. It may be null.
         unsafe { native::rd_kafka_event_destroy(self.0) }
     }
 }
@@ -43,6 +44,7 @@ impl Drop for Event {
 pub(super) fn set_password(client: &BaseConsumer<Quiet>, user: &str, password: &str) {
     let client = client.client().native_ptr();
     let user = CString::new(user).expect("a user's name");
+
     // SAFETY: the pointers are valid for the calls; the library copies name and password; the event outlives
     // what is read out of it.
     unsafe {
@@ -55,20 +57,23 @@ pub(super) fn set_password(client: &BaseConsumer<Quiet>, user: &str, password: &
             ptr::null(),
             0,
         ));
+
         let queue = Queue(native::rd_kafka_queue_new(client));
         let mut alterations = [alteration.0];
         native::rd_kafka_AlterUserScramCredentials(client, alterations.as_mut_ptr(), 1, ptr::null(), queue.0);
         let event = Event(native::rd_kafka_queue_poll(queue.0, TIMEOUT_MS));
-        assert!(!event.0.is_null(), "no answer to the wish for a user");
-        let words = native::rd_kafka_event_error_string(event.0);
-        let words = if words.is_null() { "".into() } else { CStr::from_ptr(words).to_string_lossy() };
+        assert!(!event.0.is_null(), "no response to AlterUserScramCredentials");
+
+        let message = native::rd_kafka_event_error_string(event.0);
+        let message = if message.is_null() { "".into() } else { CStr::from_ptr(message).to_string_lossy() };
         let result = native::rd_kafka_event_AlterUserScramCredentials_result(event.0);
-        assert!(!result.is_null(), "making a user: {words}");
+        assert!(!result.is_null(), "creating a user: {message}");
+
         let mut count = 0;
         let responses = native::rd_kafka_AlterUserScramCredentials_result_responses(result, &mut count);
-        assert_eq!(count, 1, "an answer for the user: {words}");
+        assert_eq!(count, 1, "expected one result for the user: {message}");
         let error = native::rd_kafka_AlterUserScramCredentials_result_response_error(*responses);
         let code = native::rd_kafka_error_code(error);
-        assert_eq!(code, native::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR, "making a user");
+        assert_eq!(code, native::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR, "creating a user");
     }
 }

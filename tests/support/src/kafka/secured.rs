@@ -1,5 +1,5 @@
-//! A broker with TLS listeners for passwords, tokens and client certificates, and one whose certificate has
-//! expired. The tests' own clients use an additional plain listener.
+//! Starts a broker with TLS listeners for passwords, tokens and client certificates, and a listener whose
+//! certificate has expired. The tests' own clients use an additional plain listener.
 //!
 //! Server certificates name only `localhost`, so connecting to `127.0.0.1` causes a host name mismatch.
 
@@ -41,11 +41,14 @@ impl SecuredKafka {
             expired: ports::free(),
             token: ports::free(),
         };
-        let good = keystore(&folder, "good", &authority.issue("broker", &["localhost"]));
-        let old = keystore(&folder, "expired", &authority.issue_expired("broker", &["localhost"]));
+
+        let valid_keystore = keystore(&folder, "good", &authority.issue("broker", &["localhost"]));
+        let expired_keystore =
+            keystore(&folder, "expired", &authority.issue_expired("broker", &["localhost"]));
         let trusted = folder.path().join("ca.pem");
         fs::write(&trusted, authority.certificate()).expect("writing a certificate");
         let trusted = trusted.display().to_string();
+
         let mut options = KafkaOptions::one()
             .listener("PASSWORD", ports.password)
             .listener("CERTIFICATE", ports.certificate)
@@ -59,9 +62,12 @@ impl SecuredKafka {
             .set("ssl.truststore.type", "PEM")
             .set("ssl.truststore.location", &trusted)
             .set("listener.name.certificate.ssl.client.auth", "required");
-        for (listener, store) in
-            [("password", &good), ("certificate", &good), ("expired", &old), ("token", &good)]
-        {
+        for (listener, store) in [
+            ("password", &valid_keystore),
+            ("certificate", &valid_keystore),
+            ("expired", &expired_keystore),
+            ("token", &valid_keystore),
+        ] {
             let key = format!("listener.name.{listener}.ssl.keystore.location");
             options = options.set(&key, &store.display().to_string());
         }
@@ -71,10 +77,12 @@ impl SecuredKafka {
                 "org.apache.kafka.common.security.scram.ScramLoginModule required;",
             );
         }
+
         let keys = folder.path().join("keys.json");
         fs::write(&keys, tokens::key_set()).expect("writing the issuer's keys");
         let keys = format!("file:{}", keys.display());
         let allowed = format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys}");
+
         let cluster =
             KafkaCluster::start_with(&with_tokens(options, ports.token, &keys), installed(), &[allowed]);
         Self { cluster, ports, _folder: folder }
@@ -85,22 +93,22 @@ impl SecuredKafka {
         scram::set_password(&plain_consumer(self.cluster.bootstrap(), &[]), user, password);
     }
 
-    /// The port of SASL_SSL with SCRAM-SHA-512; reached as `localhost`.
+    /// Returns the port of the SASL_SSL listener with SCRAM-SHA-512. Connect to it as `localhost`.
     pub fn password_port(&self) -> u16 {
         self.ports.password
     }
 
-    /// The port of SASL_SSL with OAUTHBEARER, for [`tokens`].
+    /// Returns the port of the SASL_SSL listener with OAUTHBEARER, for [`tokens`].
     pub fn token_port(&self) -> u16 {
         self.ports.token
     }
 
-    /// The port of SSL that demands a client certificate.
+    /// Returns the port of the SSL listener that requires a client certificate.
     pub fn certificate_port(&self) -> u16 {
         self.ports.certificate
     }
 
-    /// The port of SASL_SSL whose server certificate has expired.
+    /// Returns the port of the SASL_SSL listener whose server certificate has expired.
     pub fn expired_port(&self) -> u16 {
         self.ports.expired
     }

@@ -1,7 +1,7 @@
-//! Faults for single requests on the [`Network`](super::Network): holding a request, and cutting or delaying
-//! an EndTxn.
+//! Provides faults for single requests on the [`Network`](super::Network). A fault holds a request, or cuts
+//! or delays an EndTxn.
 //!
-//! A snare catches one request, which reaches the broker either unchanged or not at all.
+//! A fault catches one request, which reaches the broker either unchanged or not at all.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -21,8 +21,8 @@ const NEXT_REQUEST_WAIT: Duration = Duration::from_secs(1);
 /// When the first copy of an EndTxn reaches the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Late {
-    /// Once the next transaction of that `transactional.id` has had one Produce answered, and before any
-    /// further Produce, TxnOffsetCommit or EndTxn of it.
+    /// Once the next transaction of that `transactional.id` has received its first Produce response, and
+    /// before any further Produce, TxnOffsetCommit or EndTxn of that transaction.
     InNextTransaction,
     /// After this delay.
     By(Duration),
@@ -31,14 +31,14 @@ pub enum Late {
 /// Where the connection of an EndTxn is cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
-    /// The broker never sees it.
+    /// The broker never receives the request.
     BeforeBroker,
-    /// The broker has carried it out; its answer is lost.
+    /// The broker executes the request, but the response is lost.
     AfterBroker,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Harm {
+pub(super) enum FaultKind {
     Hold,
     Cut(Cut),
     Late(Late),
@@ -49,21 +49,22 @@ struct State {
     caught: bool,
     released: bool,
     discarded: bool,
-    over: bool,
-    answer: Option<i16>,
+    complete: bool,
+    error_code: Option<i16>,
     /// The `transactional.id` whose next transaction a delayed EndTxn waits for. The next fields track its
     /// progress.
     awaited_id: Option<Vec<u8>>,
     requests_since: u32,
-    produce_answered: bool,
+    produce_acknowledged: bool,
 }
 
-/// A fault that waits for a request. The snares of a client each catch one request, in the order of their
-/// creation. Dropping a snare does not cancel it.
+/// A fault that waits for a request. The faults of a client each catch one request, in the order of their
+/// creation. Dropping this handle does not cancel the fault.
 #[derive(Debug, Clone)]
+#[deprecated = "RENAME RequestFault"]
 pub struct Snare {
     api: ApiKey,
-    harm: Harm,
+    kind: FaultKind,
     state: Arc<watch::Sender<State>>,
 }
 
@@ -74,30 +75,33 @@ impl Snare {
     }
 
     /// Whether the fault is complete.
+    #[deprecated = "RENAME is_complete"]
     pub fn is_over(&self) -> bool {
-        self.state.borrow().over
+        self.state.borrow().complete
     }
 
     /// Waits until the request has been caught.
+    #[deprecated = "RENAME wait_until_caught"]
     pub async fn caught(&self) {
-        let came = tokio::time::timeout(DEADLINE, self.until(|state| state.caught)).await;
-        came.unwrap_or_else(|_| panic!("no request within {DEADLINE:?}: {self:?}"));
+        let result = tokio::time::timeout(DEADLINE, self.wait_until(|state| state.caught)).await;
+        result.unwrap_or_else(|_| panic!("no request within {DEADLINE:?}: {self:?}"));
     }
 
     /// Waits until the fault is complete. For an EndTxn that was delayed, or cut after reaching the broker,
     /// returns the broker's error code, which is 0 on success.
+    #[deprecated = "RENAME wait_until_complete"]
     pub async fn over(&self) -> Option<i16> {
-        let ended = tokio::time::timeout(DEADLINE, self.until(|state| state.over)).await;
-        ended.unwrap_or_else(|_| panic!("not over within {DEADLINE:?}: {self:?}"));
-        self.state.borrow().answer
+        let result = tokio::time::timeout(DEADLINE, self.wait_until(|state| state.complete)).await;
+        result.unwrap_or_else(|_| panic!("the fault did not complete within {DEADLINE:?}: {self:?}"));
+        self.state.borrow().error_code
     }
 
     /// Forwards the caught request, even if its sender has died. If nothing has been caught, cancels the
-    /// snare.
+    /// fault.
     pub fn release(&self) {
         self.state.send_modify(|state| {
             state.released = true;
-            state.over |= !state.caught;
+            state.complete |= !state.caught;
         });
     }
 
@@ -107,32 +111,34 @@ impl Snare {
         self.release();
     }
 
-    async fn until(&self, wanted: impl FnMut(&State) -> bool) {
+    async fn wait_until(&self, wanted: impl FnMut(&State) -> bool) {
         let _ = self.state.subscribe().wait_for(wanted).await;
     }
 
-    fn end(&self, answer: Option<i16>) {
-        self.state.send_modify(|state| (state.over, state.answer) = (true, answer));
+    fn finish(&self, error_code: Option<i16>) {
+        self.state.send_modify(|state| (state.complete, state.error_code) = (true, error_code));
     }
 
     fn catches(&self, request: &Request) -> bool {
         self.api == request.api
-            && self.state.send_if_modified(|state| !state.over && !std::mem::replace(&mut state.caught, true))
+            && self
+                .state
+                .send_if_modified(|state| !state.complete && !std::mem::replace(&mut state.caught, true))
     }
 
     /// Applies the fault. An error cuts the connection.
     async fn apply(self, request: Request, frame: &[u8], broker: u16) -> io::Result<()> {
-        match self.harm {
-            Harm::Hold => {
-                self.until(|state| state.released).await;
-                self.end(None);
+        match self.kind {
+            FaultKind::Hold => {
+                self.wait_until(|state| state.released).await;
+                self.finish(None);
                 if !self.state.borrow().discarded {
                     return Ok(());
                 }
             }
-            Harm::Cut(Cut::BeforeBroker) => self.end(None),
-            Harm::Cut(Cut::AfterBroker) => self.end(deliver(frame, request.version, broker).await),
-            Harm::Late(late) => {
+            FaultKind::Cut(Cut::BeforeBroker) => self.finish(None),
+            FaultKind::Cut(Cut::AfterBroker) => self.finish(deliver(frame, request.version, broker).await),
+            FaultKind::Late(late) => {
                 if late == Late::InNextTransaction {
                     self.state.send_modify(|state| state.awaited_id = request.transactional_id);
                 }
@@ -143,23 +149,25 @@ impl Snare {
     }
 
     async fn deliver_late(self, late: Late, frame: Vec<u8>, version: i16, broker: u16) {
-        let longest = match late {
+        let max_wait = match late {
             Late::By(time) => time,
             Late::InNextTransaction => {
-                self.until(|state| state.released || state.produce_answered).await;
+                self.wait_until(|state| state.released || state.produce_acknowledged).await;
                 // Deliver it as late as possible. Adding a partition after the EndTxn would begin a
                 // transaction that hides the damage.
                 NEXT_REQUEST_WAIT
             }
         };
-        let due = self.until(|state| state.released || state.requests_since > 1);
-        let _ = tokio::time::timeout(longest, due).await;
+
+        let due = self.wait_until(|state| state.released || state.requests_since > 1);
+        let _ = tokio::time::timeout(max_wait, due).await;
+
         let discarded = self.state.borrow().discarded;
-        self.end(if discarded { None } else { deliver(&frame, version, broker).await });
+        self.finish(if discarded { None } else { deliver(&frame, version, broker).await });
     }
 
     /// Forwards the first Produce of the awaited transaction, and holds its later requests.
-    async fn track_next_transaction(&self, request: &Request, awaited: &Awaited) {
+    async fn track_next_transaction(&self, request: &Request, awaited: &AwaitedResponses) {
         let mut number = 0;
         self.state.send_modify(|state| {
             let is_awaited = state.awaited_id.is_some() && state.awaited_id == request.transactional_id;
@@ -168,61 +176,69 @@ impl Snare {
                 number = state.requests_since;
             }
         });
+
         if number == 1 {
-            let (answered, state) = (awaited.answer_to(request.correlation), Arc::clone(&self.state));
+            let response = awaited.response_to(request.correlation);
+            let state = Arc::clone(&self.state);
             tokio::spawn(async move {
-                let _ = answered.await;
-                state.send_modify(|state| state.produce_answered = true);
+                let _ = response.await;
+                state.send_modify(|state| state.produce_acknowledged = true);
             });
         } else if number > 1 {
-            self.until(|state| state.over).await;
+            self.wait_until(|state| state.complete).await;
         }
     }
 }
 
-/// The snares of one client.
+/// The request faults of one client.
 #[derive(Debug, Default)]
-pub(super) struct Snares(Mutex<Vec<Snare>>);
+pub(super) struct RequestFaults(Mutex<Vec<Snare>>);
 
-impl Snares {
-    pub(super) fn lay(&self, api: ApiKey, harm: Harm) -> Snare {
-        let snare = Snare { api, harm, state: Arc::default() };
-        self.0.lock().expect("the snares' lock").push(snare.clone());
-        snare
+impl RequestFaults {
+    pub(super) fn add(&self, api: ApiKey, kind: FaultKind) -> Snare {
+        let fault = Snare { api, kind, state: Arc::default() };
+        self.0.lock().expect("the faults' lock").push(fault.clone());
+        fault
     }
 
     /// Returns when the request may be forwarded, or fails if its connection must be cut.
-    pub(super) async fn pass(&self, frame: &[u8], broker: u16, awaited: &Awaited) -> io::Result<()> {
+    pub(super) async fn intercept(
+        &self,
+        frame: &[u8],
+        broker: u16,
+        awaited: &AwaitedResponses,
+    ) -> io::Result<()> {
         let Some(request) = Request::read(frame) else { return Ok(()) };
-        for snare in self.pending() {
-            snare.track_next_transaction(&request, awaited).await;
+        for fault in self.pending() {
+            fault.track_next_transaction(&request, awaited).await;
         }
-        match self.pending().into_iter().find(|snare| snare.catches(&request)) {
-            Some(snare) => snare.apply(request, frame, broker).await,
+
+        match self.pending().into_iter().find(|fault| fault.catches(&request)) {
+            Some(fault) => fault.apply(request, frame, broker).await,
             None => Ok(()),
         }
     }
 
     fn pending(&self) -> Vec<Snare> {
-        let mut snares = self.0.lock().expect("the snares' lock");
-        snares.retain(|snare| !snare.is_over());
-        snares.clone()
+        let mut faults = self.0.lock().expect("the faults' lock");
+        faults.retain(|fault| !fault.is_over());
+        faults.clone()
     }
 }
 
 /// The awaited responses on one connection. Closing the connection also ends the waits.
 #[derive(Default)]
-pub(super) struct Awaited(Mutex<Vec<(i32, oneshot::Sender<()>)>>);
+pub(super) struct AwaitedResponses(Mutex<Vec<(i32, oneshot::Sender<()>)>>);
 
-impl Awaited {
-    fn answer_to(&self, correlation: i32) -> oneshot::Receiver<()> {
+impl AwaitedResponses {
+    fn response_to(&self, correlation: i32) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
-        self.0.lock().expect("the answers' lock").push((correlation, sender));
+        self.0.lock().expect("the responses' lock").push((correlation, sender));
         receiver
     }
 
-    pub(super) fn came(&self, frame: &[u8]) {
-        let mut awaited = self.0.lock().expect("the answers' lock");
+    pub(super) fn on_response(&self, frame: &[u8]) {
+        let mut awaited = self.0.lock().expect("the responses' lock");
         awaited.retain(|(correlation, _)| !frame[4..].starts_with(&correlation.to_be_bytes()));
     }
 }
@@ -241,6 +257,7 @@ impl Request {
         let version = i16::from_be_bytes(*rest[2..].first_chunk()?);
         let header_version = api.request_header_version(version);
         let correlation = RequestHeader::decode(&mut rest, header_version).ok()?.correlation_id;
+
         let begins_with_id = matches!(api, ApiKey::Produce | ApiKey::TxnOffsetCommit | ApiKey::EndTxn);
         let transactional_id = begins_with_id.then(|| string(rest, header_version > 1)).flatten();
         Some(Self { api, version, correlation, transactional_id })
@@ -262,9 +279,11 @@ fn string(bytes: &[u8], is_compact: bool) -> Option<Vec<u8>> {
 async fn deliver(frame: &[u8], version: i16, broker: u16) -> Option<i16> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, broker)).await.ok()?;
     stream.write_all(frame).await.ok()?;
-    let mut answer = vec![0; stream.read_u32().await.ok()? as usize];
-    stream.read_exact(&mut answer).await.ok()?;
-    let mut rest = answer.as_slice();
+
+    let mut response = vec![0; stream.read_u32().await.ok()? as usize];
+    stream.read_exact(&mut response).await.ok()?;
+
+    let mut rest = response.as_slice();
     ResponseHeader::decode(&mut rest, ApiKey::EndTxn.response_header_version(version)).ok()?;
     Some(EndTxnResponse::decode(&mut rest, version).ok()?.error_code)
 }

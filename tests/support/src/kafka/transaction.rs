@@ -1,4 +1,4 @@
-//! Kafka transactions: committed, aborted, or left open.
+//! Produces records in Kafka transactions, which are committed, aborted or left open.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +35,7 @@ impl Kafka {
         }
         config.set("transactional.id", crate::unique("tx"));
         config.set("transaction.timeout.ms", timeout.as_millis().to_string());
+
         let producer = tokio::task::spawn_blocking(move || {
             let producer = producer(config);
             producer.init_transactions(DEADLINE).expect("initialising transactions");
@@ -43,6 +44,7 @@ impl Kafka {
         })
         .await
         .expect("beginning a transaction");
+
         Transaction {
             kafka: Kafka::connect(self.bootstrap()),
             producer: Arc::new(producer),
@@ -72,14 +74,17 @@ impl Kafka {
 }
 
 impl Transaction {
-    /// Writes records into the transaction; they are on the broker when this returns.
+    /// Writes records into the transaction, and waits until the broker has acknowledged them.
     pub async fn produce(&mut self, topic: &str, records: impl IntoIterator<Item = Record>) -> Vec<i64> {
         let records: Vec<Record> = records.into_iter().collect();
         let partitions: Vec<i32> = records.iter().map(Record::partition).collect();
-        let (producer, name) = (Arc::clone(&self.producer), topic.to_owned());
+        let producer = Arc::clone(&self.producer);
+        let name = topic.to_owned();
+
         let offsets = tokio::task::spawn_blocking(move || send_all(&producer, &name, &records))
             .await
             .expect("producing in a transaction");
+
         for (partition, offset) in partitions.into_iter().zip(&offsets) {
             self.written.retain(|(known, p, _)| known != topic || *p != partition);
             self.written.push((topic.to_owned(), partition, *offset));
@@ -106,7 +111,7 @@ impl Transaction {
     }
 
     /// Leaves the transaction open, as a killed producer would.
-    pub fn hang(self) {}
+    pub fn leave_open(self) {}
 
     async fn wait_for_markers(&self) {
         for (topic, partition, last) in &self.written {

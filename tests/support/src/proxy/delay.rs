@@ -1,4 +1,4 @@
-//! A proxy that simulates the distance to a database. It delays every reply and counts round trips.
+//! Provides a proxy that simulates the distance to a database. It delays every reply and counts round trips.
 //!
 //! It does not read the protocol, so it works with TLS and takes little CPU time from a benchmark.
 
@@ -89,6 +89,7 @@ async fn serve(
     let (from_server, to_server) = server.split();
     let has_reply = &Cell::new(true);
     let (queue, mut queued) = mpsc::unbounded_channel();
+
     let requests =
         relay::forward(from_client, BytesMut::new(), Requests { to_server, has_reply, round_trips });
     let replies = relay::forward(from_server, BytesMut::new(), Replies { delay, queue });
@@ -100,6 +101,7 @@ async fn serve(
         }
         Ok(())
     };
+
     tokio::select! {
         end = requests => end,
         (_, end) = async { tokio::join!(replies, deliveries) } => end,

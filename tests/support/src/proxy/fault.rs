@@ -1,10 +1,10 @@
-//! The faults and counters that all sessions of a proxy share.
+//! Defines the faults and counters that all sessions of a proxy share.
 
 use std::time::Duration;
 
 use super::wire::rolls_back;
 
-/// A place in the conversation between client and server.
+/// The client message at which a fault applies.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Point {
     /// A COMMIT.
@@ -23,25 +23,26 @@ pub enum Point {
 /// What happens at a point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
-    /// Both sockets are closed; the message never reaches the server.
+    /// Closes both sockets before the message reaches the server.
     CutBefore,
-    /// The server has answered; the answer is swallowed and both sockets are closed.
+    /// Waits for the server's response, discards it, and closes both sockets.
     CutAfter,
-    /// Nothing passes from this message on, in either direction; both sockets stay open, as when a cable is
+    /// Forwards nothing from this message on, in either direction. Both sockets stay open, as when a cable is
     /// pulled. The server keeps the session and its locks until it ends them itself or the proxy's sessions
     /// are cut.
     StallBefore,
-    /// The first half of the message reaches the server, and nothing passes any more, in either direction;
-    /// both sockets stay open.
+    /// Forwards the first half of the message, and then nothing more in either direction. Both sockets stay
+    /// open.
     StallMidway,
-    /// The server has answered; the answer is swallowed, and nothing passes any more; both sockets stay open.
+    /// Waits for the server's response, discards it, and forwards nothing more. Both sockets stay open.
     StallAfter,
-    /// The message waits for this long, and then goes to the server even if the client is gone.
+    /// Holds the message for this long, and then forwards it even if the client has disconnected.
     Delay(Duration),
-    /// The message waits for a release, and then goes to the server even if the client is gone.
+    /// Holds the message until it is released, and then forwards it even if the client has disconnected.
     Hold,
     /// Replaces a text in the message with another of the same length, to imitate a server that does not know
     /// it.
+    #[deprecated = "RENAME ReplaceText"]
     Respell(&'static str, &'static str),
 }
 
@@ -54,7 +55,7 @@ pub enum Cut {
     AfterApplied,
 }
 
-/// Counts since the proxy's start.
+/// The proxy's counters since it was started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Seen {
     /// Sessions that reached the server.
@@ -63,7 +64,7 @@ pub struct Seen {
     pub trips: u64,
     /// COMMITs that clients sent.
     pub commits: u64,
-    /// COMMITs that were passed on to the server.
+    /// COMMITs that were forwarded to the server.
     pub commits_forwarded: u64,
     /// COMMITs that the server confirmed, whether or not the client received the response.
     pub commits_applied: u64,
@@ -92,24 +93,24 @@ pub(super) struct Transaction {
 
 /// The message that is about to be forwarded.
 #[derive(Debug)]
-pub(super) enum Passing<'a> {
+pub(super) enum Outgoing<'a> {
     Statement { sql: &'a str, commits: bool },
     CopyData,
 }
 
 impl Point {
     /// Whether the message matches this point. `transaction` must already include the message.
-    pub(super) fn is(&self, passing: &Passing<'_>, transaction: &Transaction) -> bool {
-        match (self, passing) {
-            (Self::Commit, Passing::Statement { commits, .. }) => *commits,
-            (Self::CommitOf(text), Passing::Statement { commits, .. }) => {
+    pub(super) fn matches(&self, message: &Outgoing<'_>, transaction: &Transaction) -> bool {
+        match (self, message) {
+            (Self::Commit, Outgoing::Statement { commits, .. }) => *commits,
+            (Self::CommitOf(text), Outgoing::Statement { commits, .. }) => {
                 *commits && transaction.statements.iter().any(|sql| sql.contains(text.as_str()))
             }
-            (Self::RollbackOf(text), Passing::Statement { sql, .. }) => {
+            (Self::RollbackOf(text), Outgoing::Statement { sql, .. }) => {
                 rolls_back(sql) && transaction.statements.iter().any(|sql| sql.contains(text.as_str()))
             }
-            (Self::Statement(text), Passing::Statement { sql, .. }) => sql.contains(text.as_str()),
-            (Self::CopyBytes(bytes), Passing::CopyData) => transaction.copied > *bytes,
+            (Self::Statement(text), Outgoing::Statement { sql, .. }) => sql.contains(text.as_str()),
+            (Self::CopyBytes(bytes), Outgoing::CopyData) => transaction.copied > *bytes,
             _ => false,
         }
     }

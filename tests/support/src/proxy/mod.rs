@@ -1,4 +1,4 @@
-//! A proxy for Postgres and MySQL that recognises a COMMIT, and can lose the request or its response.
+//! Provides a proxy for Postgres and MySQL that recognises a COMMIT, and can drop it or its response.
 //!
 //! Without a fault, all bytes pass unchanged, except that encryption is declined.
 
@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 pub use delay::DelayProxy;
 pub use fault::{Action, Cut, Point, Seen};
-use fault::{Passing, Rule, Transaction};
+use fault::{Outgoing, Rule, Transaction};
 
 use crate::relay::Relay;
 use crate::{eventually_within, ports, url};
@@ -44,9 +44,9 @@ struct Shared {
     rules: Mutex<Vec<Rule>>,
     seen: Mutex<Seen>,
     is_black_hole: watch::Sender<bool>,
-    /// Rises with each release of held messages.
+    /// Incremented each time that held messages are released.
     releases: watch::Sender<u64>,
-    /// Rises each time that all sessions are to be closed.
+    /// Incremented each time that all sessions are to be closed.
     cuts: watch::Sender<u64>,
 }
 
@@ -69,6 +69,7 @@ impl Proxy {
             releases: watch::channel(0).0,
             cuts: watch::channel(0).0,
         });
+
         let on_thread = Arc::clone(&shared);
         let relay = Relay::start(ports::free(), async move |client| session::serve(client, &on_thread).await);
         Self { url: url::with_address(url, &relay.address()), shared, relay }
@@ -79,7 +80,7 @@ impl Proxy {
         &self.url
     }
 
-    /// Cuts at the next COMMIT of any session.
+    /// Cuts the next session that sends a COMMIT.
     pub fn cut_next_commit(&self, cut: Cut) {
         let action = match cut {
             Cut::Before => Action::CutBefore,
@@ -88,7 +89,7 @@ impl Proxy {
         self.arm(Point::Commit, action);
     }
 
-    /// Does `action` the next time that a session comes to `point`.
+    /// Applies `action` the next time that a session reaches `point`.
     pub fn arm(&self, point: Point, action: Action) {
         self.arm_times(1, point, action);
     }
@@ -97,19 +98,19 @@ impl Proxy {
     /// one that was armed first applies.
     ///
     /// # Panics
-    /// For an action "after" a COPY data message, which the server does not answer.
+    /// If `CutAfter` or `StallAfter` is armed for a COPY data message, to which the server does not respond.
     pub fn arm_times(&self, times: u32, point: Point, action: Action) {
         let after = matches!(action, Action::CutAfter | Action::StallAfter);
-        assert!(!(after && matches!(point, Point::CopyBytes(_))), "COPY data has no answer to wait for");
+        assert!(!(after && matches!(point, Point::CopyBytes(_))), "COPY data has no response to wait for");
         self.shared.rules().push(Rule { point, action, times });
     }
 
-    /// Forgets all armed faults that have not happened.
+    /// Removes all armed faults that have not been applied.
     pub fn disarm(&self) {
         self.shared.rules().clear();
     }
 
-    /// Lets all held messages go on.
+    /// Forwards all held messages.
     pub fn release(&self) {
         self.shared.releases.send_modify(|count| *count += 1);
     }
@@ -120,8 +121,8 @@ impl Proxy {
         self.set_mode(Mode::BlackHole);
     }
 
-    /// New connections are refused, as by a stopped server; sessions go on. The port is closed a moment
-    /// later.
+    /// Refuses new connections like a stopped server, while open sessions continue. The port is closed
+    /// shortly after this call.
     pub fn refuse(&self) {
         self.set_mode(Mode::Refuse);
     }
@@ -163,13 +164,14 @@ impl Shared {
     }
 
     /// Returns the armed action for the next message, and consumes one use of it.
-    fn action(&self, passing: &Passing<'_>, transaction: &Transaction) -> Option<Action> {
+    fn action(&self, message: &Outgoing<'_>, transaction: &Transaction) -> Option<Action> {
         let mut rules = self.rules();
-        let place = rules.iter().position(|rule| rule.point.is(passing, transaction))?;
-        let action = rules[place].action;
-        rules[place].times -= 1;
-        if rules[place].times == 0 {
-            rules.remove(place);
+        let index = rules.iter().position(|rule| rule.point.matches(message, transaction))?;
+        let action = rules[index].action;
+
+        rules[index].times -= 1;
+        if rules[index].times == 0 {
+            rules.remove(index);
         }
         Some(action)
     }

@@ -1,7 +1,8 @@
 //! Forwards both directions of each proxy session. The client's direction is read message by message.
 //!
-//! A message is forwarded whole or not at all, except by `StallMidway`. A client's disconnect is forwarded as
-//! the end of its stream, so the server still runs what it has received, as it would without a proxy.
+//! A message is forwarded completely or not at all, except by `StallMidway`. A client's disconnect is
+//! forwarded as the end of its stream, so the server still runs what it has received, as it would without a
+//! proxy.
 
 use std::future::pending;
 use std::io;
@@ -12,40 +13,42 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
 
-use super::fault::{Action, Passing, Transaction};
+use super::fault::{Action, Outgoing, Transaction};
 use super::wire::postgres::{self, Opening};
-use super::wire::{self, Dialogue, Frame, Request, mysql};
+use super::wire::{self, Frame, ProtocolState, Request, mysql};
 use super::{Protocol, Shared};
 use crate::relay::{self, Hooks};
 
 /// Runs a session until it ends or all sessions are cut.
 pub(super) async fn serve(client: TcpStream, shared: &Shared) -> io::Result<()> {
     let mut cuts = shared.cuts.subscribe();
+
     tokio::select! {
         end = run(client, shared) => end,
         _ = cuts.changed() => Ok(()),
     }
 }
 
-/// What the two directions of a session tell each other.
+/// The state that the two directions of a session share.
 #[derive(Debug, Default)]
-struct Answers {
-    /// How many ReadyForQuery the server owes or has sent.
-    asked: u64,
+struct Progress {
+    /// The number of responses that the client has requested. In Postgres, each ends with ReadyForQuery.
+    expected: u64,
+    /// The number of responses that the server has completed.
     ready: u64,
-    swallow: Option<Swallow>,
+    discard: Option<Discard>,
 }
 
-/// The answer that ends with the ReadyForQuery of this number, and all after it, are not passed on.
+/// The response with this number and all later ones are discarded.
 #[derive(Debug, Clone, Copy)]
-struct Swallow {
+struct Discard {
     number: u64,
     then_stall: bool,
 }
 
 async fn run(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
     let mut buffer = BytesMut::new();
-    let (server, dialogue): (_, Box<dyn Dialogue>) = match shared.protocol {
+    let (server, protocol): (_, Box<dyn ProtocolState>) = match shared.protocol {
         Protocol::Postgres => match open_postgres(&mut client, shared, &mut buffer).await? {
             Some(server) => (server, Box::new(postgres::Session::default())),
             None => return Ok(()),
@@ -54,18 +57,19 @@ async fn run(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
     };
     shared.seen().sessions += 1;
 
-    let dialogue = Mutex::new(dialogue);
-    let answers = Mutex::new(Answers { asked: 1, ..Answers::default() });
+    let protocol = Mutex::new(protocol);
+    let progress = Mutex::new(Progress { expected: 1, ..Progress::default() });
     let (from_client, to_client) = client.into_split();
     let (from_server, to_server) = server.into_split();
     let requests = Requests {
         shared,
-        answers: &answers,
-        dialogue: &dialogue,
+        progress: &progress,
+        protocol: &protocol,
         transaction: Transaction::default(),
         to_server,
     };
-    let responses = Responses { shared, answers: &answers, dialogue: &dialogue, to_client };
+    let responses = Responses { shared, progress: &progress, protocol: &protocol, to_client };
+
     tokio::select! {
         end = relay::forward(from_client, buffer, requests) => end,
         end = relay::forward(from_server, BytesMut::new(), responses) => end,
@@ -84,6 +88,7 @@ async fn open_postgres(
             opening => break opening,
         }
     };
+
     let mut server = connect(shared).await?;
     match opening {
         Opening::Startup(packet) => server.write_all(&packet).await?,
@@ -92,7 +97,7 @@ async fn open_postgres(
             server.read_buf(buffer).await?;
             return Ok(None);
         }
-        Opening::Encryption => unreachable!("answered above"),
+        Opening::Encryption => unreachable!("handled above"),
     }
     Ok(Some(server))
 }
@@ -106,28 +111,28 @@ async fn open_mysql(client: &mut TcpStream, shared: &Shared) -> io::Result<TcpSt
 }
 
 async fn connect(shared: &Shared) -> io::Result<TcpStream> {
-    pass(shared).await;
+    wait_while_black_hole(shared).await;
     relay::connect(&shared.server).await
 }
 
 /// Waits while the proxy is a black hole.
-async fn pass(shared: &Shared) {
+async fn wait_while_black_hole(shared: &Shared) {
     let _ = shared.is_black_hole.subscribe().wait_for(|is_black_hole| !is_black_hole).await;
 }
 
-fn dialogue<'a>(of: &'a Mutex<Box<dyn Dialogue>>) -> MutexGuard<'a, Box<dyn Dialogue>> {
-    of.lock().expect("the dialogue's lock")
+fn lock<'a>(protocol: &'a Mutex<Box<dyn ProtocolState>>) -> MutexGuard<'a, Box<dyn ProtocolState>> {
+    protocol.lock().expect("the protocol state's lock")
 }
 
-fn take(of: &Mutex<Box<dyn Dialogue>>, buffer: &mut BytesMut) -> Option<Frame> {
-    dialogue(of).take(buffer)
+fn take(protocol: &Mutex<Box<dyn ProtocolState>>, buffer: &mut BytesMut) -> Option<Frame> {
+    lock(protocol).take(buffer)
 }
 
 /// The direction from the client to the server.
 struct Requests<'a> {
     shared: &'a Shared,
-    answers: &'a Mutex<Answers>,
-    dialogue: &'a Mutex<Box<dyn Dialogue>>,
+    progress: &'a Mutex<Progress>,
+    protocol: &'a Mutex<Box<dyn ProtocolState>>,
     transaction: Transaction,
     to_server: OwnedWriteHalf,
 }
@@ -136,7 +141,7 @@ impl Hooks for Requests<'_> {
     type Message = Frame;
 
     fn split(&mut self, buffer: &mut BytesMut) -> Option<Frame> {
-        take(self.dialogue, buffer)
+        take(self.protocol, buffer)
     }
 
     async fn on_message(&mut self, frame: Frame) -> io::Result<()> {
@@ -154,41 +159,44 @@ impl Hooks for Requests<'_> {
 
 impl Requests<'_> {
     async fn wait_while_blocked(&self) {
-        pass(self.shared).await;
-        if self.is_over() {
+        wait_while_black_hole(self.shared).await;
+        if self.is_blocked_by_fault() {
             pending::<()>().await;
         }
     }
 
     async fn handle(&mut self, frame: &Frame) -> io::Result<()> {
-        let asked = dialogue(self.dialogue).asked(frame);
-        let commits = matches!(&asked.request, Request::Statement(sql) if wire::commits(sql));
-        let action = match &asked.request {
+        let message = lock(self.protocol).on_request(frame);
+        let commits = matches!(&message.request, Request::Statement(sql) if wire::commits(sql));
+        let action = match &message.request {
             Request::Statement(sql) => {
                 if wire::begins(sql) {
                     self.transaction = Transaction::default();
                 }
                 self.transaction.statements.push(sql.clone());
                 self.shared.seen().commits += u64::from(commits);
-                self.shared.action(&Passing::Statement { sql, commits }, &self.transaction)
+                self.shared.action(&Outgoing::Statement { sql, commits }, &self.transaction)
             }
             Request::CopyData(bytes) => {
                 self.transaction.copied += bytes;
-                self.shared.action(&Passing::CopyData, &self.transaction)
+                self.shared.action(&Outgoing::CopyData, &self.transaction)
             }
             Request::Other => None,
         };
+
         if let Some(action) = action {
-            self.act(action, frame).await?;
+            self.apply(action, frame).await?;
         }
-        self.answers().asked += u64::from(asked.owes_ready);
-        self.shared.seen().trips += u64::from(asked.waits);
+
+        self.progress().expected += u64::from(message.expects_ready);
+        self.shared.seen().trips += u64::from(message.waits);
         match action {
             Some(Action::Respell(from, to)) => {
-                self.to_server.write_all(&respelt(frame.bytes(), from, to)).await?;
+                self.to_server.write_all(&replace_text(frame.bytes(), from, to)).await?;
             }
             _ => self.to_server.write_all(frame.bytes()).await?,
         }
+
         if commits {
             self.shared.seen().commits_forwarded += 1;
             self.transaction = Transaction::default();
@@ -197,7 +205,7 @@ impl Requests<'_> {
     }
 
     /// Fails if the session is to be closed without forwarding the message.
-    async fn act(&mut self, action: Action, frame: &Frame) -> io::Result<()> {
+    async fn apply(&mut self, action: Action, frame: &Frame) -> io::Result<()> {
         match action {
             Action::CutBefore => {
                 self.shared.seen().cuts += 1;
@@ -208,14 +216,14 @@ impl Requests<'_> {
                     let (half, _) = frame.bytes().split_at(frame.bytes().len() / 2);
                     self.to_server.write_all(half).await?;
                 }
-                self.answers().swallow = Some(Swallow { number: 0, then_stall: true });
+                self.progress().discard = Some(Discard { number: 0, then_stall: true });
                 self.shared.seen().stalls += 1;
                 pending::<()>().await;
             }
             Action::CutAfter | Action::StallAfter => {
-                let mut answers = self.answers();
-                let number = answers.asked + 1;
-                answers.swallow = Some(Swallow { number, then_stall: action == Action::StallAfter });
+                let mut progress = self.progress();
+                let number = progress.expected + 1;
+                progress.discard = Some(Discard { number, then_stall: action == Action::StallAfter });
             }
             Action::Delay(time) => {
                 let _held = Held::new(self.shared);
@@ -232,21 +240,21 @@ impl Requests<'_> {
     }
 
     /// Whether a fault prevents any further message of this session from reaching the server.
-    fn is_over(&self) -> bool {
-        let answers = self.answers();
-        answers.swallow.is_some_and(|swallow| answers.asked >= swallow.number)
+    fn is_blocked_by_fault(&self) -> bool {
+        let progress = self.progress();
+        progress.discard.is_some_and(|discard| progress.expected >= discard.number)
     }
 
-    fn answers(&self) -> MutexGuard<'_, Answers> {
-        self.answers.lock().expect("the answers' lock")
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().expect("the progress lock")
     }
 }
 
 /// Replaces a text with another of the same length, so that all length fields stay valid.
-fn respelt(bytes: &[u8], from: &str, to: &str) -> Vec<u8> {
-    assert_eq!(from.len(), to.len(), "{from} and {to} have one length");
+fn replace_text(bytes: &[u8], from: &str, to: &str) -> Vec<u8> {
+    assert_eq!(from.len(), to.len(), "{from} and {to} must have the same length");
     let mut bytes = bytes.to_vec();
-    let found = bytes.windows(from.len()).position(|words| words == from.as_bytes());
+    let found = bytes.windows(from.len()).position(|window| window == from.as_bytes());
     let start = found.unwrap_or_else(|| panic!("{from} is not in the message"));
     bytes[start..start + from.len()].copy_from_slice(to.as_bytes());
     bytes
@@ -271,18 +279,18 @@ impl Drop for Held<'_> {
 /// The direction from the server to the client.
 struct Responses<'a> {
     shared: &'a Shared,
-    answers: &'a Mutex<Answers>,
-    dialogue: &'a Mutex<Box<dyn Dialogue>>,
+    progress: &'a Mutex<Progress>,
+    protocol: &'a Mutex<Box<dyn ProtocolState>>,
     to_client: OwnedWriteHalf,
 }
 
 /// The frames that arrived together. They are sent in one write.
 #[derive(Default)]
 struct Response {
-    /// The frames that no fault swallows.
-    passed: BytesMut,
-    /// The fault whose swallowed answer is now complete.
-    completed: Option<Swallow>,
+    /// The frames that no fault discards.
+    forwarded: BytesMut,
+    /// The fault whose discarded response is now complete.
+    completed: Option<Discard>,
 }
 
 impl Hooks for Responses<'_> {
@@ -290,16 +298,17 @@ impl Hooks for Responses<'_> {
 
     fn split(&mut self, buffer: &mut BytesMut) -> Option<Response> {
         let mut response: Option<Response> = None;
-        while let Some(frame) = take(self.dialogue, buffer) {
+        while let Some(frame) = take(self.protocol, buffer) {
             let response = response.get_or_insert_default();
-            let answer = dialogue(self.dialogue).answered(&frame);
-            self.shared.seen().commits_applied += u64::from(answer.committed);
-            let mut answers = self.answers.lock().expect("the answers' lock");
-            let swallow = answers.swallow.filter(|swallow| answers.ready + 1 >= swallow.number);
-            answers.ready += u64::from(answer.ready);
-            match swallow {
-                None => response.passed.extend_from_slice(frame.bytes()),
-                Some(swallow) if answers.ready == swallow.number => response.completed = Some(swallow),
+            let message = lock(self.protocol).on_response(&frame);
+            self.shared.seen().commits_applied += u64::from(message.committed);
+
+            let mut progress = self.progress.lock().expect("the progress lock");
+            let discard = progress.discard.filter(|discard| progress.ready + 1 >= discard.number);
+            progress.ready += u64::from(message.ready);
+            match discard {
+                None => response.forwarded.extend_from_slice(frame.bytes()),
+                Some(discard) if progress.ready == discard.number => response.completed = Some(discard),
                 Some(_) => {}
             }
         }
@@ -307,11 +316,12 @@ impl Hooks for Responses<'_> {
     }
 
     async fn on_message(&mut self, response: Response) -> io::Result<()> {
-        pass(self.shared).await;
+        wait_while_black_hole(self.shared).await;
         // The server must finish its work even if the client has disconnected.
-        let _ = self.to_client.write_all(&response.passed).await;
+        let _ = self.to_client.write_all(&response.forwarded).await;
+
         match response.completed {
-            Some(Swallow { then_stall: true, .. }) => {
+            Some(Discard { then_stall: true, .. }) => {
                 self.shared.seen().stalls += 1;
                 pending().await
             }
@@ -324,8 +334,8 @@ impl Hooks for Responses<'_> {
     }
 
     async fn on_end(&mut self, _: io::Result<&[u8]>) -> io::Result<()> {
-        let swallow = self.answers.lock().expect("the answers' lock").swallow;
-        if swallow.is_some_and(|swallow| swallow.then_stall) {
+        let discard = self.progress.lock().expect("the progress lock").discard;
+        if discard.is_some_and(|discard| discard.then_stall) {
             // The client does not learn that the server has ended the session.
             pending::<()>().await;
         }

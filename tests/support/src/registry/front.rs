@@ -1,5 +1,5 @@
-//! A proxy for a schema registry. It resolves GUIDs, and can require a login or act as a registry that is
-//! unavailable, slow or out of date.
+//! Provides a proxy for a schema registry. It resolves GUIDs, and can require a login or act as a registry
+//! that is unavailable, slow or out of date.
 
 use std::sync::{Arc, Condvar, Mutex};
 
@@ -9,41 +9,51 @@ use super::{Registry, get};
 use crate::web::{self, Answer, Request};
 
 /// A schema's GUID is this value with the schema id in its low bits.
-const GUIDS: u128 = 0x5c4e_3a00_0000_4000_8000_0000_0000_0000;
+const GUID_BASE: u128 = 0x5c4e_3a00_0000_4000_8000_0000_0000_0000;
 
 /// How the proxy responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "RENAME RegistryMode"]
 pub enum Mood {
     /// It forwards the registry's response.
+    #[deprecated = "RENAME Healthy"]
     Well,
     /// It responds with 503.
+    #[deprecated = "RENAME Unavailable"]
     Away,
-    /// It does not respond until the mood changes.
+    /// It does not respond until the mode changes.
+    #[deprecated = "RENAME Unresponsive"]
     Slow,
     /// It responds with 401 unless the request has this `name:password`.
+    #[deprecated = "RENAME RequiresLogin"]
     Login(&'static str),
     /// It responds with 404 for this schema id.
+    #[deprecated = "RENAME MissingSchema"]
     Lacks(u32),
 }
 
 /// A registry proxy, which runs until the process ends.
 #[derive(Debug)]
+#[deprecated = "RENAME RegistryProxy"]
 pub struct Front {
     url: String,
-    mood: Arc<(Mutex<Mood>, Condvar)>,
+    mode: Arc<(Mutex<Mood>, Condvar)>,
 }
 
 impl Front {
     /// Starts a proxy that forwards all requests.
+    #[deprecated = "RENAME in_front_of"]
     pub fn of(registry: &Registry) -> Self {
-        let mood = Arc::new((Mutex::new(Mood::Well), Condvar::new()));
-        let (behind, shared) = (registry.url().to_owned(), Arc::clone(&mood));
+        let mode = Arc::new((Mutex::new(Mood::Well), Condvar::new()));
+        let registry_url = registry.url().to_owned();
+        let shared = Arc::clone(&mode);
+
         let url = web::serve(None, move |request| {
-            let (mood, changed) = &*shared;
-            let mood = *changed.wait_while(mood.lock().ok()?, |mood| *mood == Mood::Slow).ok()?;
-            answer(&behind, mood, request)
+            let (mode, changed) = &*shared;
+            let mode = *changed.wait_while(mode.lock().ok()?, |mode| *mode == Mood::Slow).ok()?;
+            respond(&registry_url, mode, request)
         });
-        Self { url, mood }
+        Self { url, mode }
     }
 
     /// Returns the value for `schema_registry.url`.
@@ -52,37 +62,40 @@ impl Front {
     }
 
     /// Changes how the proxy responds.
-    pub fn play(&self, mood: Mood) {
-        *self.mood.0.lock().expect("the mood") = mood;
-        self.mood.1.notify_all();
+    #[deprecated = "RENAME set_mode"]
+    pub fn play(&self, mode: Mood) {
+        *self.mode.0.lock().expect("the mode's lock") = mode;
+        self.mode.1.notify_all();
     }
 }
 
 /// Returns the `__value_schema_id` header for a schema id. Only the proxy can resolve this GUID.
-pub fn guid_header(number: u32) -> Vec<u8> {
-    [&[1][..], &(GUIDS | u128::from(number)).to_be_bytes()].concat()
+pub fn guid_header(schema_id: u32) -> Vec<u8> {
+    [&[1][..], &(GUID_BASE | u128::from(schema_id)).to_be_bytes()].concat()
 }
 
-fn answer(behind: &str, mood: Mood, request: &Request) -> Answer {
+fn respond(registry_url: &str, mode: Mood, request: &Request) -> Answer {
     let path = request.route.strip_prefix("GET ")?;
     let path = match path.strip_prefix("/schemas/guids/") {
         Some(rest) => {
-            let (guid, below) = rest.split_once('/').unwrap_or((rest, ""));
-            let number = i32::try_from(Uuid::parse_str(guid).ok()?.as_u128() ^ GUIDS).unwrap_or(i32::MAX);
-            if below == "ids" {
-                return Some((200, format!(r#"[{{"context":".","id":{number}}}]"#)));
+            let (guid, suffix) = rest.split_once('/').unwrap_or((rest, ""));
+            let schema_id =
+                i32::try_from(Uuid::parse_str(guid).ok()?.as_u128() ^ GUID_BASE).unwrap_or(i32::MAX);
+            if suffix == "ids" {
+                return Some((200, format!(r#"[{{"context":".","id":{schema_id}}}]"#)));
             }
-            format!("/schemas/ids/{number}")
+            format!("/schemas/ids/{schema_id}")
         }
         None => path.to_owned(),
     };
+
     let basic = |login: &str| format!("Basic {}", openssl::base64::encode_block(login.as_bytes()));
-    match mood {
+    match mode {
         Mood::Away => Some((503, String::new())),
         Mood::Login(login) if request.get("authorization") != basic(login) => Some((401, String::new())),
-        Mood::Lacks(number) if path == format!("/schemas/ids/{number}") => {
-            get(&format!("{behind}/schemas/ids/{}", i32::MAX))
+        Mood::Lacks(schema_id) if path == format!("/schemas/ids/{schema_id}") => {
+            get(&format!("{registry_url}/schemas/ids/{}", i32::MAX))
         }
-        _ => get(&format!("{behind}{path}?{}", request.query)),
+        _ => get(&format!("{registry_url}{path}?{}", request.query)),
     }
 }

@@ -19,7 +19,7 @@ use crate::workdir::Workdir;
 use crate::{cache, ports, programs};
 
 const VERSION: &str = "2.6.13.Final";
-const START_MAX: Duration = Duration::from_secs(300);
+const START_DEADLINE: Duration = Duration::from_secs(300);
 
 /// A running registry, which stops when it is dropped.
 #[derive(Debug)]
@@ -35,12 +35,12 @@ impl Registry {
     /// use its own subjects.
     pub async fn shared() -> &'static Self {
         static SHARED: OnceLock<Registry> = OnceLock::new();
-        spawn_blocking(|| SHARED.get_or_init(|| Self::on(ports::free()))).await.expect("a registry")
+        spawn_blocking(|| SHARED.get_or_init(|| Self::start_on(ports::free()))).await.expect("a registry")
     }
 
     /// Starts a dedicated registry.
     pub async fn start() -> Self {
-        spawn_blocking(|| Self::on(ports::free())).await.expect("a registry")
+        spawn_blocking(|| Self::start_on(ports::free())).await.expect("a registry")
     }
 
     /// Kills the registry with SIGKILL.
@@ -53,7 +53,7 @@ impl Registry {
     pub async fn restart(&mut self) {
         self.kill();
         let port = self.port;
-        *self = spawn_blocking(move || Self::on(port)).await.expect("a registry");
+        *self = spawn_blocking(move || Self::start_on(port)).await.expect("a registry");
     }
 
     /// Returns the value for `schema_registry.url`.
@@ -65,27 +65,31 @@ impl Registry {
     /// a `name`, a `subject` and a `version`.
     pub async fn register(&self, subject: &str, language: &str, schema: &str, references: &[Value]) -> u32 {
         // Concurrent attempts to create one subject fail with a conflict.
-        static ONE_BY_ONE: Mutex<()> = Mutex::new(());
+        static REGISTRATION_LOCK: Mutex<()> = Mutex::new(());
+
         let subject = subject.replace('/', "%2F");
         let request = agent().post(format!("{}/subjects/{subject}/versions", self.url));
         let body = json!({ "schemaType": language, "schema": schema, "references": references }).to_string();
         let send = move || {
-            let _turn = ONE_BY_ONE.lock();
+            let _guard = REGISTRATION_LOCK.lock();
             request
                 .content_type("application/vnd.schemaregistry.v1+json")
                 .send(body)?
                 .body_mut()
                 .read_to_string()
         };
-        let answer = spawn_blocking(send).await.expect("a thread").expect("the registry's answer");
-        let number = serde_json::from_str::<Value>(&answer).ok().and_then(|answer| answer["id"].as_u64());
-        number.unwrap_or_else(|| panic!("registering {subject}: {answer}")) as u32
+
+        let response = spawn_blocking(send).await.expect("a thread").expect("the registry's response");
+        let schema_id =
+            serde_json::from_str::<Value>(&response).ok().and_then(|response| response["id"].as_u64());
+        schema_id.unwrap_or_else(|| panic!("registering {subject}: {response}")) as u32
     }
 
-    fn on(port: u16) -> Self {
+    fn start_on(port: u16) -> Self {
         let folder = Workdir::new("registry");
         let log = folder.path().join("log");
         let output = File::create(&log).expect("a log");
+
         let mut java = Command::new(programs::java());
         java.args(["-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]);
         java.arg(format!("-Djava.io.tmpdir={}", folder.path().display()));
@@ -98,11 +102,13 @@ impl Registry {
             .stderr(output.try_clone().expect("a log"))
             .stdout(output);
         let child = Guarded::spawn(java, Signal::SIGKILL).expect("running java");
-        let (url, began) = (format!("http://127.0.0.1:{port}/apis/ccompat/v7"), Instant::now());
+
+        let url = format!("http://127.0.0.1:{port}/apis/ccompat/v7");
+        let began = Instant::now();
         while !matches!(get(&format!("{url}/subjects")), Some((200, _))) {
-            let may_come = child.ended().is_none() && began.elapsed() < START_MAX;
+            let is_starting = child.ended().is_none() && began.elapsed() < START_DEADLINE;
             assert!(
-                may_come,
+                is_starting,
                 "the registry does not start:\n{}",
                 fs::read_to_string(&log).unwrap_or_default()
             );
@@ -113,8 +119,8 @@ impl Registry {
 }
 
 /// Prefixes the bytes with the magic byte and the schema id.
-pub fn framed(number: u32, bytes: &[u8]) -> Vec<u8> {
-    [&[0][..], &number.to_be_bytes(), bytes].concat()
+pub fn framed(schema_id: u32, bytes: &[u8]) -> Vec<u8> {
+    [&[0][..], &schema_id.to_be_bytes(), bytes].concat()
 }
 
 /// Downloads the jar from Maven Central once. Later versions are not published there as a complete
@@ -137,10 +143,10 @@ fn jar() -> PathBuf {
 
 fn agent() -> ureq::Agent {
     let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false);
-    config.timeout_global(Some(START_MAX)).build().new_agent()
+    config.timeout_global(Some(START_DEADLINE)).build().new_agent()
 }
 
 fn get(url: &str) -> crate::web::Answer {
-    let mut answer = agent().get(url).call().ok()?;
-    Some((answer.status().as_u16(), answer.body_mut().read_to_string().ok()?))
+    let mut response = agent().get(url).call().ok()?;
+    Some((response.status().as_u16(), response.body_mut().read_to_string().ok()?))
 }

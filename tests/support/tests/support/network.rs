@@ -9,7 +9,7 @@ use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A consumer of partition 0 from its start, through the network.
+/// Returns a consumer that reads partition 0 from its start, through the fault-injecting network.
 fn reader(cluster: &KafkaCluster, topic: &str, id: &str) -> BaseConsumer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.network().bootstrap()).set("client.id", id);
@@ -36,50 +36,59 @@ fn poll(consumer: &BaseConsumer, time: Duration) -> Vec<i64> {
 fn read_up_to(consumer: &BaseConsumer, last: i64) {
     let begin = Instant::now();
     while !poll(consumer, Duration::from_millis(50)).contains(&last) {
-        assert!(begin.elapsed() < DEADLINE, "offset {last} does not come");
+        assert!(begin.elapsed() < DEADLINE, "offset {last} was not received");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn what_befalls_a_clients_connections_befalls_no_other_and_is_survived() {
+async fn network_faults_affect_only_one_client_which_recovers() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let topic = cluster.topic("network", 1).await;
     let write = async |value: &str| cluster.produce(&topic, [Record::to(0).value(value)]).await[0];
-    let (hit, other) = (reader(&cluster, &topic, "hit"), reader(&cluster, &topic, "other"));
+    let affected = reader(&cluster, &topic, "hit");
+    let other = reader(&cluster, &topic, "other");
     let network = cluster.network();
+
     let first = write("whole").await;
-    read_up_to(&hit, first);
+    read_up_to(&affected, first);
     read_up_to(&other, first);
 
-    for damage in [Network::cut, Network::half_open] {
+    for inject_fault in [Network::cut, Network::half_open] {
         let before = network.seen("hit");
-        damage(network, "hit");
+        inject_fault(network, "hit");
         let last = write("x").await;
-        read_up_to(&hit, last);
+        read_up_to(&affected, last);
         let now = network.seen("hit");
         assert!(now.broken > before.broken && now.opened > before.opened, "{before:?} {now:?}");
         read_up_to(&other, last);
     }
+
     network.silence("hit");
     let last = write("unheard").await;
     read_up_to(&other, last);
-    assert_eq!(poll(&hit, Duration::from_secs(1)), Vec::<i64>::new());
+    assert_eq!(poll(&affected, Duration::from_secs(1)), Vec::<i64>::new());
+
     network.delay("hit", Duration::from_millis(50));
-    read_up_to(&hit, last);
-    read_up_to(&hit, write("late").await);
+    read_up_to(&affected, last);
+    read_up_to(&affected, write("late").await);
     assert!(network.seen("hit").late > 0);
+
     network.pass("hit");
-    read_up_to(&hit, write("whole again").await);
+    read_up_to(&affected, write("whole again").await);
+
     let untouched = network.seen("other");
     assert_eq!((untouched.broken, untouched.late), (0, 0));
 }
 
+/// An EndTxn that is cut or held commits only its own transaction. A delayed copy commits the first part of
+/// the next transaction, but not the rest.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_late_end_tears_the_next_transaction_and_a_cut_or_held_one_does_not() {
+async fn only_a_delayed_end_txn_splits_the_next_transaction() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
-    let (network, topic) = (cluster.network(), cluster.topic("snares", 1).await);
+    let network = cluster.network();
+    let topic = cluster.topic("snares", 1).await;
     let mut config = cluster.client_config();
     config.set("bootstrap.servers", network.bootstrap()).set("client.id", "hit").set("transactional.id", "t");
     let producer: BaseProducer = config.create().unwrap();
@@ -111,6 +120,7 @@ async fn a_late_end_tears_the_next_transaction_and_a_cut_or_held_one_does_not() 
     assert!(late.is_caught() && !late.is_over());
     write(&["torn off"]);
     assert_eq!(late.over().await, Some(0));
+
     // Until the marker is written, the partition would take more records into the transaction.
     cluster.wait_decided(&topic).await;
     producer.send(BaseRecord::<(), _>::to(&topic).payload("refused")).unwrap();

@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 pub(super) struct Frame(Bytes);
 
 impl Frame {
-    /// The bytes as they came.
+    /// Returns the bytes as they were received.
     pub(super) fn bytes(&self) -> &[u8] {
         &self.0
     }
@@ -21,9 +21,9 @@ impl Frame {
 /// What a frame of a client means to the proxy.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Request {
-    /// The server runs this text now.
+    /// The server executes this SQL now.
     Statement(String),
-    /// Rows of a COPY, in bytes.
+    /// This many bytes of COPY data.
     CopyData(u64),
     /// Anything else.
     Other,
@@ -31,42 +31,42 @@ pub(super) enum Request {
 
 /// An interpreted client frame.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Asked {
+pub(super) struct ClientMessage {
     pub(super) request: Request,
-    /// Whether the server's response will end with a frame that sets [`Answer::ready`].
-    pub(super) owes_ready: bool,
+    /// Whether the server's response will end with a frame that sets [`ServerMessage::ready`].
+    pub(super) expects_ready: bool,
     /// Whether the client waits for the server after this frame.
     pub(super) waits: bool,
 }
 
 /// An interpreted server frame.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Answer {
-    /// The answer to a request ends here.
+pub(super) struct ServerMessage {
+    /// Whether this frame ends the response to a request.
     pub(super) ready: bool,
-    /// The server says that it has committed.
+    /// Whether this frame confirms a COMMIT.
     pub(super) committed: bool,
 }
 
 /// The protocol state of one session. At first, one response is outstanding: the confirmation of the login.
-pub(super) trait Dialogue: Send {
-    /// Takes a message off `buffer`, or none if it is not complete.
+pub(super) trait ProtocolState: Send {
+    /// Removes a message from `buffer`. Returns `None` if it is incomplete.
     fn take(&self, buffer: &mut BytesMut) -> Option<Frame>;
 
     /// Reads a client's frame.
-    fn asked(&mut self, frame: &Frame) -> Asked;
+    fn on_request(&mut self, frame: &Frame) -> ClientMessage;
 
     /// Reads a server's frame.
-    fn answered(&mut self, frame: &Frame) -> Answer;
+    fn on_response(&mut self, frame: &Frame) -> ServerMessage;
 }
 
 /// Returns the first word of each statement in upper case, or the first two for XA. It does not recognise
 /// semicolons inside strings, which is sufficient to find a final COMMIT.
-fn verbs(sql: &str) -> impl DoubleEndedIterator<Item = String> {
+fn keywords(sql: &str) -> impl DoubleEndedIterator<Item = String> {
     sql.split(';').filter_map(|statement| {
         let mut rest = statement.trim_start();
-        while let Some((_, behind)) = rest.strip_prefix("/*").and_then(|comment| comment.split_once("*/")) {
-            rest = behind.trim_start();
+        while let Some((_, after)) = rest.strip_prefix("/*").and_then(|comment| comment.split_once("*/")) {
+            rest = after.trim_start();
         }
         let mut words = rest.split_whitespace().map(str::to_ascii_uppercase);
         let first = words.next()?;
@@ -76,19 +76,20 @@ fn verbs(sql: &str) -> impl DoubleEndedIterator<Item = String> {
 
 /// Whether the last statement of a text is a COMMIT.
 pub(super) fn commits(sql: &str) -> bool {
-    let commits = |verb: String| ["COMMIT", "END", "XA COMMIT"].contains(&verb.as_str());
-    verbs(sql).next_back().is_some_and(commits)
+    let commits = |keyword: String| ["COMMIT", "END", "XA COMMIT"].contains(&keyword.as_str());
+    keywords(sql).next_back().is_some_and(commits)
 }
 
 /// Whether a text begins a transaction.
 pub(super) fn begins(sql: &str) -> bool {
-    let begins = |verb: String| ["BEGIN", "START", "XA START", "XA BEGIN"].contains(&verb.as_str());
-    verbs(sql).next().is_some_and(begins)
+    let begins = |keyword: String| ["BEGIN", "START", "XA START", "XA BEGIN"].contains(&keyword.as_str());
+    keywords(sql).next().is_some_and(begins)
 }
 
-/// Whether a text rolls a whole transaction back, and not just to a savepoint.
+/// Whether a text rolls back an entire transaction, and not just to a savepoint.
 pub(super) fn rolls_back(sql: &str) -> bool {
-    !sql.contains("ROLLBACK TO ") && verbs(sql).any(|verb| verb == "ROLLBACK" || verb == "XA ROLLBACK")
+    !sql.contains("ROLLBACK TO ")
+        && keywords(sql).any(|keyword| keyword == "ROLLBACK" || keyword == "XA ROLLBACK")
 }
 
 #[cfg(test)]
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_commit_is_known_in_any_dress() {
+    fn transaction_statements_are_recognised_in_any_spelling() {
         let commit = [
             "COMMIT",
             "commit;",
@@ -109,6 +110,7 @@ mod tests {
         for sql in commit {
             assert!(commits(sql), "{sql}");
         }
+
         for sql in [
             "",
             "ROLLBACK",
@@ -119,12 +121,14 @@ mod tests {
         ] {
             assert!(!commits(sql), "{sql}");
         }
+
         assert!(
             begins("begin; SET LOCAL x = 1")
                 && begins("START TRANSACTION")
                 && begins("xa start 'x'")
                 && !begins("SELECT 1; BEGIN")
         );
+
         assert!(rolls_back("XA END 'x'; XA ROLLBACK 'x'") && rolls_back("rollback") && !rolls_back("COMMIT"));
     }
 }

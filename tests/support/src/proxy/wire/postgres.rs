@@ -1,10 +1,10 @@
-//! Version 3 of Postgres's protocol: a type byte, four bytes of length, a body.
+//! Interprets version 3 of the Postgres protocol. A message has a type byte, a four-byte length and a body.
 
 use std::collections::HashMap;
 
 use bytes::{Buf, Bytes, BytesMut};
 
-use super::{Answer, Asked, Dialogue, Frame, Request};
+use super::{ClientMessage, Frame, ProtocolState, Request, ServerMessage};
 
 const SSL_REQUEST: u32 = 80_877_103;
 const GSS_REQUEST: u32 = 80_877_104;
@@ -13,7 +13,7 @@ const CANCEL_REQUEST: u32 = 80_877_102;
 /// The first packet of a client, which has no type byte.
 #[derive(Debug, PartialEq, Eq)]
 pub(in super::super) enum Opening {
-    /// Asks for encryption; the proxy declines with the byte `N`.
+    /// Asks for encryption. The proxy declines with the byte `N`.
     Encryption,
     /// Asks to cancel another session's statement.
     Cancel(Bytes),
@@ -21,7 +21,7 @@ pub(in super::super) enum Opening {
     Startup(Bytes),
 }
 
-/// Takes the opening packet off `buffer`, or none if it is not complete.
+/// Removes the first packet from `buffer`. Returns `None` if it is incomplete.
 pub(in super::super) fn opening(buffer: &mut BytesMut) -> Option<Opening> {
     let head = buffer.get(..8)?;
     let length = be32(&head[..4]) as usize;
@@ -29,6 +29,7 @@ pub(in super::super) fn opening(buffer: &mut BytesMut) -> Option<Opening> {
     if buffer.len() < length {
         return None;
     }
+
     let packet = buffer.split_to(length).freeze();
     Some(match code {
         SSL_REQUEST | GSS_REQUEST => Opening::Encryption,
@@ -37,14 +38,14 @@ pub(in super::super) fn opening(buffer: &mut BytesMut) -> Option<Opening> {
     })
 }
 
-/// Takes a message off `buffer`, or none if it is not complete.
+/// Removes a message from `buffer`. Returns `None` if it is incomplete.
 fn take(buffer: &mut BytesMut) -> Option<Frame> {
     let head = buffer.get(..5)?;
     let length = 1 + be32(&head[1..]) as usize;
     (buffer.len() >= length).then(|| Frame(buffer.split_to(length).freeze()))
 }
 
-/// The type byte.
+/// Returns the type byte.
 fn kind(frame: &Frame) -> u8 {
     frame.0[0]
 }
@@ -60,19 +61,23 @@ pub(in super::super) struct Session {
     portals: HashMap<String, String>,
 }
 
-impl Dialogue for Session {
+impl ProtocolState for Session {
     fn take(&self, buffer: &mut BytesMut) -> Option<Frame> {
         take(buffer)
     }
 
-    fn asked(&mut self, frame: &Frame) -> Asked {
-        let owes_ready = matches!(kind(frame), b'Q' | b'S' | b'F');
+    fn on_request(&mut self, frame: &Frame) -> ClientMessage {
+        let expects_ready = matches!(kind(frame), b'Q' | b'S' | b'F');
         // The client also waits after CopyDone.
-        Asked { request: self.read(frame), owes_ready, waits: owes_ready || kind(frame) == b'c' }
+        ClientMessage {
+            request: self.read(frame),
+            expects_ready,
+            waits: expects_ready || kind(frame) == b'c',
+        }
     }
 
-    fn answered(&mut self, frame: &Frame) -> Answer {
-        Answer {
+    fn on_response(&mut self, frame: &Frame) -> ServerMessage {
+        ServerMessage {
             ready: kind(frame) == b'Z',
             committed: kind(frame) == b'C' && text(&mut body(frame)) == "COMMIT",
         }
@@ -125,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn an_execute_is_read_as_the_text_it_runs() {
+    fn execute_is_resolved_to_its_prepared_sql() {
         let mut session = Session::default();
         assert_eq!(session.read(&frame(b'P', b"s1\0COMMIT\0\0\0")), Request::Other);
         assert_eq!(session.read(&frame(b'B', b"p1\0s1\0\0\0\0\0\0\0")), Request::Other);
@@ -133,15 +138,18 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_is_taken_only_when_it_is_whole() {
-        let whole = [b'Q', 0, 0, 0, 6, b'X', 0, b'S'];
+    fn frame_is_taken_only_when_it_is_complete() {
+        // This is a Query message of seven bytes, followed by the first byte of a Sync message.
+        let stream = [b'Q', 0, 0, 0, 6, b'X', 0, b'S'];
+
         for cut in 0..7 {
-            let mut part = BytesMut::from(&whole[..cut]);
+            let mut part = BytesMut::from(&stream[..cut]);
             assert_eq!(take(&mut part), None);
             assert_eq!(part.len(), cut);
         }
-        let mut all = BytesMut::from(&whole[..]);
-        assert_eq!(take(&mut all).unwrap().bytes(), &whole[..7]);
+
+        let mut all = BytesMut::from(&stream[..]);
+        assert_eq!(take(&mut all).unwrap().bytes(), &stream[..7]);
         assert_eq!(&all[..], b"S");
     }
 }
