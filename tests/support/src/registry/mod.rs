@@ -126,15 +126,15 @@ pub fn framed(schema_id: u32, bytes: &[u8]) -> Vec<u8> {
 /// Downloads the jar from Maven Central once. Later versions are not published there as a complete
 /// application.
 fn jar() -> PathBuf {
-    let folder = cache::entry(&format!("apicurio-{VERSION}"), |place| {
+    let folder = cache::entry(&format!("apicurio-{VERSION}"), |target| {
         programs::download_artifact(
             &format!("io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"),
-            place,
+            target,
         );
 
         let mut tar = Command::new("tar");
-        let archive = place.join(format!("apicurio-registry-app-{VERSION}-all.tar.gz"));
-        tar.current_dir(place).arg("xzf").arg(&archive);
+        let archive = target.join(format!("apicurio-registry-app-{VERSION}-all.tar.gz"));
+        tar.current_dir(target).arg("xzf").arg(&archive);
         run(tar);
         fs::remove_file(archive).expect("removing the archive");
     });
