@@ -1,5 +1,5 @@
-//! Under the policies that continue after a bad record, it is stored or skipped once and affects no other
-//! record.
+//! Tests the policies that continue after a bad record. The record is stored as a dead letter or skipped
+//! exactly once, and no other record is affected.
 
 mod mysql;
 mod postgres;
@@ -17,80 +17,101 @@ use oncesink_test_support::scrape::{Http, Scrape};
 
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, row};
 
-/// A pipeline whose sink keeps bad records; further lines for the sink.
-async fn pipeline<P: TestDatabaseServer>(stem: &str, partitions: i32, lines: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, partitions).await;
+/// Creates a pipeline whose sink stores bad records as dead letters. `lines` are further sink options.
+async fn dead_letter_pipeline<P: TestDatabaseServer>(
+    name: &str,
+    partitions: i32,
+    lines: &str,
+) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
     pipeline.sink_lines = format!("on_bad_record = \"dead-letter\"\n{lines}");
     pipeline
 }
 
-/// A record of the ledger that the encoder refuses: its amount is a word.
-fn spoilt(partition: i32, seq: i64) -> Record {
+/// Builds a record that the encoder rejects, because its amount is not a number.
+fn bad_record(partition: i32, seq: i64) -> Record {
     let value = row(partition, seq);
     let (before, _) = value.split_once("\"amount\"").expect("an amount");
     Record::to(partition).value(format!("{before}\"amount\":\"much\"}}"))
 }
 
-/// The next `count` records of a partition, of which those in these places of its sequence are spoilt.
-fn with_spoilt<P: TestDatabaseServer>(
+/// Builds the next `count` records of a partition. Those at `bad_offsets` are bad records.
+fn records_with_bad<P: TestDatabaseServer>(
     pipeline: &mut TestPipeline<P>,
     partition: i32,
     count: i64,
-    places: &[i64],
+    bad_offsets: &[i64],
 ) -> Vec<Record> {
     let first = pipeline.produced_each()[partition as usize];
     let good = pipeline.records(partition, count);
-    let spoil = |(seq, good)| if places.contains(&seq) { spoilt(partition, seq) } else { good };
-    (first..).zip(good).map(spoil).collect()
+    let replace_if_bad =
+        |(seq, good)| if bad_offsets.contains(&seq) { bad_record(partition, seq) } else { good };
+    (first..).zip(good).map(replace_if_bad).collect()
 }
 
-/// Partition and place of every row in the ledger; each is there once.
-async fn rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> BTreeSet<(i32, i64)> {
+/// Returns the partition and sequence number of every row in the target table, and asserts that none is
+/// duplicated.
+async fn written_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> BTreeSet<(i32, i64)> {
     let sql = format!("SELECT concat(partition_id, ' ', seq) FROM \"{}\"", pipeline.topic);
-    distinct(pipeline.schema.texts(&sql).await)
+    parse_distinct_pairs(pipeline.schema.texts(&sql).await)
 }
 
-/// Partition and offset of every dead letter.
-async fn dead<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> BTreeSet<(i32, i64)> {
+/// Returns the partition and offset of every dead letter whose status is `new`.
+async fn dead_letter_offsets<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> BTreeSet<(i32, i64)> {
     let sql =
         "SELECT concat(partition_id, ' ', record_offset) FROM oncesink_dead_letters WHERE status = 'new'";
-    distinct(pipeline.schema.texts(sql).await)
+    parse_distinct_pairs(pipeline.schema.texts(sql).await)
 }
 
-fn distinct(places: Vec<String>) -> BTreeSet<(i32, i64)> {
-    let count = places.len();
-    let read = |place: String| {
-        let (partition, seq) = place.split_once(' ').expect("two numbers");
+/// Parses texts that consist of two numbers, and asserts that no pair occurs twice.
+fn parse_distinct_pairs(texts: Vec<String>) -> BTreeSet<(i32, i64)> {
+    let count = texts.len();
+    let parse = |text: String| {
+        let (partition, seq) = text.split_once(' ').expect("two numbers");
         (partition.parse().expect("a partition"), seq.parse().expect("an offset"))
     };
-    let set: BTreeSet<(i32, i64)> = places.into_iter().map(read).collect();
-    assert_eq!(set.len(), count, "each is there once");
+    let set: BTreeSet<(i32, i64)> = texts.into_iter().map(parse).collect();
+
+    assert_eq!(set.len(), count, "a record was stored more than once");
     set
 }
 
-/// Waits until every record of the pipeline is passed over, then: these are dead letters, seen once, and all
-/// others are rows.
-async fn each_once_with<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, bad: &[(i32, i64)]) {
+/// Waits until the stored offsets have passed all produced records. Then asserts that each record in `bad`
+/// became a dead letter exactly once, and that each other record became exactly one row.
+async fn wait_for_rows_and_dead_letters<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    bad: &[(i32, i64)],
+) {
     eventually_within(PATIENCE, || pipeline.stored_all(), |stored| *stored == pipeline.produced_each()).await;
+
     let bad: BTreeSet<(i32, i64)> = bad.iter().copied().collect();
     let all = pipeline.produced_each().into_iter().zip(0..);
     let all = all.flat_map(|(count, partition)| (0..count).map(move |seq| (partition, seq)));
-    assert_eq!(dead(pipeline).await, bad);
-    assert_eq!(rows(pipeline).await, all.filter(|place| !bad.contains(place)).collect());
-    let again =
+
+    assert_eq!(dead_letter_offsets(pipeline).await, bad);
+    assert_eq!(written_rows(pipeline).await, all.filter(|record| !bad.contains(record)).collect());
+
+    let repeated =
         pipeline.schema.number("SELECT count(*) FROM oncesink_dead_letters WHERE attempts <> 1").await;
-    assert_eq!(again, 0, "a dead letter was committed twice");
+    assert_eq!(repeated, 0, "a dead letter was committed twice");
     assert_eq!(pipeline.schema.silent_rewinds().await, 0);
 }
 
-/// read, and written + collapsed + deleted + skipped + dead-lettered.
-fn books(scrape: &Scrape, topic: &str) -> (f64, f64) {
-    let of = |what: &str| scrape.sum(&format!("oncesink_records_{what}_total"), &[("topic", topic)]);
-    (of("read"), ["written", "collapsed", "deleted", "skipped", "dead_lettered"].map(of).iter().sum())
+/// Returns two counts from the metrics: the records that were read, and the records that have an outcome
+/// (written, collapsed, deleted, skipped or dead-lettered).
+fn read_and_outcome_counts(scrape: &Scrape, topic: &str) -> (f64, f64) {
+    let total = |counter: &str| scrape.sum(&format!("oncesink_records_{counter}_total"), &[("topic", topic)]);
+    (total("read"), ["written", "collapsed", "deleted", "skipped", "dead_lettered"].map(total).iter().sum())
 }
 
-/// Waits until this many records were read, and as many are counted by their outcome.
-async fn read<P: TestDatabaseServer>(http: &Http, pipeline: &TestPipeline<P>, wanted: i64) -> Scrape {
-    http.scrape_until(PATIENCE, |scrape| books(scrape, &pipeline.topic) == (wanted as f64, wanted as f64))
-        .await
+/// Waits until the metrics count `expected` records as read and the same number as having an outcome.
+async fn wait_for_balanced_metrics<P: TestDatabaseServer>(
+    http: &Http,
+    pipeline: &TestPipeline<P>,
+    expected: i64,
+) -> Scrape {
+    http.scrape_until(PATIENCE, |scrape| {
+        read_and_outcome_counts(scrape, &pipeline.topic) == (expected as f64, expected as f64)
+    })
+    .await
 }

@@ -1,4 +1,5 @@
-//! Dead letters and offsets commit atomically. A server or network failure never produces a dead letter.
+//! Tests that dead letters and offsets commit atomically, and that a server or network failure never produces
+//! a dead letter.
 
 use std::time::Duration;
 
@@ -8,28 +9,33 @@ use oncesink_test_support::process::Line;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Http;
 
-use super::{each_once_with, pipeline, read, with_spoilt};
+use super::{
+    dead_letter_pipeline, records_with_bad, wait_for_balanced_metrics, wait_for_rows_and_dead_letters,
+};
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// A part of the records is refused by the encoder, another by the server.
-const SPOILT: i64 = 41;
-const REFUSED: i64 = 83;
+/// The encoder rejects one record in this many.
+const ENCODER_REJECTS_EVERY: i64 = 41;
+/// A check constraint on the server rejects one record in this many.
+const SERVER_REJECTS_EVERY: i64 = 83;
 
-/// Three partitions of `count` records; answers which of them are bad.
-async fn produced(pipeline: &mut TestPipeline, count: i64) -> Vec<(i32, i64)> {
+/// Adds the check constraint and produces `count` records to each partition. Returns the partition and offset
+/// of each bad record.
+async fn produce_with_bad_records(pipeline: &mut TestPipeline, count: i64) -> Vec<(i32, i64)> {
     pipeline
         .schema
         .execute(&format!(
-            "ALTER TABLE \"{}\" ADD CONSTRAINT refused CHECK (seq % {REFUSED} <> 7)",
+            "ALTER TABLE \"{}\" ADD CONSTRAINT refused CHECK (seq % {SERVER_REJECTS_EVERY} <> 7)",
             pipeline.topic
         ))
         .await;
+
     let mut bad = Vec::new();
     for partition in 0..pipeline.partitions {
-        let places: Vec<i64> = (0..count).filter(|seq| seq % SPOILT == 3).collect();
-        let records = with_spoilt(pipeline, partition, count, &places);
+        let bad_offsets: Vec<i64> = (0..count).filter(|seq| seq % ENCODER_REJECTS_EVERY == 3).collect();
+        let records = records_with_bad(pipeline, partition, count, &bad_offsets);
         pipeline.kafka.produce(&pipeline.topic, records).await;
-        let is_bad = |seq: &i64| seq % SPOILT == 3 || seq % REFUSED == 7;
+        let is_bad = |seq: &i64| seq % ENCODER_REJECTS_EVERY == 3 || seq % SERVER_REJECTS_EVERY == 7;
         bad.extend((0..count).filter(is_bad).map(|seq| (partition, seq)));
     }
     bad
@@ -37,12 +43,13 @@ async fn produced(pipeline: &mut TestPipeline, count: i64) -> Vec<(i32, i64)> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn kill_9_again_and_again_neither_loses_nor_doubles_a_dead_letter() {
-    let mut pipeline = pipeline::<Schema>("killed", 3, "batch = { rows = 100 }").await;
-    // A bearer of the same name has its partitions back at once, so that there is time for many kills.
+async fn repeated_kills_neither_lose_nor_duplicate_dead_letters() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("killed", 3, "batch = { rows = 100 }").await;
+    // A static group member gets its partitions back immediately, which leaves time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
-    let bad = produced(&mut pipeline, 1_500).await;
-    // Every statement that keeps dead letters takes a while, and is found open by the kills.
+    let bad = produce_with_bad_records(&mut pipeline, 1_500).await;
+
+    // The trigger slows down each insert of dead letters, so that the process can be killed during one.
     pipeline.schema
         .execute(
             "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS
@@ -50,52 +57,64 @@ async fn kill_9_again_and_again_neither_loses_nor_doubles_a_dead_letter() {
              CREATE TRIGGER dawdle AFTER INSERT ON oncesink_dead_letters FOR EACH STATEMENT EXECUTE FUNCTION dawdle()",
         )
         .await;
+
     let count = async || pipeline.schema.count("oncesink_dead_letters").await;
-    let keeping = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'INSERT INTO%oncesink_dead_letters%' AND state = 'active'
+    let active_inserts = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'INSERT INTO%oncesink_dead_letters%' AND state = 'active'
                    AND application_name = 'oncesink ";
-    let keeping = format!("{keeping}{}'", pipeline.topic);
+    let active_inserts = format!("{active_inserts}{}'", pipeline.topic);
+
     let mut kills = 0;
     for _ in 0..5 {
-        let (process, before) = (pipeline.run(), count().await);
-        let look = async || (count().await, pipeline.schema.value::<i64>(&keeping).await);
-        eventually_within(PATIENCE, look, |(now, open)| *now > before && *open > 0).await;
+        let process = pipeline.run();
+        let before = count().await;
+        let observe = async || (count().await, pipeline.schema.value::<i64>(&active_inserts).await);
+        eventually_within(PATIENCE, observe, |(now, open)| *now > before && *open > 0).await;
         process.kill9();
         kills += 1;
     }
     assert!((count().await as usize) < bad.len(), "the kills came too late");
+
     let _last = pipeline.run();
-    each_once_with(&pipeline, &bad).await;
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
     assert_eq!(kills, 5);
 }
 
+/// The connection is cut just before or just after the server receives COMMIT. The metrics must also count
+/// each record exactly once.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_lost_answer_to_commit_neither_loses_nor_doubles_a_dead_letter_and_the_books_balance() {
+async fn unanswered_commit_neither_loses_nor_duplicates_dead_letters() {
     for cut in [Action::CutBefore, Action::CutAfter] {
-        let mut pipeline = pipeline::<Schema>("doubt", 3, "writers = 1\nbatch = { rows = 100 }").await;
-        let bad = produced(&mut pipeline, 300).await;
+        let mut pipeline =
+            dead_letter_pipeline::<Schema>("doubt", 3, "writers = 1\nbatch = { rows = 100 }").await;
+        let bad = produce_with_bad_records(&mut pipeline, 300).await;
         let proxy = Proxy::start(pipeline.schema.url());
         pipeline.url = proxy.url().to_owned();
         proxy.arm_times(6, Point::CommitOf("oncesink_dead_letters".into()), cut);
+
         let process = pipeline.run();
-        each_once_with(&pipeline, &bad).await;
+        wait_for_rows_and_dead_letters(&pipeline, &bad).await;
         assert_eq!(proxy.seen().cuts, 6, "{}", process.text());
+
         let http = Http::of(&process).await;
-        let scrape = read(&http, &pipeline, 900).await;
+        let scrape = wait_for_balanced_metrics(&http, &pipeline, 900).await;
         assert_eq!(scrape.sum("oncesink_in_doubt_total", &[]), 6.0);
         assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), bad.len() as f64);
     }
 }
 
-/// The rows of the fenced transaction, its dead letters and its offset go together.
+/// The rows, the dead letters and the offset of a fenced transaction are all rolled back.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fenced_transaction_leaves_no_dead_letter() {
-    let mut pipeline = pipeline::<Schema>("fenced", 1, "writers = 1\nbatch = { rows = 100 }").await;
-    let bad = produced(&mut pipeline, 300).await;
+    let mut pipeline =
+        dead_letter_pipeline::<Schema>("fenced", 1, "writers = 1\nbatch = { rows = 100 }").await;
+    let bad = produce_with_bad_records(&mut pipeline, 300).await;
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
-    // Before the advance of a transaction that has dead letters: somebody else claims the row meanwhile.
+    // The proxy holds the offset update of a batch with dead letters, while the test acts as another process
+    // that claims the partition.
     proxy.arm(Point::Statement("SET last_offset = w.to_offset".into()), Action::Hold);
+
     let process = pipeline.run();
     proxy.wait_for(|seen| seen.held == 1).await;
     pipeline
@@ -103,78 +122,90 @@ async fn a_fenced_transaction_leaves_no_dead_letter() {
         .execute("UPDATE kafka_offsets SET owner_epoch = owner_epoch + 1, owner_token = gen_random_uuid()")
         .await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0);
+
     proxy.release();
-    each_once_with(&pipeline, &bad).await;
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
+
     let http = Http::of(&process).await;
-    let scrape = read(&http, &pipeline, 300).await;
-    // Who meets the changed row first tells of it: the transaction, or the look around while that is held.
-    let is_counted = scrape.sum("oncesink_fenced_total", &[]) >= 1.0;
-    assert!(is_counted || process.text().contains("changed from outside"), "{}", process.text());
+    let scrape = wait_for_balanced_metrics(&http, &pipeline, 300).await;
+    // Either the transaction or the periodic check of the offset rows can be the first to notice the claim.
+    let fencing_was_counted = scrape.sum("oncesink_fenced_total", &[]) >= 1.0;
+    assert!(fencing_was_counted || process.text().contains("changed from outside"), "{}", process.text());
 }
 
-/// The server goes away in the middle of the search, several times; its sessions are ended, its connections cut, its statements time out.
+/// While the sink searches a batch for bad records, its connections are cut, a statement times out, and new
+/// connections are refused.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn an_outage_during_the_search_buries_nothing() {
-    let mut pipeline = pipeline::<Schema>("outage", 2, "writers = 1\ntimeout = \"1 s\"").await;
-    let bad = produced(&mut pipeline, 200).await;
-    // Slow enough that the faults find the search under way.
-    let dawdle = "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';
+async fn outage_during_bad_record_search_dead_letters_no_good_record() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("outage", 2, "writers = 1\ntimeout = \"1 s\"").await;
+    let bad = produce_with_bad_records(&mut pipeline, 200).await;
+    // The trigger slows down the search, so that it is still running when the faults occur.
+    let slow_trigger = "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';
                   CREATE TRIGGER dawdle BEFORE INSERT ON @t FOR EACH STATEMENT EXECUTE FUNCTION dawdle()";
-    pipeline.schema.execute(&dawdle.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
+    pipeline.schema.execute(&slow_trigger.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
+
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    let kept = async || pipeline.schema.count("oncesink_dead_letters").await;
+    let count_dead_letters = async || pipeline.schema.count("oncesink_dead_letters").await;
+
     for (round, action) in
         [Action::CutBefore, Action::CutAfter, Action::StallBefore, Action::CutBefore, Action::CutAfter]
             .into_iter()
             .enumerate()
     {
         proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), action);
-        let hit = round as u64 + 1;
-        proxy.wait_for(move |seen| seen.cuts + seen.stalls >= hit).await;
+        let expected_faults = round as u64 + 1;
+        proxy.wait_for(move |seen| seen.cuts + seen.stalls >= expected_faults).await;
         if round == 1 {
             proxy.refuse();
             tokio::time::sleep(Duration::from_millis(300)).await;
             proxy.pass();
         }
     }
-    each_once_with(&pipeline, &bad).await;
-    assert_eq!(kept().await, bad.len() as i64, "{}", process.text());
-    let scrape = read(&http, &pipeline, 400).await;
-    let others =
+
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
+    assert_eq!(count_dead_letters().await, bad.len() as i64, "{}", process.text());
+    let scrape = wait_for_balanced_metrics(&http, &pipeline, 400).await;
+    let retries =
         ["transient", "timeout"].map(|class| scrape.sum("oncesink_retries_total", &[("class", class)]));
-    assert!(others.iter().sum::<f64>() >= 3.0, "{others:?}");
+    assert!(retries.iter().sum::<f64>() >= 3.0, "{retries:?}");
     assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), bad.len() as f64);
 }
 
-/// A lock that somebody holds, a table that is gone for a while: sick objects, and no record is at fault.
+/// The target table is first renamed for a while, and then locked by another session. Neither failure may be
+/// blamed on a record.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sick_table_buries_nothing() {
-    let mut pipeline = pipeline::<Schema>("sick", 2, "").await;
+async fn missing_or_locked_table_dead_letters_no_good_record() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("sick", 2, "").await;
     pipeline.produce(50).await;
+
     let process = pipeline.run();
-    each_once_with(&pipeline, &[]).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[]).await;
+
     let topic = pipeline.topic.clone();
     pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" RENAME TO elsewhere")).await;
-    let records = with_spoilt(&mut pipeline, 0, 100, &[75]);
+    let records = records_with_bad(&mut pipeline, 0, 100, &[75]);
     pipeline.kafka.produce(&topic, records).await;
     let name = topic.clone();
-    let warned = move |line: &Line| line.text.contains("WARN") && line.text.contains(&name);
-    process.wait_for_line(warned, PATIENCE).await;
+    let is_warning = move |line: &Line| line.text.contains("WARN") && line.text.contains(&name);
+    process.wait_for_line(is_warning, PATIENCE).await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0, "{}", process.text());
+
     pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{topic}\"")).await;
-    each_once_with(&pipeline, &[(0, 75)]).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[(0, 75)]).await;
+
     let mut lock = pipeline.schema.connection().await;
     oncesink::sqlx::Executor::execute(&mut lock, &*format!("BEGIN; LOCK TABLE \"{topic}\" IN SHARE MODE"))
         .await
         .unwrap();
-    let records = with_spoilt(&mut pipeline, 1, 100, &[75]);
+    let records = records_with_bad(&mut pipeline, 1, 100, &[75]);
     pipeline.kafka.produce(&topic, records).await;
     tokio::time::sleep(Duration::from_millis(1_500)).await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 1);
+
     oncesink::sqlx::Executor::execute(&mut lock, "COMMIT").await.unwrap();
-    each_once_with(&pipeline, &[(0, 75), (1, 75)]).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[(0, 75), (1, 75)]).await;
 }

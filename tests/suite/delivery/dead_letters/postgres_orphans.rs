@@ -1,14 +1,17 @@
-//! Records that refer to missing rows share a single wait before they become dead letters.
+//! Tests records that violate a foreign key. They share a single wait for the missing rows before they become
+//! dead letters.
 
 use std::time::{Duration, Instant};
 
-use super::{dead, each_once_with, pipeline};
+use super::{dead_letter_offsets, dead_letter_pipeline, wait_for_rows_and_dead_letters};
 use crate::harness::{PATIENCE, TestPipeline};
 use oncesink_test_support::postgres::Schema;
 
-/// The ledger's rows of partition 1 refer to a row of `parents`, into which the rows of partition 0 go as well.
-async fn rig_with_parents(stem: &str, wait: &str) -> TestPipeline {
-    let pipeline = pipeline::<Schema>(stem, 2, &format!("writers = 1\nforeign_key_wait = \"{wait}\"")).await;
+/// Creates a pipeline in which each row of partition 1 refers to a row of `parents`. A trigger inserts that
+/// parent when the row of partition 0 with the same sequence number is written.
+async fn pipeline_with_foreign_key(name: &str, wait: &str) -> TestPipeline {
+    let pipeline =
+        dead_letter_pipeline::<Schema>(name, 2, &format!("writers = 1\nforeign_key_wait = \"{wait}\"")).await;
     let topic = &pipeline.topic;
     pipeline.schema
         .execute(&format!(
@@ -26,21 +29,23 @@ async fn rig_with_parents(stem: &str, wait: &str) -> TestPipeline {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_that_comes_within_the_wait_makes_no_dead_letter() {
-    let mut pipeline = rig_with_parents("late", "30 s").await;
+async fn parent_that_arrives_during_the_wait_prevents_a_dead_letter() {
+    let mut pipeline = pipeline_with_foreign_key("late", "30 s").await;
     let children = pipeline.records(1, 40);
     pipeline.kafka.produce(&pipeline.topic, children).await;
+
     let process = pipeline.run();
     process.wait_for_line(|line| line.text.contains("waiting up to 30 s"), PATIENCE).await;
+
     let parents = pipeline.records(0, 40);
     pipeline.kafka.produce(&pipeline.topic, parents).await;
-    each_once_with(&pipeline, &[]).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[]).await;
 }
 
-/// Forty of them, and those behind them that are no orphans.
+/// Forty of the hundred records refer to parents that never arrive. The others must be written.
 #[tokio::test(flavor = "multi_thread")]
-async fn rows_that_never_come_cost_one_wait_for_all_that_were_read_together() {
-    let mut pipeline = rig_with_parents("never", "2 s").await;
+async fn orphans_that_are_read_together_share_one_wait() {
+    let mut pipeline = pipeline_with_foreign_key("never", "2 s").await;
     pipeline
         .schema
         .execute("INSERT INTO parents SELECT generate_series(0, 99) EXCEPT SELECT generate_series(10, 88, 2)")
@@ -48,17 +53,19 @@ async fn rows_that_never_come_cost_one_wait_for_all_that_were_read_together() {
     let bad: Vec<(i32, i64)> = (10..=88).step_by(2).map(|seq| (1, seq)).collect();
     let children = pipeline.records(1, 100);
     pipeline.kafka.produce(&pipeline.topic, children).await;
+
     let process = pipeline.run();
     process.wait_for_line(|line| line.text.contains("/1: offset 10: "), PATIENCE).await;
-    let began = Instant::now();
-    assert_eq!(dead(&pipeline).await.len(), 0);
-    each_once_with(&pipeline, &bad).await;
-    // Forty waits would take eighty seconds, and be told forty times; see the end.
-    assert!(began.elapsed() > Duration::from_millis(1_500), "{:?}", began.elapsed());
-    let told: Vec<String> = pipeline
+    let started = Instant::now();
+    assert_eq!(dead_letter_offsets(&pipeline).await.len(), 0);
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
+
+    // The sink did wait. The last assertion shows that it waited once, and not once for each orphan.
+    assert!(started.elapsed() > Duration::from_millis(1_500), "{:?}", started.elapsed());
+    let reasons: Vec<String> = pipeline
         .schema
         .column("SELECT DISTINCT concat_ws(' ', class, reason, sql_state) FROM oncesink_dead_letters")
         .await;
-    assert_eq!(told, ["constraint foreign_key 23503"]);
+    assert_eq!(reasons, ["constraint foreign_key 23503"]);
     assert_eq!(process.text().matches("waiting up to 2 s").count(), 1, "{}", process.text());
 }

@@ -1,140 +1,161 @@
-//! Records that the server rejects in a statement, in the pre-commit check or at COMMIT are isolated. Only
-//! they become dead letters.
+//! Tests records that Postgres rejects in a statement, in the pre-commit check or at COMMIT. The sink must
+//! isolate them, so that only they become dead letters.
 
 use std::time::Instant;
 
-use super::{each_once_with, pipeline, read};
+use super::{dead_letter_pipeline, wait_for_balanced_metrics, wait_for_rows_and_dead_letters};
 use crate::harness::{PATIENCE, TestPipeline};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::scrape::Http;
 
-const MANY: i64 = 300;
-/// The records that are refused: neighbours, the first of all, the last of all.
-const BAD: [(i32, i64); 4] = [(0, 0), (1, 137), (1, 138), (2, MANY - 1)];
+/// The number of records in each partition.
+const RECORD_COUNT: i64 = 300;
+/// The records that the server rejects: the very first, two adjacent ones, and the very last.
+const BAD: [(i32, i64); 4] = [(0, 0), (1, 137), (1, 138), (2, RECORD_COUNT - 1)];
 
-/// A condition on a row that holds for these records.
-fn refused(bad: &[(i32, i64)], row: &str) -> String {
-    let places: Vec<String> = bad.iter().map(|(partition, seq)| format!("({partition}, {seq})")).collect();
-    format!("({row}partition_id, {row}seq) IN ({})", places.join(", "))
+/// Returns a SQL condition that is true for the rows of these records. `prefix` qualifies the column names.
+fn matches_records(bad: &[(i32, i64)], prefix: &str) -> String {
+    let pairs: Vec<String> = bad.iter().map(|(partition, seq)| format!("({partition}, {seq})")).collect();
+    format!("({prefix}partition_id, {prefix}seq) IN ({})", pairs.join(", "))
 }
 
-/// Three partitions through one writer; each dead letter bears `class reason state table? column`.
-async fn set_aside(stem: &str, sabotage: &str, expected: &str) {
-    let mut pipeline = pipeline::<Schema>(stem, 3, "writers = 1").await;
-    pipeline.schema.execute(&sabotage.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
-    pipeline.produce(MANY).await;
+/// Runs `setup_sql`, writes three partitions through one writer, and asserts that exactly the records in
+/// [`BAD`] become dead letters with the `expected` reason. In both texts, `@t` stands for the target table.
+async fn assert_only_bad_records_are_dead_lettered(name: &str, setup_sql: &str, expected: &str) {
+    let mut pipeline = dead_letter_pipeline::<Schema>(name, 3, "writers = 1").await;
+    pipeline.schema.execute(&setup_sql.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
+    pipeline.produce(RECORD_COUNT).await;
+
     let process = pipeline.run();
-    each_once_with(&pipeline, &BAD).await;
-    told(&pipeline, expected).await;
+    wait_for_rows_and_dead_letters(&pipeline, &BAD).await;
+    assert_dead_letter_reason(&pipeline, expected).await;
+
     let http = Http::of(&process).await;
-    let scrape = read(&http, &pipeline, 3 * MANY).await;
+    let scrape = wait_for_balanced_metrics(&http, &pipeline, 3 * RECORD_COUNT).await;
     assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), BAD.len() as f64);
-    // Class 22 and 23 are no illness of the server.
+
+    // Data errors (SQLSTATE classes 22 and 23) must not count as server failures.
     let retries = |class: &str| scrape.sum("oncesink_retries_total", &[("class", class)]);
     assert_eq!(retries("bad_record"), scrape.sum("oncesink_retries_total", &[]), "{}", process.text());
     assert!(retries("bad_record") < 60.0, "{}", retries("bad_record"));
     assert!(!process.text().contains("stopped: "), "{}", process.text());
 }
 
-async fn told(pipeline: &TestPipeline, expected: &str) {
+/// Asserts that all dead letters have this class, reason and SQLSTATE, followed by the table and the column
+/// if they are known.
+async fn assert_dead_letter_reason(pipeline: &TestPipeline, expected: &str) {
     let sql = "SELECT DISTINCT concat_ws(' ', class, reason, sql_state, split_part(target_table, '.', 2), target_column) FROM oncesink_dead_letters";
-    let told: Vec<String> = pipeline.schema.column(sql).await;
-    assert_eq!(told, [expected.replace("@t", &pipeline.topic)]);
+    let reasons: Vec<String> = pipeline.schema.column(sql).await;
+    assert_eq!(reasons, [expected.replace("@t", &pipeline.topic)]);
 }
 
-/// A trigger of this kind that raises this state for the bad rows.
-fn raising(kind: &str, state: &str) -> String {
+/// Returns SQL that creates a trigger of this kind, which raises this SQLSTATE for the rows in [`BAD`].
+fn raising_trigger(kind: &str, state: &str) -> String {
     format!(
         "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
          BEGIN RAISE EXCEPTION 'not with me' USING ERRCODE = '{state}'; END $$;
          CREATE {kind} FOR EACH ROW WHEN ({}) EXECUTE FUNCTION refuse()",
-        refused(&BAD, "NEW.")
+        matches_records(&BAD, "NEW.")
     )
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_check_constraint() {
-    let check = format!("ALTER TABLE @t ADD CONSTRAINT no_such CHECK (NOT ({}))", refused(&BAD, ""));
-    set_aside("checked", &check, "constraint check 23514 @t").await;
+async fn check_violation_is_dead_lettered() {
+    let check = format!("ALTER TABLE @t ADD CONSTRAINT no_such CHECK (NOT ({}))", matches_records(&BAD, ""));
+    assert_only_bad_records_are_dead_lettered("checked", &check, "constraint check 23514 @t").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_transactions_of_a_search_grow_with_the_number_of_bad_records() {
-    let mut pipeline = pipeline::<Schema>("search_cost", 1, "batch = { linger = \"1 s\" }").await;
+async fn search_needs_few_transactions_per_bad_record() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("search_cost", 1, "batch = { linger = \"1 s\" }").await;
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 500 <> 7)", pipeline.topic)).await;
     pipeline.produce(5_000).await;
+
     let process = pipeline.run();
     let bad: Vec<(i32, i64)> = (0..10).map(|nth| (0, 500 * nth + 7)).collect();
-    each_once_with(&pipeline, &bad).await;
-    told(&pipeline, "constraint check 23514 @t").await;
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
+    assert_dead_letter_reason(&pipeline, "constraint check 23514 @t").await;
+
     let transactions = Http::of(&process).await.scrape().await.sum("oncesink_transactions_total", &[]);
     assert!(transactions < 25.0 * bad.len() as f64, "{transactions}");
 }
 
-/// It is refused twice among others, and the server names it; by itself it is taken.
+/// A trigger rejects one record twice as part of a batch, and the server's error identifies it. When the
+/// record is retried alone, the trigger accepts it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_that_is_named_and_then_taken_by_itself_is_a_row() {
-    let mut pipeline = pipeline::<Schema>("taken_alone", 1, "batch = { linger = \"1 s\" }").await;
+async fn suspected_record_that_succeeds_alone_is_written() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("taken_alone", 1, "batch = { linger = \"1 s\" }").await;
     let trigger = "CREATE SEQUENCE refusals;
         CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN IF nextval('refusals') <= 2 THEN RAISE EXCEPTION 'not yet'; END IF; RETURN NEW; END $$;
         CREATE TRIGGER refuse BEFORE INSERT ON @t FOR EACH ROW WHEN (NEW.seq = 137) EXECUTE FUNCTION refuse()";
     pipeline.schema.execute(&trigger.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
-    pipeline.produce(MANY).await;
+    pipeline.produce(RECORD_COUNT).await;
+
     let _process = pipeline.run();
-    each_once_with(&pipeline, &[]).await;
-    let refusals: i64 = pipeline.schema.value("SELECT last_value FROM refusals").await;
-    assert!(refusals > 2, "{refusals}");
+    wait_for_rows_and_dead_letters(&pipeline, &[]).await;
+
+    let attempts: i64 = pipeline.schema.value("SELECT last_value FROM refusals").await;
+    assert!(attempts > 2, "{attempts}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_trigger_that_raises() {
-    let trigger = raising("TRIGGER refuse AFTER INSERT ON @t", "P0001");
-    set_aside("raised", &trigger, "constraint trigger P0001").await;
+async fn record_rejected_by_a_trigger_is_dead_lettered() {
+    let trigger = raising_trigger("TRIGGER refuse AFTER INSERT ON @t", "P0001");
+    assert_only_bad_records_are_dead_lettered("raised", &trigger, "constraint trigger P0001").await;
 }
 
-/// The encoder sees a value: a trigger takes it away.
+/// The record has a value, so the encoder accepts it. A trigger then replaces the value with NULL.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_null_in_a_column_that_takes_none() {
+async fn not_null_violation_is_dead_lettered() {
     let trigger = format!(
         "ALTER TABLE @t ALTER note SET NOT NULL;
          CREATE FUNCTION take() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.note := NULL; RETURN NEW; END';
          CREATE TRIGGER take BEFORE INSERT ON @t FOR EACH ROW WHEN ({}) EXECUTE FUNCTION take()",
-        refused(&BAD, "NEW.")
+        matches_records(&BAD, "NEW.")
     );
-    set_aside("null", &trigger, "constraint null_in_not_null 23502 @t note").await;
+    assert_only_bad_records_are_dead_lettered("null", &trigger, "constraint null_in_not_null 23502 @t note")
+        .await;
 }
 
-/// The rows that are in the way were there before. The index is partial, so that the rest of the ledger has no key.
+/// A trigger copies each key into a second table, which already contains the keys of the bad records. The
+/// target table itself has no key, so duplicated rows remain visible.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_unique_index() {
-    let taken = "CREATE TABLE taken (partition_id integer, seq bigint, PRIMARY KEY (partition_id, seq));";
+async fn unique_violation_is_dead_lettered() {
+    let create_table =
+        "CREATE TABLE taken (partition_id integer, seq bigint, PRIMARY KEY (partition_id, seq));";
     let values: Vec<String> = BAD.iter().map(|(partition, seq)| format!("({partition}, {seq})")).collect();
     let trigger = format!(
-        "{taken} INSERT INTO taken VALUES {};
+        "{create_table} INSERT INTO taken VALUES {};
          CREATE FUNCTION take() RETURNS trigger LANGUAGE plpgsql AS
              'BEGIN INSERT INTO taken VALUES (NEW.partition_id, NEW.seq); RETURN NULL; END';
          CREATE TRIGGER take AFTER INSERT ON @t FOR EACH ROW EXECUTE FUNCTION take()",
         values.join(", ")
     );
-    set_aside("unique", &trigger, "constraint unique 23505 taken").await;
+    assert_only_bad_records_are_dead_lettered("unique", &trigger, "constraint unique 23505 taken").await;
 }
 
-/// Found by the guard, with the whole transaction already written.
+/// The pre-commit check finds the violation after all rows of the transaction have been written.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deferred_constraint() {
+async fn deferred_constraint_violation_is_dead_lettered() {
     let kind = "CONSTRAINT TRIGGER refuse AFTER INSERT ON @t DEFERRABLE INITIALLY DEFERRED";
-    set_aside("deferred", &raising(kind, "23514"), "constraint check 23514").await;
+    assert_only_bad_records_are_dead_lettered(
+        "deferred",
+        &raising_trigger(kind, "23514"),
+        "constraint check 23514",
+    )
+    .await;
 }
 
-/// A deferred trigger, which the guard makes fire, leaves another one behind: refused at COMMIT alone.
+/// The pre-commit check fires a deferred trigger, which queues another deferred trigger. Only COMMIT fires
+/// the second one, which raises the error.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_refusal_at_commit() {
-    let sabotage = format!(
+async fn record_rejected_at_commit_is_dead_lettered() {
+    let setup_sql = format!(
         "CREATE TABLE late (n int);
          CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
          BEGIN RAISE EXCEPTION 'too late' USING ERRCODE = '23505'; END $$;
@@ -143,15 +164,16 @@ async fn a_refusal_at_commit() {
          BEGIN SET CONSTRAINTS at_commit DEFERRED; INSERT INTO late VALUES (1); RETURN NULL; END $$;
          CREATE CONSTRAINT TRIGGER at_guard AFTER INSERT ON @t DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
              WHEN ({}) EXECUTE FUNCTION hand_on()",
-        refused(&BAD, "NEW.")
+        matches_records(&BAD, "NEW.")
     );
-    set_aside("at_commit", &sabotage, "constraint unique 23505").await;
+    assert_only_bad_records_are_dead_lettered("at_commit", &setup_sql, "constraint unique 23505").await;
 }
 
-/// A record that duplicates an earlier one of its own batch is the bad one; which of the two it is depends on the order.
+/// A unique index allows only one of the records 47 and 137, which are in the same batch. The search must
+/// preserve their order, so that the earlier one is written.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_later_of_two_that_exclude_each_other() {
-    let mut pipeline = pipeline::<Schema>("twice", 1, "").await;
+async fn later_of_two_conflicting_records_is_dead_lettered() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("twice", 1, "").await;
     pipeline
         .schema
         .execute(&format!(
@@ -159,69 +181,80 @@ async fn the_later_of_two_that_exclude_each_other() {
             pipeline.topic
         ))
         .await;
-    pipeline.produce(MANY).await;
+    pipeline.produce(RECORD_COUNT).await;
+
     let _process = pipeline.run();
-    each_once_with(&pipeline, &[(0, 137)]).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[(0, 137)]).await;
 }
 
-/// Refused by the encoder and by the server in one batch.
 #[tokio::test(flavor = "multi_thread")]
-async fn some_that_we_find_and_some_that_the_server_finds() {
-    let mut pipeline = pipeline::<Schema>("mixed", 1, "").await;
+async fn encoder_and_server_rejections_in_one_batch_are_dead_lettered() {
+    let mut pipeline = dead_letter_pipeline::<Schema>("mixed", 1, "").await;
     pipeline
         .schema
         .execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN (50, 52, 99))", pipeline.topic))
         .await;
-    let records = super::with_spoilt(&mut pipeline, 0, 100, &[0, 49, 51, 53, 98]);
+    let records = super::records_with_bad(&mut pipeline, 0, 100, &[0, 49, 51, 53, 98]);
     pipeline.kafka.produce(&pipeline.topic, records).await;
+
     let _process = pipeline.run();
-    each_once_with(&pipeline, &[0, 49, 50, 51, 52, 53, 98, 99].map(|seq| (0, seq))).await;
+    wait_for_rows_and_dead_letters(&pipeline, &[0, 49, 50, 51, 52, 53, 98, 99].map(|seq| (0, seq))).await;
 }
 
-/// A hundred among ten thousand, found by the server alone: the cost of the search, told for whoever looks on.
+/// Only the server can detect the bad records, which are about one in a hundred of ten thousand. The test
+/// limits the transactions and connections that the search uses, and prints their numbers.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_hundred_among_ten_thousand_cost_no_storm() {
-    let mut pipeline = pipeline::<Schema>("hundred", 1, "writers = 1\nbatch = { linger = \"1 s\" }").await;
+async fn search_for_a_hundred_bad_records_has_bounded_cost() {
+    let mut pipeline =
+        dead_letter_pipeline::<Schema>("hundred", 1, "writers = 1\nbatch = { linger = \"1 s\" }").await;
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 97 <> 5)", pipeline.topic)).await;
     pipeline.produce(10_000).await;
     let bad: Vec<(i32, i64)> = (0..10_000).filter(|seq| seq % 97 == 5).map(|seq| (0, seq)).collect();
     let proxy = oncesink_test_support::proxy::Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
+
     let process = pipeline.run();
     process.wait_for_line(|line| line.text.contains("1 partition claimed"), crate::harness::PATIENCE).await;
-    let began = Instant::now();
-    each_once_with(&pipeline, &bad).await;
-    let took = began.elapsed();
+    let started = Instant::now();
+    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
+    let elapsed = started.elapsed();
+
     let http = Http::of(&process).await;
-    let scrape = read(&http, &pipeline, 10_000).await;
-    let of = |outcome| scrape.sum("oncesink_transactions_total", &[("outcome", outcome)]);
-    let (committed, refused, sessions) = (of("committed"), of("rolled_back"), proxy.seen().sessions);
+    let scrape = wait_for_balanced_metrics(&http, &pipeline, 10_000).await;
+    let transactions = |outcome| scrape.sum("oncesink_transactions_total", &[("outcome", outcome)]);
+    let committed = transactions("committed");
+    let rolled_back = transactions("rolled_back");
+    let sessions = proxy.seen().sessions;
     println!(
-        "{} bad: {committed} committed, {refused} rolled back, {sessions} sessions, {took:?}",
+        "{} bad: {committed} committed, {rolled_back} rolled back, {sessions} sessions, {elapsed:?}",
         bad.len()
     );
-    assert!(committed + refused < 2_000.0, "{committed} {refused}");
+
+    assert!(committed + rolled_back < 2_000.0, "{committed} {rolled_back}");
     assert!(sessions < 20, "{sessions} sessions");
 }
 
-/// What is at hand was made for the table as it was. The server refuses it then, and no record is at fault: not while it flows, and not while another one is looked for.
+/// A required column is added while the sink is running, so the server rejects batches that were encoded for
+/// the old table. No record may be blamed for that, either in normal operation or during the search for a
+/// record that is really bad. One record in a thousand violates a check constraint.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn what_was_made_for_the_table_before_an_alter_is_made_anew() {
+async fn batch_is_encoded_again_after_alter_table() {
     const RECORDS: i64 = 10_000;
     let value = |seq: i64| {
         format!("{{\"partition_id\":0,\"seq\":{seq},\"note\":\"n\",\"amount\":1.25,\"extra\":\"e\"}}")
     };
-    for (stem, mode) in [
+
+    for (name, mode) in [
         ("altered", ""),
         (
             "altered_by_key",
             "table.mode = \"upsert\"\ntable.key = [\"seq\"]\ntable.key_from = \"value\"\ntable.delete = \"none\"",
         ),
     ] {
-        let keys = format!("batch = {{ rows = 200 }}\ntable.unknown_fields = \"ignore\"\n{mode}");
-        let pipeline = pipeline::<Schema>(stem, 1, &keys).await;
+        let sink_lines = format!("batch = {{ rows = 200 }}\ntable.unknown_fields = \"ignore\"\n{mode}");
+        let pipeline = dead_letter_pipeline::<Schema>(name, 1, &sink_lines).await;
         let table = format!("\"{}\"", pipeline.topic);
         let prepare = format!("ALTER TABLE {table} ADD UNIQUE (seq), ADD CHECK (seq % 1000 <> 7)");
         pipeline.schema.execute(&prepare).await;
@@ -229,19 +262,28 @@ async fn what_was_made_for_the_table_before_an_alter_is_made_anew() {
             .kafka
             .produce(&pipeline.topic, (0..RECORDS).map(|seq| Record::to(0).value(value(seq))))
             .await;
+
         let process = pipeline.run();
         pipeline.rows_reach(1).await;
+
         let alter = format!(
             "ALTER TABLE {table} ADD extra text NOT NULL DEFAULT 'none'; ALTER TABLE {table} ALTER extra DROP DEFAULT"
         );
         pipeline.schema.execute(&alter).await;
-        let left = pipeline.schema.count(&pipeline.topic).await;
-        assert!(left < RECORDS / 2, "{left} rows were there before the ALTER");
+        let rows_before_alter = pipeline.schema.count(&pipeline.topic).await;
+        assert!(rows_before_alter < RECORDS / 2, "{rows_before_alter} rows were there before the ALTER");
+
         eventually_within(PATIENCE, || pipeline.stored(0), |stored| *stored == RECORDS).await;
-        let letters = "SELECT concat(reason, ' ', target_column, ' ', min(record_offset), '..', max(record_offset)) FROM oncesink_dead_letters
+        let unexpected_dead_letters = "SELECT concat(reason, ' ', target_column, ' ', min(record_offset), '..', max(record_offset)) FROM oncesink_dead_letters
                        WHERE record_offset % 1000 <> 7 GROUP BY reason, target_column";
-        assert_eq!(pipeline.schema.column::<String>(letters).await, [""; 0], "{}", process.text());
+        assert_eq!(
+            pipeline.schema.column::<String>(unexpected_dead_letters).await,
+            [""; 0],
+            "{}",
+            process.text()
+        );
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, RECORDS - RECORDS / 1000);
+
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     }

@@ -1,4 +1,4 @@
-//! A process stops while the broker that coordinates its group is suspended or has been killed.
+//! Tests a process that shuts down while the broker that coordinates its group is suspended or dead.
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
@@ -7,16 +7,18 @@ use crate::harness::{PATIENCE, TestPipeline};
 
 /// The exit code does not matter here, but no row may be lost or written twice.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
+async fn shutdown_with_dead_or_frozen_coordinator_loses_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let broker = cluster.broker(1);
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "gone", 2).await;
     pipeline.kafka_lines = "\"session.timeout.ms\" = 3000".to_owned();
+
     for frozen in [true, false] {
         pipeline.produce_idempotently(500).await;
         let process = pipeline.run();
         pipeline.all_once().await;
+
         if frozen {
             broker.freeze()
         } else {
@@ -25,8 +27,10 @@ async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
         process.terminate();
         process.wait_exit(PATIENCE).await;
         pipeline.each_once().await;
+
         if frozen { broker.thaw() } else { broker.restart().await }
     }
+
     pipeline.produce_idempotently(500).await;
     pipeline.run_until_end().await;
     pipeline.each_once().await;

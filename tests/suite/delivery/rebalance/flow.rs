@@ -1,4 +1,4 @@
-//! Polls the database to measure how long each partition's stored offset does not advance.
+//! Provides a monitor that polls the database to measure how long each stored offset stalls.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,19 +7,21 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::postgres::Schema;
 use tokio::task::JoinHandle;
 
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A watch over the stored offsets.
-pub(crate) struct Flow {
+/// A background task that polls the stored offsets.
+pub(crate) struct StallMonitor {
     stop: Arc<AtomicBool>,
     task: JoinHandle<Vec<Duration>>,
 }
 
-impl Flow {
-    /// Watches from now on.
-    pub(crate) fn watch(schema: &Schema) -> Self {
+impl StallMonitor {
+    /// Starts polling.
+    pub(crate) fn start(schema: &Schema) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, schema) = (Arc::clone(&stop), schema.clone());
+        let stopped = Arc::clone(&stop);
+        let schema = schema.clone();
+
         let task = tokio::spawn(async move {
             let mut last: Vec<(i64, Instant)> = Vec::new();
             let mut longest: Vec<Duration> = Vec::new();
@@ -35,16 +37,18 @@ impl Flow {
                         *last = (offset, now);
                     }
                 }
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
             longest
         });
+
         Self { stop, task }
     }
 
-    /// The longest time that each partition stood still, by partition; it cannot be finer than the records that come.
-    pub(crate) async fn longest(self) -> Vec<Duration> {
+    /// Stops polling, and returns the longest stall of each partition in partition order. The time between
+    /// two produced records also counts as a stall.
+    pub(crate) async fn longest_stalls(self) -> Vec<Duration> {
         self.stop.store(true, Ordering::Relaxed);
-        self.task.await.expect("the watch")
+        self.task.await.expect("the polling task")
     }
 }

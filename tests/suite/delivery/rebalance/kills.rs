@@ -1,4 +1,4 @@
-//! Repeated kills, a graceful shutdown, and a shutdown that a second signal aborts, all under load.
+//! Tests repeated kills, a graceful shutdown, and a shutdown that a second signal aborts, all under load.
 
 use std::time::Duration;
 
@@ -13,30 +13,32 @@ on_both!(
     #[slow_on(mysql)]
     sigterm_finishes_the_transaction_in_flight,
     #[slow_on(mysql)]
-    a_second_signal_aborts
+    second_signal_aborts_the_shutdown
 );
 
 #[tokio::test(flavor = "multi_thread")]
-async fn kill_9_ten_times_while_rows_flow() {
+async fn ten_kills_under_load_neither_lose_nor_duplicate_rows() {
     let mut pipeline = TestPipeline::new("kill9", 3).await;
-    // A bearer of the same name has its partitions back at once, so that there is time for many kills.
+    // A static group member gets its partitions back immediately, which leaves time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 300 }".to_owned();
     pipeline.produce(2_000).await;
     let load = Load::start(&pipeline, 200, Duration::from_millis(20));
-    let mut in_transaction = 0;
+
+    let mut kills = 0;
     for _ in 0..10 {
         let process = pipeline.run();
         pipeline.flows(&[0, 1, 2], 300).await;
-        let open = |open: &Vec<(String, String)>| !open.is_empty();
-        eventually_within(PATIENCE, || pipeline.open_transactions(process.pid()), open).await;
+        let any_open = |open: &Vec<(String, String)>| !open.is_empty();
+        eventually_within(PATIENCE, || pipeline.open_transactions(process.pid()), any_open).await;
         process.kill9();
-        in_transaction += 1;
+        kills += 1;
     }
+
     load.stop(&mut pipeline).await;
     let _last = pipeline.run();
     pipeline.all_once().await;
-    assert_eq!(in_transaction, 10);
+    assert_eq!(kills, 10);
 }
 
 async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
@@ -47,32 +49,37 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
     proxy.arm(Point::Statement("SET last_offset".into()), Action::Hold);
     let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.held == 1).await;
+
     process.terminate();
     process.wait_for_line(|line| line.text.contains("SIGTERM: stopping"), PATIENCE).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
+
     proxy.release();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     let written = pipeline.schema.count(&pipeline.topic).await;
     assert!(written > 0, "the transaction in flight was not finished: {}", process.text());
     let stored: i64 = pipeline.stored_all().await.iter().sum();
     assert_eq!(written, stored);
+
     pipeline.run_until_end().await;
     pipeline.each_once().await;
 }
 
-async fn a_second_signal_aborts<P: TestDatabaseServer>() {
+async fn second_signal_aborts_the_shutdown<P: TestDatabaseServer>() {
     let mut pipeline = pipeline::<P>("abort", 2).await;
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
     proxy.arm(Point::CommitOf("SET last_offset".into()), Action::StallBefore);
     let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
+
     process.terminate();
     process.wait_for_line(|line| line.text.contains("SIGTERM: stopping"), PATIENCE).await;
     process.interrupt();
-    // 128 and SIGABRT.
+    // The exit code is 128 plus the number of SIGABRT.
     assert_eq!(process.wait_exit(Duration::from_secs(5)).await, 134, "{}", process.text());
     assert_eq!(said(&process, "SIGINT again"), 1);
+
     proxy.cut_sessions();
     pipeline.run_until_end().await;
     pipeline.each_once().await;

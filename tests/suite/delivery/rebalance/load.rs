@@ -1,4 +1,4 @@
-//! Produces records continuously while a test injects faults.
+//! Provides a producer that sends records continuously while a test injects faults.
 //!
 //! A record is counted only after the broker has acknowledged it.
 
@@ -11,22 +11,26 @@ use tokio::task::JoinHandle;
 
 use crate::harness::{TestDatabaseServer, TestPipeline, row};
 
-/// A producer that goes on until it is stopped.
+/// A producer that runs until it is stopped.
 pub(crate) struct Load {
     stop: Arc<AtomicBool>,
     task: JoinHandle<i64>,
 }
 
 impl Load {
-    /// Sends `step` records to each partition every `pause`, behind those that the pipeline has sent.
+    /// Sends `step` records to each partition, sleeps for `pause`, and repeats. The sequence numbers continue
+    /// after the pipeline's records.
     pub(crate) fn start<P: TestDatabaseServer>(
         pipeline: &TestPipeline<P>,
         step: i64,
         pause: Duration,
     ) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, topic, kafka) = (Arc::clone(&stop), pipeline.topic.clone(), pipeline.kafka);
+        let stopped = Arc::clone(&stop);
+        let topic = pipeline.topic.clone();
+        let kafka = pipeline.kafka;
         let first = pipeline.produced_each();
+
         let task = tokio::spawn(async move {
             let mut sent = 0;
             while !stopped.load(Ordering::Relaxed) {
@@ -44,13 +48,14 @@ impl Load {
             }
             sent
         });
+
         Self { stop, task }
     }
 
-    /// Stops, and tells the pipeline how much there is.
+    /// Stops the producer, and adds its records to the pipeline's count.
     pub(crate) async fn stop<P: TestDatabaseServer>(self, pipeline: &mut TestPipeline<P>) {
         self.stop.store(true, Ordering::Relaxed);
-        let each = self.task.await.expect("the load");
-        pipeline.add_produced(each);
+        let per_partition = self.task.await.expect("the producer task");
+        pipeline.add_produced(per_partition);
     }
 }

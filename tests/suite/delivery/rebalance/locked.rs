@@ -1,5 +1,5 @@
-//! While one of ten offset rows is locked, the other nine partitions continue. The session that holds the
-//! lock is terminated only if it is a stalled session of the sink.
+//! Tests that nine partitions continue while the offset row of the tenth is locked. The session that holds
+//! the lock is terminated only if it is a stalled session of the sink.
 
 use std::time::Duration;
 
@@ -11,91 +11,105 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use crate::delivery::rebalance::group::{pipeline, said};
 use crate::harness::{PATIENCE, TestPipeline};
 
-const TEN: i32 = 10;
-const LOCKED: i32 = 3;
-const LOCK: &str = "BEGIN; SELECT FROM kafka_offsets WHERE partition_id = 3 FOR UPDATE";
+const PARTITIONS: i32 = 10;
+const LOCKED_PARTITION: i32 = 3;
+const LOCK_SQL: &str = "BEGIN; SELECT FROM kafka_offsets WHERE partition_id = 3 FOR UPDATE";
 
-/// Rows for ten partitions, written by a first run, so that there is something to lock.
-async fn begun(stem: &str) -> TestPipeline {
-    let mut pipeline = pipeline::<Schema>(stem, TEN).await;
+/// Creates a pipeline with ten partitions. A first run writes 100 records of each, which creates the offset
+/// rows. Each partition then gets a backlog of 1,000 records.
+async fn pipeline_with_backlog(name: &str) -> TestPipeline {
+    let mut pipeline = pipeline::<Schema>(name, PARTITIONS).await;
     pipeline.produce(100).await;
     pipeline.run_until_end().await;
     pipeline.produce(1_000).await;
     pipeline
 }
 
-/// A foreign session that holds the row of one partition.
-async fn foreign_lock(pipeline: &TestPipeline) -> (PgConnection, i32) {
+/// Locks the offset row of one partition in a session that does not belong to the sink. Returns the
+/// connection and its backend process ID.
+async fn lock_offset_row(pipeline: &TestPipeline) -> (PgConnection, i32) {
     let mut holder = pipeline.schema.connection().await;
-    holder.execute(LOCK).await.expect("locking a row");
+    holder.execute(LOCK_SQL).await.expect("locking a row");
     let pid = holder.fetch_one("SELECT pg_backend_pid()").await.expect("a pid").get(0);
     (holder, pid)
 }
 
-async fn nine_have(pipeline: &TestPipeline, offset: i64) {
+/// Waits until every partition except the locked one has this stored offset.
+async fn wait_for_unlocked_partitions(pipeline: &TestPipeline, offset: i64) {
     let others = |offsets: &Vec<i64>| {
-        let mut others = offsets.iter().zip(0..).filter(|(_, partition)| *partition != LOCKED);
+        let mut others = offsets.iter().zip(0..).filter(|(_, partition)| *partition != LOCKED_PARTITION);
         others.all(|(stored, _)| *stored == offset)
     };
     eventually_within(PATIENCE, || pipeline.stored_all(), others).await;
 }
 
-async fn is_there(pipeline: &TestPipeline, pid: i32) -> bool {
+async fn session_exists(pipeline: &TestPipeline, pid: i32) -> bool {
     pipeline.schema.value(&format!("SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = {pid})")).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nine_flow_when_the_tenth_is_locked_before_the_claim() {
-    let mut pipeline = begun("locked_before").await;
-    let (mut holder, pid) = foreign_lock(&pipeline).await;
+async fn offset_row_locked_before_the_claim_blocks_only_its_partition() {
+    let mut pipeline = pipeline_with_backlog("locked_before").await;
+    let (mut holder, pid) = lock_offset_row(&pipeline).await;
+
     let process = pipeline.run();
-    nine_have(&pipeline, 1_100).await;
-    assert_eq!(pipeline.stored(LOCKED).await, 100);
-    // Past the time after which a frozen session of ours would be ended: the foreign one is not.
+    wait_for_unlocked_partitions(&pipeline, 1_100).await;
+    assert_eq!(pipeline.stored(LOCKED_PARTITION).await, 100);
+
+    // By the time of this message, a frozen session of the sink would have been terminated. The session of
+    // another application must survive.
     process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
     pipeline.produce(100).await;
-    nine_have(&pipeline, 1_200).await;
-    assert!(is_there(&pipeline, pid).await, "a foreign session was ended");
+    wait_for_unlocked_partitions(&pipeline, 1_200).await;
+    assert!(session_exists(&pipeline, pid).await, "the session of another application was terminated");
     assert_eq!(said(&process, "terminated a frozen session"), 0, "{}", process.text());
-    holder.execute("COMMIT").await.expect("letting go");
+
+    holder.execute("COMMIT").await.expect("releasing the lock");
     pipeline.all_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn nine_flow_when_the_tenth_is_locked_while_it_runs() {
-    let mut pipeline = begun("locked_while").await;
+async fn offset_row_locked_while_running_blocks_only_its_partition() {
+    let mut pipeline = pipeline_with_backlog("locked_while").await;
     let process = pipeline.run();
     pipeline.all_once().await;
-    let (mut holder, pid) = foreign_lock(&pipeline).await;
+
+    let (mut holder, pid) = lock_offset_row(&pipeline).await;
     pipeline.produce(500).await;
-    nine_have(&pipeline, 1_600).await;
-    assert_eq!(pipeline.stored(LOCKED).await, 1_100);
+    wait_for_unlocked_partitions(&pipeline, 1_600).await;
+    assert_eq!(pipeline.stored(LOCKED_PARTITION).await, 1_100);
+
     process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
     pipeline.produce(100).await;
-    nine_have(&pipeline, 1_700).await;
-    assert!(is_there(&pipeline, pid).await, "a foreign session was ended");
-    holder.execute("COMMIT").await.expect("letting go");
+    wait_for_unlocked_partitions(&pipeline, 1_700).await;
+    assert!(session_exists(&pipeline, pid).await, "the session of another application was terminated");
+
+    holder.execute("COMMIT").await.expect("releasing the lock");
     pipeline.all_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_frozen_session_of_our_own_group_is_ended() {
-    let pipeline = begun("locked_own").await;
+async fn frozen_session_of_the_same_group_is_terminated() {
+    let pipeline = pipeline_with_backlog("locked_own").await;
     let proxy = Proxy::start(pipeline.schema.url());
-    // In the midst of its rows, where no timeout of the server's fires: else that could free the row before anybody ends the session.
+    // The session stalls in the middle of COPY, where no server timeout applies. Otherwise a timeout could
+    // release the lock before the successor terminates the session.
     proxy.arm(Point::CopyBytes(30_000), Action::StallBefore);
     let frozen = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
     frozen.freeze();
-    let held = pipeline.group_transactions().await;
-    assert!(held.iter().any(|open| open.state == "active"), "{held:?}");
-    let (successor, begin) = (pipeline.run(), std::time::Instant::now());
-    pipeline.owns(&successor, |owned| owned == i64::from(TEN)).await;
-    let took = begin.elapsed();
+    let transactions = pipeline.group_transactions().await;
+    assert!(transactions.iter().any(|open| open.state == "active"), "{transactions:?}");
+
+    let successor = pipeline.run();
+    let started = std::time::Instant::now();
+    pipeline.owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
+    let elapsed = started.elapsed();
+
     assert!(said(&successor, "terminated a frozen session") > 0, "{}", successor.text());
-    assert!(took < Duration::from_secs(20), "the takeover took {took:?}");
+    assert!(elapsed < Duration::from_secs(20), "the takeover took {elapsed:?}");
     pipeline.all_once().await;
     drop(frozen);
 }

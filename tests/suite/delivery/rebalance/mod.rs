@@ -1,4 +1,4 @@
-//! Each row is written once while real processes join, leave, are suspended and resume.
+//! Tests that each row is written once while real processes join, leave, are suspended and resume.
 
 mod coordinator;
 mod flow;

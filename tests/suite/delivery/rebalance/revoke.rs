@@ -1,5 +1,5 @@
-//! When a partition is revoked, the others continue. Its transaction is committed, rolled back or awaited,
-//! and is never applied in part.
+//! Tests that the other partitions continue when one is revoked. The transaction of the revoked partition is
+//! committed, rolled back or awaited, and is never applied in part.
 
 use std::time::{Duration, Instant};
 
@@ -7,33 +7,34 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use crate::delivery::rebalance::flow::Flow;
+use crate::delivery::rebalance::flow::StallMonitor;
 use crate::delivery::rebalance::group::{PROTOCOLS, SESSION, said};
 use crate::delivery::rebalance::load::Load;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
-    c147_a_revoke_waits_for_a_commit_or_leaves_it_to_the_next_claim,
+    revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows,
     #[slow_on(mysql)]
-    c129_a_long_transaction_gives_way_to_the_next_owner,
+    long_transaction_does_not_delay_the_next_owner,
 );
 
-/// The answer to a revoke may take a second; the rest is for the load and a busy machine.
-const STALL_MAX: Duration = Duration::from_secs(3);
+/// The longest time that a retained partition may stall. Handling a revocation can take a second, and the
+/// rest allows for the load and a busy machine.
+const MAX_STALL: Duration = Duration::from_secs(3);
 
-async fn with_protocol<P: TestDatabaseServer>(
-    stem: &str,
+async fn pipeline_with_protocol<P: TestDatabaseServer>(
+    name: &str,
     partitions: i32,
     protocol: &str,
 ) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, partitions).await;
+    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
     pipeline.kafka_lines = protocol.to_owned();
     pipeline
 }
 
 impl<P: TestDatabaseServer> TestPipeline<P> {
-    /// The epochs of all rows, by partition.
+    /// Returns the owner epochs in partition order.
     async fn epochs(&self) -> Vec<i64> {
         let sql = "SELECT concat(owner_epoch) FROM kafka_offsets ORDER BY partition_id";
         self.schema.texts(sql).await.iter().map(|text| text.parse().expect("an epoch")).collect()
@@ -41,51 +42,64 @@ impl<P: TestDatabaseServer> TestPipeline<P> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn c133_a_partition_that_stays_is_neither_claimed_again_nor_held_up() {
+async fn retained_partition_is_neither_claimed_again_nor_stalled() {
     for protocol in PROTOCOLS {
-        let mut pipeline = with_protocol::<Schema>("c133", 2, protocol).await;
+        let mut pipeline = pipeline_with_protocol::<Schema>("c133", 2, protocol).await;
         let load = Load::start(&pipeline, 20, Duration::from_millis(5));
         let first = pipeline.run();
         pipeline.flows(&[0, 1], 200).await;
-        let (epochs, flow) = (pipeline.epochs().await, Flow::watch(&pipeline.schema));
+        let epochs_before = pipeline.epochs().await;
+        let monitor = StallMonitor::start(&pipeline.schema);
+
         let second = pipeline.run();
         pipeline.shared_by(&[&first, &second]).await;
         pipeline.flows(&[0, 1], 200).await;
-        let (after, longest) = (pipeline.epochs().await, flow.longest().await);
+
+        let epochs_after = pipeline.epochs().await;
+        let longest = monitor.longest_stalls().await;
         let kept = pipeline.partitions_of(&first).await[0] as usize;
         let moved = 1 - kept;
-        println!("{protocol}: stood still: kept {:?}, moved {:?}", longest[kept], longest[moved]);
-        assert_eq!(after[kept], epochs[kept], "{protocol}: the partition that stayed was claimed again");
-        assert!(after[moved] > epochs[moved]);
-        assert!(longest[kept] < STALL_MAX, "{protocol}: {longest:?}");
+        println!("{protocol}: longest stall: kept {:?}, moved {:?}", longest[kept], longest[moved]);
+        assert_eq!(
+            epochs_after[kept], epochs_before[kept],
+            "{protocol}: the partition that stayed was claimed again"
+        );
+        assert!(epochs_after[moved] > epochs_before[moved]);
+        assert!(longest[kept] < MAX_STALL, "{protocol}: {longest:?}");
+
         load.stop(&mut pipeline).await;
         pipeline.all_once().await;
     }
 }
 
-async fn c147_a_revoke_waits_for_a_commit_or_leaves_it_to_the_next_claim<P: TestDatabaseServer>() {
+/// The revocation waits for a COMMIT that is delayed briefly. After a longer delay, the claim of the next
+/// owner determines the outcome instead.
+async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: TestDatabaseServer>() {
     for delay in [Duration::from_millis(500), Duration::from_secs(2)] {
-        let mut pipeline = with_protocol::<P>("c147", 3, PROTOCOLS[0]).await;
-        // A transaction of its own for each partition.
+        let mut pipeline = pipeline_with_protocol::<P>("c147", 3, PROTOCOLS[0]).await;
+        // With three writers, each partition has its own transaction.
         pipeline.sink_lines = "writers = 3".to_owned();
         let proxy = Proxy::start(pipeline.schema.url());
         let load = Load::start(&pipeline, 50, Duration::from_millis(20));
         let first = pipeline.run_through(proxy.url());
         pipeline.flows(&[0, 1, 2], 50).await;
-        let epochs = pipeline.epochs().await;
-        // From now on each COMMIT of rows takes so long, so that one is on its way whenever the revoke comes.
+        let epochs_before = pipeline.epochs().await;
+
+        // Each COMMIT of rows is delayed from now on, so that one is in flight when the revocation arrives.
         proxy.arm_times(u32::MAX, Point::CommitOf(pipeline.writing()), Action::Delay(delay));
         proxy.wait_for(|seen| seen.held >= 2).await;
         let second = pipeline.run();
         pipeline.shared_by(&[&first, &second]).await;
         proxy.disarm();
+
         let moved = pipeline.partitions_of(&second).await;
-        let after = pipeline.epochs().await;
+        let epochs_after = pipeline.epochs().await;
         for kept in pipeline.partitions_of(&first).await {
             let kept = kept as usize;
-            assert_eq!(after[kept], epochs[kept], "{delay:?}: {}", first.text());
+            assert_eq!(epochs_after[kept], epochs_before[kept], "{delay:?}: {}", first.text());
         }
         assert!(!moved.is_empty());
+
         pipeline.flows(&[0, 1, 2], 100).await;
         load.stop(&mut pipeline).await;
         pipeline.all_once().await;
@@ -93,42 +107,48 @@ async fn c147_a_revoke_waits_for_a_commit_or_leaves_it_to_the_next_claim<P: Test
     }
 }
 
-async fn c129_a_long_transaction_gives_way_to_the_next_owner<P: TestDatabaseServer>() {
-    let mut pipeline = with_protocol::<P>("c129", 2, PROTOCOLS[0]).await;
+/// A trigger makes the transaction of the first owner sleep for 28 seconds.
+async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>() {
+    let mut pipeline = pipeline_with_protocol::<P>("c129", 2, PROTOCOLS[0]).await;
     pipeline.sink_lines = "writers = 1".to_owned();
-    let hold_up = format!("IF EXISTS (SELECT 1 FROM slow) THEN {} END IF;", P::wait(28));
-    let trigger = P::after_insert("hold_up", &pipeline.topic, "NEW.seq = 100", &hold_up);
+    let sleep = format!("IF EXISTS (SELECT 1 FROM slow) THEN {} END IF;", P::wait(28));
+    let trigger = P::after_insert("hold_up", &pipeline.topic, "NEW.seq = 100", &sleep);
     pipeline.schema.execute(&format!("CREATE TABLE slow (yes boolean); {trigger}")).await;
     pipeline.produce(100).await;
     let first = pipeline.run();
     pipeline.all_once().await;
+
     pipeline.schema.execute("INSERT INTO slow VALUES (true)").await;
     pipeline.produce(1_000).await;
     eventually_within(PATIENCE, || pipeline.schema.waiting(&pipeline.topic), |waiting| *waiting > 0).await;
     pipeline.schema.execute("DELETE FROM slow").await;
-    let begin = Instant::now();
+
+    let started = Instant::now();
     let second = pipeline.run();
     pipeline.shared_by(&[&first, &second]).await;
-    let took = begin.elapsed();
-    println!("the next owner waited {took:?}");
-    // Far less than the transaction had still to go.
-    assert!(took < Duration::from_secs(15), "the claim took {took:?}: {}", second.text());
+    let elapsed = started.elapsed();
+    println!("the next owner waited {elapsed:?}");
+
+    // This is far less than the remaining time of the sleeping transaction.
+    assert!(elapsed < Duration::from_secs(15), "the claim took {elapsed:?}: {}", second.text());
     pipeline.all_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_killed_owners_open_transaction_does_not_hold_up_the_next_one() {
-    let mut pipeline = with_protocol::<Schema>("killed_open", 2, PROTOCOLS[0]).await;
+async fn open_transaction_of_killed_owner_does_not_block_takeover() {
+    let mut pipeline = pipeline_with_protocol::<Schema>("killed_open", 2, PROTOCOLS[0]).await;
     pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
-    // The server does not learn of the kill: the proxy stands between.
+    // The proxy keeps the connection open, so the server does not notice the kill.
     proxy.arm(Point::CommitOf("SET last_offset".into()), Action::StallBefore);
     let first = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
     first.kill9();
-    let (begin, second) = (Instant::now(), pipeline.run());
+
+    let started = Instant::now();
+    let second = pipeline.run();
     pipeline.owns(&second, |owned| owned == 2).await;
-    println!("taken over after {:?}", begin.elapsed());
+    println!("taken over after {:?}", started.elapsed());
     pipeline.all_once().await;
 }

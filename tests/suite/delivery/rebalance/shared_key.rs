@@ -1,53 +1,59 @@
-//! Two partitions write the same key in one batch, and one of them is lost before the offsets advance. Only
-//! the net effect of the remaining partition is written.
+//! Tests a batch in which two partitions write the same key, and one of them is lost before the offsets
+//! advance. Only the changes of the remaining partition may be written.
 
 use oncesink_test_support::eventually_within;
 
 use crate::delivery::rebalance::group::{pipeline, said};
 use crate::harness::{OpenTransaction, PATIENCE, TestDatabaseServer, on_both};
 
-on_both!(a_fold_across_a_fenced_partition_is_made_again_without_it,);
+on_both!(batch_is_merged_again_without_the_fenced_partition,);
 
-async fn a_fold_across_a_fenced_partition_is_made_again_without_it<P: TestDatabaseServer>() {
+async fn batch_is_merged_again_without_the_fenced_partition<P: TestDatabaseServer>() {
     let mut pipeline = pipeline::<P>("sharedkey", 2).await;
     pipeline.sink_lines = "writers = 1\nbatch = { linger = \"200 ms\" }\n\
                       table = { mode = \"upsert\", key = [\"seq\"], key_from = \"value\", delete = \"none\" }"
         .to_owned();
     let topic = pipeline.topic.clone();
     pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" ADD PRIMARY KEY (seq)")).await;
+
     let process = pipeline.run();
     pipeline.produce(1).await;
     pipeline.rows_reach(1).await;
-    let waits = |all: &Vec<OpenTransaction>| {
+    let offset_update_is_waiting = |all: &Vec<OpenTransaction>| {
         all.iter().any(|open| open.state == "waiting" && open.statement.contains("SET last_offset = "))
     };
-    // A lock timeout of a second may be over too soon on a busy machine, or the raised epoch be seen before the advance: then once more.
+
+    // On a busy machine, the one-second lock timeout can expire too early, or the sink can notice the new
+    // epoch before its offset update. The scenario is then repeated.
     for seq in 1..=10 {
         let stored = async || (pipeline.stored(0).await, pipeline.stored(1).await);
         eventually_within(PATIENCE, stored, |stored| *stored == (seq, seq)).await;
+
         // The other owner writes the next record of partition 1 and has not yet committed.
         let mut other = pipeline.schema.foreign().await;
-        let takes_over = format!(
+        let takeover_sql = format!(
             "BEGIN;
              UPDATE kafka_offsets SET last_offset = last_offset + 1, owner_epoch = owner_epoch + 1, owner_token = {} WHERE partition_id = 1;
              INSERT INTO {topic} (partition_id, seq, note) VALUES (1, {seq}, 'the other owner')",
             P::SOME_TOKEN
         );
-        P::run(&mut other, &takes_over).await;
+        P::run(&mut other, &takeover_sql).await;
+
         pipeline.produce(1).await;
-        eventually_within(PATIENCE, || pipeline.group_transactions(), waits).await;
+        eventually_within(PATIENCE, || pipeline.group_transactions(), offset_update_is_waiting).await;
         P::run(&mut other, "COMMIT").await;
         let stored = async || (pipeline.stored(0).await, pipeline.stored(1).await);
         eventually_within(PATIENCE, stored, |stored| *stored == (seq + 1, seq + 1)).await;
-        let last = format!("SELECT partition_id FROM \"{topic}\" WHERE seq = {seq}");
+
+        let last_writer = format!("SELECT partition_id FROM \"{topic}\" WHERE seq = {seq}");
         assert_eq!(
-            pipeline.schema.number(&last).await,
+            pipeline.schema.number(&last_writer).await,
             0,
-            "key {seq} was written by a partition that is another's"
+            "key {seq} was written by a partition that another process owns"
         );
         if said(&process, "another process claimed it") > 0 {
             return;
         }
     }
-    panic!("no advance met the other owner's commit: {}", process.text());
+    panic!("no offset update was fenced by the other owner's commit: {}", process.text());
 }
