@@ -48,14 +48,15 @@ impl Account {
     }
 }
 
-/// Creates a schema in a new Postgres database, in which ordinary roles cannot create temporary tables. A test
-/// can change the privileges of that database without affecting other tests.
-pub(crate) async fn schema_in_new_database(stem: &str) -> Schema {
+/// Creates a schema in a new Postgres database, in which ordinary roles cannot create temporary tables. A
+/// test can change the privileges of that database without affecting other tests.
+pub(crate) async fn schema_in_new_database(name: &str) -> Schema {
     let server = Servers::shared().await.postgres();
-    let name = unique(stem);
-    let administration = server.schema(stem).await;
-    administration.execute(&format!("CREATE DATABASE {name}")).await;
-    administration.execute(&format!("REVOKE TEMPORARY ON DATABASE {name} FROM PUBLIC")).await;
+    let database = unique(name);
+    let administration = server.schema(name).await;
+    administration.execute(&format!("CREATE DATABASE {database}")).await;
+    administration.execute(&format!("REVOKE TEMPORARY ON DATABASE {database} FROM PUBLIC")).await;
+
     let (address, _) = server.url().rsplit_once('/').unwrap();
-    Postgres::connect(&format!("{address}/{name}")).schema(stem).await
+    Postgres::connect(&format!("{address}/{database}")).schema(name).await
 }

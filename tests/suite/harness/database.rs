@@ -18,8 +18,8 @@ pub(crate) trait TestDatabase: Sized + Send + Sync + 'static {
     /// The target's `kind` in the configuration.
     const KIND: &'static str;
 
-    /// Creates an empty database whose name is derived from `stem`.
-    async fn make(stem: &str) -> Self;
+    /// Creates an empty database whose name is derived from `name`.
+    async fn make(name: &str) -> Self;
 
     /// Returns the URL of an account that has all privileges on the database.
     fn url(&self) -> &str;
@@ -76,9 +76,10 @@ pub(crate) trait TestDatabaseServer: TestDatabase {
     /// rows.
     fn in_mid_statement(topic: &str) -> (Point, Action);
 
-    /// `CALLS` identifies the statements of a batch, starting with a connection's first query. `SETTLES`
-    /// identifies those that determine the outcome of an unconfirmed commit.
+    /// Texts that identify the statements of a batch, starting with a connection's first query.
     const CALLS: &'static [&'static str];
+
+    /// Texts that identify the statements that determine the outcome of an unconfirmed commit.
     const SETTLES: &'static [&'static str];
 
     /// Counts the group's sessions that are sleeping in [`TestDatabaseServer::wait`].
@@ -97,7 +98,7 @@ pub(crate) trait TestDatabaseServer: TestDatabase {
     async fn foreign(&self) -> Self::Foreign;
 
     /// Runs one or more statements, separated by semicolons, on such a session.
-    async fn run(foreign: &mut Self::Foreign, sql: &str);
+    async fn run(session: &mut Self::Foreign, sql: &str);
 
     /// Returns the open transactions of the group's sessions, including those that come through a proxy.
     async fn transactions(&self, group: &str) -> Vec<OpenTransaction>;
@@ -111,8 +112,8 @@ pub(crate) trait TestDatabaseServer: TestDatabase {
 impl TestDatabase for Schema {
     const KIND: &'static str = "postgres";
 
-    async fn make(stem: &str) -> Self {
-        Servers::shared().await.postgres().schema(stem).await
+    async fn make(name: &str) -> Self {
+        Servers::shared().await.postgres().schema(name).await
     }
 
     fn url(&self) -> &str {
@@ -179,7 +180,8 @@ impl TestDatabaseServer for Schema {
     }
 
     async fn account(&self, password: &str) -> String {
-        let (schema, role) = (self.name(), format!("s_{}", self.name()));
+        let schema = self.name();
+        let role = format!("s_{}", self.name());
         self.execute(&format!(
             "CREATE ROLE {role} LOGIN PASSWORD '{password}' IN ROLE oncesink_with_password;
              GRANT USAGE ON SCHEMA {schema} TO {role};
@@ -204,8 +206,8 @@ impl TestDatabaseServer for Schema {
         self.connection().await
     }
 
-    async fn run(foreign: &mut PgConnection, sql: &str) {
-        foreign.execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+    async fn run(session: &mut PgConnection, sql: &str) {
+        session.execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     async fn transactions(&self, group: &str) -> Vec<OpenTransaction> {

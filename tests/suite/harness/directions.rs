@@ -5,6 +5,8 @@ use oncesink_test_support::process::{Launch, Line, Process};
 
 use super::{PATIENCE, TestPipeline};
 
+/// A pipeline whose configuration also has a Kafka sink and a relay.
+#[deprecated = "RENAME AllClientsPipeline"]
 pub(crate) struct Directions {
     pub(crate) pipeline: TestPipeline,
 }
@@ -12,36 +14,42 @@ pub(crate) struct Directions {
 impl Directions {
     /// Adds the Kafka sink and the relay to a pipeline, which must have one partition.
     pub(crate) async fn new(pipeline: TestPipeline) -> Self {
-        let all = Self { pipeline };
-        for topic in all.outputs() {
-            all.pipeline.kafka.create_topic(&topic, 1, &[]).await;
+        let fixture = Self { pipeline };
+        for topic in fixture.output_topics() {
+            fixture.pipeline.kafka.create_topic(&topic, 1, &[]).await;
         }
+
         // The first login at a broker that has just started may take longer than a command waits.
-        let migrate = async || all.command("migrate").run(PATIENCE).await;
-        let is_early = |line: &Line| line.text.contains("Kafka does not answer");
+        let migrate = async || fixture.command("migrate").run(PATIENCE).await;
+        let is_unreachable = |line: &Line| line.text.contains("Kafka does not answer");
         let (code, lines) =
-            eventually_within(PATIENCE, migrate, |(_, lines)| !lines.iter().any(is_early)).await;
+            eventually_within(PATIENCE, migrate, |(_, lines)| !lines.iter().any(is_unreachable)).await;
         assert_eq!(code, 0, "migrate: {lines:#?}");
-        all
+        fixture
     }
 
-    fn outputs(&self) -> [String; 2] {
+    /// Returns the topics to which the Kafka sink and the relay write.
+    fn output_topics(&self) -> [String; 2] {
         ["copy", "events"].map(|name| format!("{}.{name}", self.pipeline.topic))
     }
 
-    pub(crate) fn command(&self, verb: &str) -> Launch {
-        let (TestPipeline { topic, url, .. }, [copy, events]) = (&self.pipeline, self.outputs());
-        let file = format!(
+    /// Prepares a subcommand with the extended configuration.
+    pub(crate) fn command(&self, subcommand: &str) -> Launch {
+        let TestPipeline { topic, url, .. } = &self.pipeline;
+        let [copy, events] = self.output_topics();
+        let config = format!(
             "{}[sinks.copy]\ntopics = ['{topic}']\ngroup = '{copy}'\ntarget = {{ kind = 'kafka', topic = '{copy}' }}\n\
              [relays.{topic}]\ntopic = '{events}'\nsource = {{ kind = 'postgres', url = '{url}' }}\n",
             self.pipeline.config()
         );
-        self.pipeline.command(&[verb]).file("oncesink.toml", &file)
+        self.pipeline.command(&[subcommand]).file("oncesink.toml", &config)
     }
 
-    pub(crate) async fn succeeds(&self, verb: &str) {
-        let (code, lines) = self.command(verb).run(PATIENCE).await;
-        assert_eq!(code, 0, "{verb}: {lines:#?}");
+    /// Runs a subcommand, and asserts that it succeeds.
+    #[deprecated = "RENAME run_successfully"]
+    pub(crate) async fn succeeds(&self, subcommand: &str) {
+        let (code, lines) = self.command(subcommand).run(PATIENCE).await;
+        assert_eq!(code, 0, "{subcommand}: {lines:#?}");
     }
 
     /// Produces one record and inserts one outbox event.
@@ -55,26 +63,31 @@ impl Directions {
     }
 
     /// Sends a record and an event, and waits until everything sent so far has reached each target once.
+    #[deprecated = "RENAME send_and_verify"]
     pub(crate) async fn flow(&mut self, process: &Process) {
         self.send().await;
+
         let expected = Vec::from_iter(0..self.pipeline.expected());
-        for topic in self.outputs() {
-            let look = async || (self.numbers(&topic).await, process.text());
+        for topic in self.output_topics() {
+            let read_state = async || (self.sequence_numbers(&topic).await, process.text());
             let (numbers, log) =
-                eventually_within(PATIENCE, look, |(numbers, _)| numbers.last() == expected.last()).await;
+                eventually_within(PATIENCE, read_state, |(numbers, _)| numbers.last() == expected.last())
+                    .await;
             assert_eq!(numbers, expected, "{topic}: {log}");
         }
         self.pipeline.all_once().await;
     }
 
-    async fn numbers(&self, topic: &str) -> Vec<i64> {
-        let number = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok()?["seq"].as_i64();
+    /// Returns the sequence numbers of the committed records in a topic.
+    async fn sequence_numbers(&self, topic: &str) -> Vec<i64> {
+        let sequence_number =
+            |text: &str| serde_json::from_str::<serde_json::Value>(text).ok()?["seq"].as_i64();
         self.pipeline
             .kafka
             .read_committed(topic)
             .await
             .iter()
-            .filter_map(|read| number(read.value_text()))
+            .filter_map(|record| sequence_number(record.value_text()))
             .collect()
     }
 }

@@ -9,30 +9,35 @@ use oncesink_test_support::programs::psql;
 use crate::harness::PATIENCE;
 
 /// A working folder for several commands, and the password that they get as `DATABASE_PASSWORD`.
-pub(crate) struct Folder(tempfile::TempDir, String);
+pub(crate) struct Folder {
+    directory: tempfile::TempDir,
+    password: String,
+}
 
 impl Folder {
     pub(crate) fn new() -> Self {
-        Self(tempfile::tempdir().expect("a folder"), String::new())
+        Self { directory: tempfile::tempdir().expect("a folder"), password: String::new() }
     }
 
     /// Creates a folder whose commands get the URL's password, if it has one.
     pub(crate) fn with_password_of(url: &str) -> Self {
         let password = url.split_once('@').and_then(|(user, _)| user.splitn(3, ':').nth(2));
-        Self(Self::new().0, password.unwrap_or_default().to_owned())
+        Self { directory: Self::new().directory, password: password.unwrap_or_default().to_owned() }
     }
 
     pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> &Self {
-        fs::write(self.0.path().join(name), content).expect(name);
+        fs::write(self.directory.path().join(name), content).expect(name);
         self
     }
 
     pub(crate) fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.0.path().join(name)).expect(name)
+        fs::read_to_string(self.directory.path().join(name)).expect(name)
     }
 
+    /// Returns the number of entries in the folder.
+    #[deprecated = "RENAME file_count"]
     pub(crate) fn files(&self) -> usize {
-        fs::read_dir(&self.0).expect("the folder").count()
+        fs::read_dir(&self.directory).expect("the folder").count()
     }
 
     /// Runs a line in a shell, and returns its exit code and all of its output.
@@ -46,22 +51,27 @@ impl Folder {
         let mut shell = tokio::process::Command::new("bash");
         shell
             .args(["-c", line])
-            .current_dir(&self.0)
+            .current_dir(&self.directory)
             .env("PATH", path)
             .envs([EMPTY_CA_BUNDLE])
-            .env("DATABASE_PASSWORD", &self.1)
+            .env("DATABASE_PASSWORD", &self.password)
             .kill_on_drop(true);
-        let ended = tokio::time::timeout(PATIENCE, shell.output()).await.expect(line).expect("a shell");
+
+        let output = tokio::time::timeout(PATIENCE, shell.output()).await.expect(line).expect("a shell");
         (
-            ended.status.code().expect(line),
-            String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned(),
+            output.status.code().expect(line),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
         )
     }
 
-    /// Runs a line, and asserts its exit code and that its output contains `words`.
-    pub(crate) async fn says(&self, line: &str, code: i32, words: &str) -> String {
-        let (ended, said) = self.run(line).await;
-        assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");
-        said
+    /// Runs a line, and asserts its exit code and that its output contains `expected`.
+    #[deprecated = "RENAME assert_output"]
+    pub(crate) async fn says(&self, line: &str, code: i32, expected: &str) -> String {
+        let (exit_code, output) = self.run(line).await;
+        assert!(
+            exit_code == code && output.contains(expected),
+            "{line}: {exit_code}, not {code} with {expected:?}:\n{output}"
+        );
+        output
     }
 }

@@ -15,21 +15,25 @@ pub(crate) struct MockPipeline<P> {
 }
 
 impl<P: TestDatabase> MockPipeline<P> {
-    pub(crate) async fn new(stem: &str, records: i64) -> Self {
+    /// Creates the topic with this many records, the target table and the internal tables.
+    pub(crate) async fn new(name: &str, records: i64) -> Self {
         let cluster = MockCluster::start().expect("a cluster");
         cluster.create_topic("orders", 1).expect("a topic");
-        let schema = P::make(stem).await;
+
+        let schema = P::make(name).await;
         schema
             .execute(
                 "CREATE TABLE orders (partition_id integer, seq bigint, note text, amount numeric(12,2))",
             )
             .await;
+
         let pipeline = Self { cluster, schema, kafka_lines: "" };
         pipeline.produce(0..records);
         pipeline.cli("migrate").await.done();
         pipeline
     }
 
+    /// Produces one record for each of these sequence numbers.
     pub(crate) fn produce(&self, seqs: std::ops::Range<i64>) {
         for seq in seqs {
             self.cluster.produce("orders", 0, None, Some(row(0, seq).as_bytes())).expect("a record");
@@ -37,6 +41,7 @@ impl<P: TestDatabase> MockPipeline<P> {
         self.cluster.flush().expect("all records");
     }
 
+    /// Returns the text of the configuration file.
     pub(crate) fn config(&self) -> String {
         // The session timeout is short, so that a restart does not wait long for the previous member.
         format!(
@@ -49,6 +54,7 @@ impl<P: TestDatabase> MockPipeline<P> {
         )
     }
 
+    /// Prepares the command with these arguments and the log level `info`.
     pub(crate) fn launch(&self, args: &[&str]) -> Launch {
         self.shell(&format!("exec $oncesink {}", args.join(" "))).env("RUST_LOG", "info")
     }
@@ -67,6 +73,7 @@ impl<P: TestDatabase> MockPipeline<P> {
     }
 
     /// Waits for this many rows, and asserts that none is duplicated.
+    #[deprecated = "RENAME wait_for_rows"]
     pub(crate) async fn rows_reach(&self, count: i64) {
         eventually_within(PATIENCE, || self.schema.count("orders"), |rows| *rows >= count).await;
         assert_eq!(self.schema.number("SELECT count(DISTINCT seq) FROM orders").await, count);

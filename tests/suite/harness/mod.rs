@@ -30,4 +30,5 @@ pub(crate) use sqlite::Sqlite;
 use std::time::Duration;
 
 /// The deadline of each wait. It is about twenty times what a step takes on a busy machine.
+#[deprecated = "RENAME TIMEOUT"]
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);

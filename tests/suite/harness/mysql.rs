@@ -9,7 +9,7 @@ use oncesink_test_support::proxy::{Action, Point};
 use super::TestPipeline;
 use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 
-const SESSION: &str =
+const SESSION_SETTINGS: &str =
     "SET SESSION sql_mode = 'ANSI_QUOTES,PIPES_AS_CONCAT,STRICT_ALL_TABLES', time_zone = '+00:00'";
 
 /// A database and a pool of connections to it.
@@ -21,8 +21,8 @@ pub(crate) struct Mysql {
 impl TestDatabase for Mysql {
     const KIND: &'static str = "mysql";
 
-    async fn make(stem: &str) -> Self {
-        Self::on(Servers::shared().await.mysql().await, stem).await
+    async fn make(name: &str) -> Self {
+        Self::on(Servers::shared().await.mysql().await, name).await
     }
 
     fn url(&self) -> &str {
@@ -71,7 +71,7 @@ impl TestDatabaseServer for Mysql {
 
     async fn execute_unguarded(&self, sql: &str) {
         let mut root = self.database.root().await;
-        let sql = format!("{SESSION}; SET @unguarded = 1; BEGIN; {sql}; COMMIT");
+        let sql = format!("{SESSION_SETTINGS}; SET @unguarded = 1; BEGIN; {sql}; COMMIT");
         root.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
@@ -94,7 +94,7 @@ impl TestDatabaseServer for Mysql {
     }
 
     async fn waiting(&self, _: &str) -> i64 {
-        self.sessions("state = 'User sleep'").await
+        self.count_sessions("state = 'User sleep'").await
     }
 
     async fn account(&self, password: &str) -> String {
@@ -136,20 +136,20 @@ impl TestDatabaseServer for Mysql {
         self.database.root().await
     }
 
-    async fn run(foreign: &mut MySqlConnection, sql: &str) {
-        foreign.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+    async fn run(session: &mut MySqlConnection, sql: &str) {
+        session.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     /// The account identifies the group, because each test has its own. The test's own sessions leave no
     /// transaction open under that account.
     async fn transactions(&self, _: &str) -> Vec<OpenTransaction> {
-        let open = |one: Transaction| {
-            let state = match (one.waits, one.is_active) {
+        let open = |transaction: Transaction| {
+            let state = match (transaction.waits, transaction.is_active) {
                 (true, _) => "waiting",
                 (false, true) => "active",
                 (false, false) => "idle in transaction",
             };
-            OpenTransaction { state: state.to_owned(), statement: one.statement }
+            OpenTransaction { state: state.to_owned(), statement: transaction.statement }
         };
         self.database.transactions().await.into_iter().map(open).collect()
     }
@@ -157,17 +157,17 @@ impl TestDatabaseServer for Mysql {
 
 impl TestPipeline<Mysql> {
     /// Creates a pipeline on a dedicated database server.
-    pub(crate) async fn on_server(server: &Server, stem: &str, partitions: i32) -> Self {
-        Self::at(Servers::shared().await.kafka(), Mysql::on(server, stem).await, stem, partitions).await
+    pub(crate) async fn on_server(server: &Server, name: &str, partitions: i32) -> Self {
+        Self::at(Servers::shared().await.kafka(), Mysql::on(server, name).await, name, partitions).await
     }
 }
 
 impl Mysql {
     /// Creates a test database on a dedicated server.
-    pub(crate) async fn on(server: &Server, stem: &str) -> Self {
-        let database = server.database(stem).await;
+    pub(crate) async fn on(server: &Server, name: &str) -> Self {
+        let database = server.database(name).await;
         let options = MySqlPoolOptions::new().max_connections(4).after_connect(|connection, _| {
-            Box::pin(async move { connection.execute(SESSION).await.map(drop) })
+            Box::pin(async move { connection.execute(SESSION_SETTINGS).await.map(drop) })
         });
         let pool = options.connect_lazy(database.url()).expect("a valid URL");
         Self { database, pool }
@@ -175,7 +175,7 @@ impl Mysql {
 
     /// Counts the sessions of the sink's account that meet a condition on the process list. The test's own
     /// sessions are not in a transaction once their statements have finished.
-    async fn sessions(&self, condition: &str) -> i64 {
+    async fn count_sessions(&self, condition: &str) -> i64 {
         let account = self.database.account();
         let sql = format!(
             "SELECT count(*) FROM information_schema.processlist WHERE user = '{account}' AND {condition}"

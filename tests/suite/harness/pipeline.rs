@@ -1,7 +1,7 @@
-//! A topic, a table, and a sink between them.
+//! Provides [`TestPipeline`], which consists of a topic, a table, and a sink between them.
 //!
-//! The table has no key, and each record names its partition and its sequence number. Missing and duplicated
-//! rows are therefore visible.
+//! The table has no key, and each record contains its partition and its sequence number. Missing and
+//! duplicated rows are therefore visible.
 
 use std::path::PathBuf;
 
@@ -22,48 +22,55 @@ pub(crate) struct TestPipeline<P = Schema> {
     pub(crate) brokers: String,
     /// The database URL of the sink. A test can replace it with that of a proxy.
     pub(crate) url: String,
-    /// Further lines for `[kafka]` and for `[sinks.ledger]`.
+    /// Additional lines for `[kafka]`.
     pub(crate) kafka_lines: String,
+    /// Additional lines for `[sinks.ledger]`.
     pub(crate) sink_lines: String,
     /// Additional options for `target`, with a leading comma.
+    #[deprecated = "RENAME target_options"]
     pub(crate) target_keys: String,
     /// Additional elements for `topics`, with a leading comma.
     pub(crate) more_topics: String,
     /// A library to preload into the command, for example to simulate a full disk.
     pub(crate) library: Option<PathBuf>,
+    /// The number of records that were produced to each partition.
     produced: Vec<i64>,
 }
 
 impl TestPipeline {
     /// Creates a topic, and a schema with the target table and the internal tables. A trigger rejects
     /// unrecorded rewinds of the stored offsets.
-    pub(crate) async fn new(stem: &str, partitions: i32) -> Self {
-        Self::on(Servers::shared().await.postgres(), stem, partitions).await
+    pub(crate) async fn new(name: &str, partitions: i32) -> Self {
+        Self::on(Servers::shared().await.postgres(), name, partitions).await
     }
 
     /// Like [`Self::new`], on a dedicated database server.
-    pub(crate) async fn on(postgres: &Postgres, stem: &str, partitions: i32) -> Self {
-        Self::between(Servers::shared().await.kafka(), postgres, stem, partitions).await
+    #[deprecated = "RENAME on_postgres"]
+    pub(crate) async fn on(postgres: &Postgres, name: &str, partitions: i32) -> Self {
+        Self::between(Servers::shared().await.kafka(), postgres, name, partitions).await
     }
 
     /// Like [`Self::new`], on the given Kafka cluster and database server.
+    #[deprecated = "RENAME with_servers"]
     pub(crate) async fn between(
         kafka: &'static Kafka,
         postgres: &Postgres,
-        stem: &str,
+        name: &str,
         partitions: i32,
     ) -> Self {
-        Self::at(kafka, postgres.schema(stem).await, stem, partitions).await
+        Self::at(kafka, postgres.schema(name).await, name, partitions).await
     }
 }
 
 impl<P: super::TestDatabaseServer> TestPipeline<P> {
     /// Returns a text that occurs only in the statements that write the pipeline's rows.
+    #[deprecated = "RENAME write_statement_text"]
     pub(crate) fn writing(&self) -> String {
         P::writing(&self.topic)
     }
 
     /// Returns the sum of the stored offsets of all partitions.
+    #[deprecated = "RENAME stored_offset_sum"]
     pub(crate) async fn stored_in_all(&self) -> i64 {
         let mut sum = 0;
         for partition in 0..self.produced_each().len() {
@@ -75,13 +82,15 @@ impl<P: super::TestDatabaseServer> TestPipeline<P> {
 
 impl<P: TestDatabase> TestPipeline<P> {
     /// Creates a pipeline in a new test database of type `P`.
-    pub(crate) async fn of(stem: &str, partitions: i32) -> Self {
-        Self::at(Servers::shared().await.kafka(), P::make(stem).await, stem, partitions).await
+    #[deprecated = "RENAME create"]
+    pub(crate) async fn of(name: &str, partitions: i32) -> Self {
+        Self::at(Servers::shared().await.kafka(), P::make(name).await, name, partitions).await
     }
 
     /// Creates a pipeline in the given test database, which must be empty.
-    pub(crate) async fn at(kafka: &'static Kafka, schema: P, stem: &str, partitions: i32) -> Self {
-        let pipeline = Self::unmigrated_at(kafka, schema, stem, partitions).await;
+    #[deprecated = "RENAME with_database"]
+    pub(crate) async fn at(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
+        let pipeline = Self::unmigrated_at(kafka, schema, name, partitions).await;
 
         // This runs the same migration as the command, but saves starting a process.
         super::writer::migrate(&pipeline.url).await;
@@ -90,17 +99,18 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Creates the topic and the target table, but not the internal tables.
-    pub(crate) async fn unmigrated(stem: &str, partitions: i32) -> Self {
-        Self::unmigrated_at(Servers::shared().await.kafka(), P::make(stem).await, stem, partitions).await
+    pub(crate) async fn unmigrated(name: &str, partitions: i32) -> Self {
+        Self::unmigrated_at(Servers::shared().await.kafka(), P::make(name).await, name, partitions).await
     }
 
-    async fn unmigrated_at(kafka: &'static Kafka, schema: P, stem: &str, partitions: i32) -> Self {
-        let topic = kafka.topic(stem, partitions).await;
+    async fn unmigrated_at(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
+        let topic = kafka.topic(name, partitions).await;
         schema
             .execute(&format!(
                 "CREATE TABLE \"{topic}\" (partition_id integer, seq bigint, note text, amount numeric(12,2))"
             ))
             .await;
+
         let url = schema.url().to_owned();
         Self {
             kafka,
@@ -194,7 +204,8 @@ impl<P: TestDatabase> TestPipeline<P> {
 
     /// Sends the records with an idempotent producer.
     pub(crate) async fn send_idempotently(&self, records: Vec<Record>) {
-        let (kafka, topic) = (self.kafka, self.topic.clone());
+        let kafka = self.kafka;
+        let topic = self.topic.clone();
         let sending = tokio::task::spawn_blocking(move || kafka.producer(PATIENCE).send(&topic, &records));
         for outcome in sending.await.expect("sending") {
             outcome.expect("an acknowledgement");
@@ -210,6 +221,7 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Returns the number of records that were produced to each partition.
+    #[deprecated = "RENAME produced_per_partition"]
     pub(crate) fn produced_each(&self) -> Vec<i64> {
         self.produced.clone()
     }
@@ -220,28 +232,34 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Returns the number of rows that the table must end up with.
+    #[deprecated = "RENAME expected_rows"]
     pub(crate) fn expected(&self) -> i64 {
         self.produced.iter().sum()
     }
 
-    /// Waits until the table has as many rows as records were produced, and calls [`Self::each_once`].
+    /// Waits until the table has as many rows as records were produced, and then calls
+    /// [`Self::assert_exactly_once`].
+    #[deprecated = "RENAME wait_for_all_rows"]
     pub(crate) async fn all_once(&self) {
         self.rows_reach(self.expected()).await;
         self.each_once().await;
     }
 
     /// Waits until `table` has at least this many rows.
+    #[deprecated = "RENAME wait_for_rows_in"]
     pub(crate) async fn rows_reach_in(&self, table: &str, rows: i64) {
         eventually_within(PATIENCE, || self.schema.count(table), |count| *count >= rows).await;
     }
 
     /// Waits until the target table has at least this many rows.
+    #[deprecated = "RENAME wait_for_rows"]
     pub(crate) async fn rows_reach(&self, rows: i64) {
         eventually_within(PATIENCE, || self.schema.count(&self.topic), |count| *count >= rows).await;
     }
 
     /// Asserts that each partition's sequence has no gaps or duplicates, and that the trigger on the offsets
     /// did not have to reject a rewind.
+    #[deprecated = "RENAME assert_exactly_once"]
     pub(crate) async fn each_once(&self) {
         let sql = format!(
             "SELECT concat('p', partition_id, ': ', n, ' rows, ', d, ' distinct, ', lo, '..', hi) FROM (
@@ -250,16 +268,18 @@ impl<P: TestDatabase> TestPipeline<P> {
             self.topic
         );
         let wrong = self.schema.texts(&sql).await;
+
         assert!(
             wrong.is_empty(),
-            "missing or doubled rows: {wrong:?}; stored offsets: {:?}",
+            "missing or duplicated rows: {wrong:?}; stored offsets: {:?}",
             self.stored_all().await
         );
-        assert_eq!(self.schema.silent_rewinds().await, 0, "a stored offset would have gone back in silence");
+        assert_eq!(self.schema.silent_rewinds().await, 0, "a stored offset was rewound without an event");
         assert_eq!(self.schema.count(&self.topic).await, self.expected());
     }
 
     /// Returns the stored offset of a partition.
+    #[deprecated = "RENAME stored_offset"]
     pub(crate) async fn stored(&self, partition: i32) -> i64 {
         let sql = format!(
             "SELECT last_offset FROM kafka_offsets WHERE topic = '{}' AND partition_id = {partition}",

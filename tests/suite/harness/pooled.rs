@@ -12,7 +12,7 @@ use tokio::sync::OnceCell;
 use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 
 /// The pool size. It must suffice for the sinks of all concurrent tests, including suspended sinks.
-const SESSIONS: u32 = 60;
+const POOL_SIZE: u32 = 60;
 
 /// The shared pooler, which ends with the test process.
 static POOLER: OnceCell<Pooler> = OnceCell::const_new();
@@ -26,12 +26,12 @@ pub(crate) struct Pooled {
 impl TestDatabase for Pooled {
     const KIND: &'static str = Schema::KIND;
 
-    async fn make(stem: &str) -> Self {
+    async fn make(name: &str) -> Self {
         let postgres = Servers::shared().await.postgres();
         // The pooler is not declared, and does not reveal itself by rejecting a startup parameter.
         let settings = "ignore_startup_parameters = extra_float_digits, options";
-        let pooler = POOLER.get_or_init(|| Pooler::start_with(postgres, SESSIONS, settings, &[])).await;
-        let schema = postgres.schema(stem).await;
+        let pooler = POOLER.get_or_init(|| Pooler::start_with(postgres, POOL_SIZE, settings, &[])).await;
+        let schema = postgres.schema(name).await;
         let url = pooler.url(schema.url());
         Self { schema, url }
     }
@@ -110,8 +110,8 @@ impl TestDatabaseServer for Pooled {
         self.schema.foreign().await
     }
 
-    async fn run(foreign: &mut PgConnection, sql: &str) {
-        Schema::run(foreign, sql).await;
+    async fn run(session: &mut PgConnection, sql: &str) {
+        Schema::run(session, sql).await;
     }
 
     async fn transactions(&self, group: &str) -> Vec<OpenTransaction> {

@@ -13,8 +13,8 @@ pub(crate) struct Sqlite {
 impl TestDatabase for Sqlite {
     const KIND: &'static str = "sqlite";
 
-    async fn make(stem: &str) -> Self {
-        let file = File::new(stem);
+    async fn make(name: &str) -> Self {
+        let file = File::new(name);
         let url = file.url();
         Self { file, url }
     }

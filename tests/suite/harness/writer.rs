@@ -81,7 +81,8 @@ impl Writer {
 
     /// Claims all partitions, connects and opens the sink.
     pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
-        let (url, group) = (settings.url.to_owned(), unique("writer"));
+        let url = settings.url.to_owned();
+        let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
             let store = Mysql::new(MysqlConfig::new(url), &group).unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
@@ -94,6 +95,7 @@ impl Writer {
             let store = Postgres::new(config, &group).unwrap();
             Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
         };
+
         let mut writer = Self { connector, next_offsets: BTreeMap::new(), first_failure: None };
         // A transaction without records opens the sink for all topics.
         let places = settings.topics.iter().map(|topic| TopicPartition::new(topic.as_str(), 0));
@@ -125,8 +127,11 @@ impl Writer {
     async fn commit(&mut self, slices: impl Iterator<Item = SliceBuilder>) -> Result<Vec<Vec<Part>>, String> {
         // The last of the pending transactions runs next.
         let mut pending = vec![Vec::from_iter(slices.map(|slice| Part::whole(Arc::new(slice.build()))))];
-        let (mut committed, mut is_suspected, mut reread) = (Vec::new(), false, false);
+        let mut committed = Vec::new();
+        let mut is_suspected = false;
+        let mut reread = false;
         self.first_failure = None;
+
         while let Some(mut parts) = pending.pop() {
             let mut batch = Batch::new(parts.clone());
             if is_suspected {
@@ -158,7 +163,7 @@ impl Writer {
                         pending.push(vec![right]);
                         parts = vec![left];
                     } else {
-                        let bad = blame(&parts[0], failure)?;
+                        let bad = attribute_rejection(&parts[0], failure)?;
                         set_aside(&mut parts, vec![bad])?;
                     }
                 }
@@ -170,6 +175,7 @@ impl Writer {
     }
 }
 
+/// Marks the bad records in their parts, so that the next transaction saves them as dead letters.
 fn set_aside(parts: &mut [Part], mut records: Vec<BadRecord>) -> Result<(), String> {
     records.sort_by_key(|bad| bad.offset);
     let mut has_progress = false;
@@ -181,7 +187,7 @@ fn set_aside(parts: &mut [Part], mut records: Vec<BadRecord>) -> Result<(), Stri
 }
 
 /// Attributes a rejection to the only record of a part.
-fn blame(part: &Part, failure: Failure) -> Result<BadRecord, String> {
+fn attribute_rejection(part: &Part, failure: Failure) -> Result<BadRecord, String> {
     let record = part.records().next().ok_or_else(|| format!("an empty batch was rejected: {failure}"))?;
     let (reason, table, column) =
         failure.data.map_or((Reason::ServerData, None, None), |data| (data.reason, data.table, data.column));
@@ -221,6 +227,7 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Claimed<S, K> {
             cluster_id: "cluster".into(),
             owner: "tests".into(),
         };
+
         let mut wanted = Vec::new();
         for name in settings.topics.iter().map(String::as_str) {
             let topic = TopicIdentity { name: name.into(), id: "id".into(), target: name.into() };
@@ -230,6 +237,7 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Claimed<S, K> {
             let starts = Starts { topic, policy: StartPolicy::Earliest, beginning: first.clone(), first };
             store.register(&identity, &starts).await.unwrap();
         }
+
         let claims = store.claim(&identity, &wanted).await.unwrap();
         let fences = wanted.into_iter().zip(claims).map(|(wanted, claim)| match claim {
             Claim::Claimed(claimed) => (wanted.place, claimed.fence),
