@@ -1,4 +1,5 @@
-//! Migrating from another consumer and back. `scripts/debezium --move` tests this with a real Kafka Connect.
+//! Tests the migration from another consumer to oncesink, and back. `scripts/debezium --move` tests this with
+//! a real Kafka Connect.
 
 mod import;
 mod mirror;
@@ -13,25 +14,27 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
-fn with_file(file: &str, args: &[&str]) -> Launch {
-    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(args.iter().copied())
+/// Prepares the command with this configuration file.
+fn command_with_config(config: &str, args: &[&str]) -> Launch {
+    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", config).args(args.iter().copied())
 }
 
-const RUN: &[&str] = &["run", "--until-end"];
+const RUN_UNTIL_END: &[&str] = &["run", "--until-end"];
 
-/// Expects this exit code, and all of these words.
-async fn ends(launch: Launch, code: i32, says: &[&str]) {
+/// Runs a command, and asserts its exit code and that its output contains all of the expected texts.
+async fn assert_exit(launch: Launch, code: i32, expected: &[&str]) {
     let process = launch.start();
-    let ended = process.wait_exit(PATIENCE).await;
+    let exit_code = process.wait_exit(PATIENCE).await;
     // The log is in JSON.
     let text = process.text().replace("\\\"", "\"");
     assert!(
-        ended == code && says.iter().all(|part| text.contains(part)),
-        "{code} and {says:?}, not {ended}: {text}"
+        exit_code == code && expected.iter().all(|part| text.contains(part)),
+        "expected exit code {code} and {expected:?}, found exit code {exit_code}: {text}"
     );
 }
 
-/// Another program writes these records of a partition, and commits behind them.
+/// Acts as another program: inserts the rows of these records, and commits the next offset for `group`.
+#[deprecated = "RENAME write_as_other_program"]
 pub(crate) async fn written_by<P: TestDatabase>(
     pipeline: &TestPipeline<P>,
     group: &str,
@@ -46,13 +49,16 @@ pub(crate) async fn written_by<P: TestDatabase>(
     pipeline.kafka.commit_offsets(group, &pipeline.topic, &[(partition, seqs.end)]).await;
 }
 
-/// A member with partitions that commits nothing, named as Connect names them.
+/// Joins a group with a client id like that of Kafka Connect, and waits for an assignment. The returned
+/// consumer commits nothing.
+#[deprecated = "RENAME join_as_connect"]
 pub(crate) async fn member(pipeline: &TestPipeline, group: &str, protocol: &str) -> BaseConsumer {
     let mut config = pipeline.kafka.client_config();
     config.set("group.id", group).set("group.protocol", protocol);
     config.set("enable.auto.commit", "false").set("client.id", "connector-consumer-old-0");
     let consumer: BaseConsumer = config.create().unwrap();
     consumer.subscribe(&[&pipeline.topic]).unwrap();
+
     let joined = async || {
         consumer.poll(Duration::ZERO);
         (consumer.assignment().unwrap().count() > 0).then_some(())

@@ -7,46 +7,52 @@ use oncesink_test_support::connector_values::{Recording, field_schema};
 use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
-use super::{RUN, ends};
+use super::{RUN_UNTIL_END, assert_exit};
 use crate::harness::{TestDatabase, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
-    values_are_those_of_debezium_s_sink,
+    imported_sink_stores_same_values_as_debezium_connector,
     #[slow_on(mysql)]
-    values_are_those_of_confluent_s_sink,
+    imported_sink_stores_same_values_as_confluent_connector,
     #[slow_on(mysql)]
-    a_time_in_a_key_finds_the_row_that_another_client_wrote
+    timestamp_key_matches_row_written_by_another_client
 );
 
+/// Asserts that an imported sink stores the same values as were recorded from the vendor's connector.
 async fn compare_with_recording<P: TestDatabase>(vendor: &'static str) {
-    let (kafka, database) = (Servers::shared().await.kafka(), P::make("values").await);
+    let kafka = Servers::shared().await.kafka();
+    let database = P::make("values").await;
     if database.texts("SELECT version()").await[0].contains("MariaDB") {
         return eprintln!(
             "skipped: the values were recorded on MySQL, and MariaDB converts some differently"
         );
     }
+
     let recording = Recording::produce(kafka, vendor, P::KIND).await;
     database.execute(&recording.create_table()).await;
-    let faults =
+
+    let differences =
         recording.check_imported(Path::new(env!("CARGO_BIN_EXE_oncesink")), kafka, database.url()).await;
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-async fn values_are_those_of_debezium_s_sink<P: TestDatabase>() {
+async fn imported_sink_stores_same_values_as_debezium_connector<P: TestDatabase>() {
     compare_with_recording::<P>("debezium").await;
 }
 
-async fn values_are_those_of_confluent_s_sink<P: TestDatabase>() {
+async fn imported_sink_stores_same_values_as_confluent_connector<P: TestDatabase>() {
     compare_with_recording::<P>("confluent").await;
 }
 
-/// Postgres and MySQL round the time, and MariaDB truncates it.
-async fn a_time_in_a_key_finds_the_row_that_another_client_wrote<P: TestDatabase>() {
+/// The key has a fraction of a second that the column cannot store. Postgres and MySQL round it, and MariaDB
+/// truncates it.
+async fn timestamp_key_matches_row_written_by_another_client<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::of("time_key", 1).await;
-    let of = if P::KIND == "mysql" { "datetime" } else { "timestamp(0)" };
-    pipeline.schema.execute(&format!("CREATE TABLE t (at {of} PRIMARY KEY, note text)")).await;
+    let column_type = if P::KIND == "mysql" { "datetime" } else { "timestamp(0)" };
+    pipeline.schema.execute(&format!("CREATE TABLE t (at {column_type} PRIMARY KEY, note text)")).await;
     pipeline.schema.execute("INSERT INTO t VALUES ('2026-11-30 12:00:00.9', 'old')").await;
+
     let key = json!({ "schema": field_schema("at", "Timestamp"), "payload": 1_796_040_000_900_i64 });
     pipeline
         .kafka
@@ -55,6 +61,7 @@ async fn a_time_in_a_key_finds_the_row_that_another_client_wrote<P: TestDatabase
     pipeline.sink_lines =
         "table = { table = 't', mode = 'upsert', delete = 'none', convert_like = 'debezium-jdbc' }"
             .to_owned();
-    ends(pipeline.command(RUN), 0, &[]).await;
+
+    assert_exit(pipeline.command(RUN_UNTIL_END), 0, &[]).await;
     assert_eq!(pipeline.schema.texts("SELECT note FROM t").await, ["new"]);
 }

@@ -1,19 +1,19 @@
-//! A partition without a leader does not hold up the other partitions.
+//! Tests that a partition without a leader does not block the other partitions.
 
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 
-use super::{end, stands_at};
+use super::{shut_down, wait_for_offset};
 use crate::harness::{PATIENCE, TestPipeline};
 
 /// How long a command waits for a leader.
-const LEADER_COMES: Duration = Duration::from_secs(30);
+const LEADER_WAIT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_others_are_claimed_and_flow_while_one_has_no_leader() {
+async fn other_partitions_continue_while_one_has_no_leader() {
     let options =
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");
     let cluster = KafkaCluster::start(options).await;
@@ -25,29 +25,34 @@ async fn the_others_are_claimed_and_flow_while_one_has_no_leader() {
     let more = [pipeline.records(1, 5), pipeline.records(2, 5)].concat();
 
     let dead = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
-    let others =
+    let other_leaders =
         [pipeline.kafka.leader(&pipeline.topic, 1).await, pipeline.kafka.leader(&pipeline.topic, 2).await];
-    assert!(!others.contains(&dead.id()), "each broker leads one partition");
+    assert!(!other_leaders.contains(&dead.id()), "the killed broker must lead only partition 0");
     dead.kill9();
+
     let process = pipeline.run();
     pipeline.kafka.produce(&pipeline.topic, more).await;
     for partition in [1, 2] {
-        stands_at(&pipeline, &pipeline.topic, partition, 15).await;
+        wait_for_offset(&pipeline, &pipeline.topic, partition, 15).await;
     }
-    // What a person orders there waits for the leader as well.
-    let place = format!("{}/0", pipeline.topic);
-    let order = || pipeline.command(&["reset", &place, "--to", "10", "--reason", "to where it is"]).start();
-    let (began, mut reset) = (Instant::now(), order());
-    let ended = async { (reset.wait_exit(PATIENCE).await, began.elapsed()) };
-    let ((), (code, waited)) = tokio::join!(dead.restart(), ended);
+
+    // A `reset` of the leaderless partition waits for its leader.
+    let topic_partition = format!("{}/0", pipeline.topic);
+    let start_reset =
+        || pipeline.command(&["reset", &topic_partition, "--to", "10", "--reason", "to where it is"]).start();
+    let started = Instant::now();
+    let mut reset = start_reset();
+    let exit = async { (reset.wait_exit(PATIENCE).await, started.elapsed()) };
+    let ((), (code, waited)) = tokio::join!(dead.restart(), exit);
     if code != 0 {
-        // On a busy machine a broker starts for longer than the command waits.
-        assert!(waited >= LEADER_COMES, "gave up after {waited:?}: {}", reset.text());
-        reset = order();
+        // On a busy machine, the broker may take longer to start than the command waits.
+        assert!(waited >= LEADER_WAIT, "the command failed after only {waited:?}: {}", reset.text());
+        reset = start_reset();
     }
     assert_eq!(reset.wait_exit(PATIENCE).await, 0, "{}", reset.text());
+
     let more = pipeline.records(0, 5);
     pipeline.kafka.produce(&pipeline.topic, more).await;
     pipeline.all_once().await;
-    end(process).await;
+    shut_down(process).await;
 }

@@ -1,4 +1,4 @@
-//! Where a partition starts, and how invalid positions are handled.
+//! Tests where a sink starts to read a partition, and what it does if the stored offset is invalid.
 
 mod completeness;
 mod damaged;
@@ -29,11 +29,11 @@ use oncesink_test_support::process::{Launch, Line, Process};
 
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, row};
 
-/// New partitions and topics are found within a second.
-const QUICK_METADATA: &str = "\"topic.metadata.refresh.interval.ms\" = \"1000\"\n";
+/// A Kafka property with which the sink finds new partitions and topics within a second.
+const FAST_METADATA_REFRESH: &str = "\"topic.metadata.refresh.interval.ms\" = \"1000\"\n";
 
-/// The command with another file than the pipeline's.
-fn command_with(config: &str, args: &[&str]) -> Launch {
+/// Prepares the command with the given configuration file instead of the pipeline's.
+fn command_with_config(config: &str, args: &[&str]) -> Launch {
     let mut all = vec!["--config", "oncesink.toml"];
     all.extend(args);
     Launch::new(env!("CARGO_BIN_EXE_oncesink"))
@@ -42,17 +42,15 @@ fn command_with(config: &str, args: &[&str]) -> Launch {
         .env("RUST_LOG", "info")
 }
 
-/// The pipeline's file with one more topic.
-fn with_topic<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, other: &str) -> String {
-    let (one, two) = (
-        format!("topics = [\"{}\"]", pipeline.topic),
-        format!("topics = [\"{}\", \"{other}\"]", pipeline.topic),
-    );
-    pipeline.config().replace(&one, &two)
+/// Returns the pipeline's configuration file with one more topic.
+fn config_with_topic<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, other: &str) -> String {
+    let one_topic = format!("topics = [\"{}\"]", pipeline.topic);
+    let two_topics = format!("topics = [\"{}\", \"{other}\"]", pipeline.topic);
+    pipeline.config().replace(&one_topic, &two_topics)
 }
 
-/// A ledger table of this name.
-async fn ledger<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &str) {
+/// Creates a table with the same columns as the pipeline's target table.
+async fn create_table<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &str) {
     pipeline
         .schema
         .execute(&format!(
@@ -61,20 +59,21 @@ async fn ledger<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &str) {
         .await;
 }
 
-/// Runs a subcommand and expects success.
+/// Runs a subcommand, asserts that it succeeds, and returns its output.
 async fn run_command<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, args: &[&str]) -> String {
     let (code, lines) = pipeline.command(args).run(PATIENCE).await;
     assert_eq!(code, 0, "{args:?}: {lines:#?}");
     lines.into_iter().map(|line| line.text + "\n").collect()
 }
 
-/// Records of a ledger with these numbers.
-fn numbered(partition: i32, seqs: std::ops::Range<i64>) -> Vec<Record> {
+/// Builds one record for each of these sequence numbers.
+fn numbered_records(partition: i32, seqs: std::ops::Range<i64>) -> Vec<Record> {
     seqs.map(|seq| Record::to(partition).value(row(partition, seq))).collect()
 }
 
-/// One column of an offset row, as text; none without the row.
-async fn column<P: TestDatabaseServer>(
+/// Returns a column of a partition's offset row as text, or `None` if the row is missing or the value is
+/// NULL.
+async fn offset_column<P: TestDatabaseServer>(
     pipeline: &TestPipeline<P>,
     topic: &str,
     partition: i32,
@@ -87,8 +86,8 @@ async fn column<P: TestDatabaseServer>(
     pipeline.schema.texts(&sql).await.pop()
 }
 
-/// Waits until a partition stands at this offset.
-async fn stands_at<P: TestDatabaseServer>(
+/// Waits until the stored offset of a partition equals `offset`.
+async fn wait_for_offset<P: TestDatabaseServer>(
     pipeline: &TestPipeline<P>,
     topic: &str,
     partition: i32,
@@ -97,55 +96,64 @@ async fn stands_at<P: TestDatabaseServer>(
     let wanted = Some(offset.to_string());
     eventually_within(
         PATIENCE,
-        || column(pipeline, topic, partition, "last_offset"),
+        || offset_column(pipeline, topic, partition, "last_offset"),
         |found| *found == wanted,
     )
     .await;
 }
 
-/// Waits until the row of a partition says that it stopped; gives the reason.
-async fn stops<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, topic: &str, partition: i32) -> String {
+/// Waits until a partition's offset row has the state `stopped` or `stuck`, and returns the reason.
+async fn wait_for_stop<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    topic: &str,
+    partition: i32,
+) -> String {
     let stopped = |state: &Option<String>| matches!(state.as_deref(), Some("stopped" | "stuck"));
-    eventually_within(PATIENCE, || column(pipeline, topic, partition, "state"), stopped).await;
-    column(pipeline, topic, partition, "state_reason").await.expect("a stopped partition has a reason")
+    eventually_within(PATIENCE, || offset_column(pipeline, topic, partition, "state"), stopped).await;
+    offset_column(pipeline, topic, partition, "state_reason").await.expect("a stopped partition has a reason")
 }
 
-/// The numbers in a ledger, in order, doubles included.
-async fn seqs<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, partition: i32) -> Vec<i64> {
+/// Returns the sequence numbers of a partition's rows in ascending order, including duplicates.
+async fn sequence_numbers<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    table: &str,
+    partition: i32,
+) -> Vec<i64> {
     let sql = format!("SELECT concat(seq) FROM \"{table}\" WHERE partition_id = {partition} ORDER BY seq");
     pipeline.schema.texts(&sql).await.iter().map(|seq| seq.parse().expect("a number")).collect()
 }
 
-/// Waits for a number of rows in a ledger.
-async fn rows_reach<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, rows: i64) {
+/// Waits until a table has at least this many rows.
+async fn wait_for_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, rows: i64) {
     let table = format!("\"{table}\"");
     eventually_within(PATIENCE, || pipeline.schema.count(&table), |count| *count >= rows).await;
 }
 
-/// Event rows: kind, old and new offset.
+/// Returns each event as `KIND TOPIC/PARTITION OLD->NEW`, with `T` in place of the pipeline's topic.
 async fn events<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Vec<String> {
     let sql = "SELECT concat(kind, ' ', topic, '/', partition_id, ' ', old_offset, '->', new_offset) FROM oncesink_events ORDER BY id";
     let all = pipeline.schema.texts(sql).await;
     all.into_iter().map(|event| event.replace(&pipeline.topic, "T")).collect()
 }
 
-/// Waits for an error or information line that contains all of these.
-async fn says(process: &Process, parts: &[&str]) -> Line {
+/// Waits for a log line that contains all of these texts.
+async fn wait_for_log(process: &Process, parts: &[&str]) -> Line {
     let parts: Vec<String> = parts.iter().map(|&part| part.to_owned()).collect();
     process.wait_for_line(move |line| parts.iter().all(|part| line.text.contains(part)), PATIENCE).await
 }
 
-/// Ends a process in good order.
-async fn end(process: Process) {
+/// Sends SIGTERM to a process, and asserts that it exits with code 0.
+async fn shut_down(process: Process) {
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
 }
 
-/// The sum of a metric's samples whose line contains all of these; none when there is no such sample.
+/// Returns the sum of the metric samples whose line contains all of these texts, or `None` if there are none.
 async fn metric(process: &Process, parts: &[&str]) -> Option<f64> {
-    let line = says(process, &["metrics and health at http://"]).await;
+    let line = wait_for_log(process, &["metrics and health at http://"]).await;
     let address = line.text.rsplit("http://").next().expect("an address");
     let address: String = address.chars().take_while(|c| c.is_ascii_digit() || ".:".contains(*c)).collect();
+
     let text = tokio::task::spawn_blocking(move || {
         let mut stream = TcpStream::connect(address).expect("connecting to the metrics");
         stream
@@ -157,6 +165,7 @@ async fn metric(process: &Process, parts: &[&str]) -> Option<f64> {
     })
     .await
     .expect("reading the metrics");
+
     let samples: Vec<f64> = text
         .lines()
         .filter(|line| !line.starts_with('#') && parts.iter().all(|part| line.contains(part)))

@@ -1,4 +1,4 @@
-//! Topics that were deleted and created again, and rows that belong to others.
+//! Tests that a sink refuses offsets that belong to a deleted topic, to another sink or to another cluster.
 
 use std::time::{Duration, Instant};
 
@@ -6,37 +6,38 @@ use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Ne
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{
-    column, command_with, end, ledger, numbered, rows_reach, run_command, says, seqs, stands_at, with_topic,
+    command_with_config, config_with_topic, create_table, numbered_records, offset_column, run_command,
+    sequence_numbers, shut_down, wait_for_log, wait_for_offset, wait_for_rows,
 };
 use crate::harness::{PATIENCE, TestPipeline};
 
-/// Deletes the pipeline's topic, makes it again and fills it beyond the stored offset.
-async fn create_again(pipeline: &TestPipeline, records: std::ops::Range<i64>) {
+/// Deletes the pipeline's topic, creates it again, and produces records with these sequence numbers.
+async fn recreate_topic(pipeline: &TestPipeline, records: std::ops::Range<i64>) {
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
-    pipeline.kafka.produce(&pipeline.topic, numbered(0, records)).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, records)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn created_again_while_running_it_stops_and_a_reset_takes_over() {
+async fn topic_recreated_while_running_stops_until_reset() {
     let mut pipeline = TestPipeline::new("recreated", 1).await;
     let other = pipeline.kafka.topic("healthy", 1).await;
-    ledger(&pipeline, &other).await;
+    create_table(&pipeline, &other).await;
     pipeline.produce(100).await;
-    let process = command_with(&with_topic(&pipeline, &other), &["run"]).start();
-    stands_at(&pipeline, &pipeline.topic, 0, 100).await;
+    let process = command_with_config(&config_with_topic(&pipeline, &other), &["run"]).start();
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 100).await;
 
-    create_again(&pipeline, 1000..1200).await;
-    let began = Instant::now();
-    // By the look at the topics' ids, or by the claim that follows when the group noticed first.
-    let place = format!("{}/0", pipeline.topic);
+    recreate_topic(&pipeline, 1000..1200).await;
+    let started = Instant::now();
+    // Either the periodic check of the topic ids detects this, or the claim after a rebalance does.
+    let topic_partition = format!("{}/0", pipeline.topic);
     let halted = eventually_within(
         PATIENCE,
         || async {
             process
                 .text()
                 .lines()
-                .find(|l| l.contains(&place) && l.contains("oncesink reset"))
+                .find(|line| line.contains(&topic_partition) && line.contains("oncesink reset"))
                 .map(str::to_owned)
         },
         Option::is_some,
@@ -44,60 +45,73 @@ async fn created_again_while_running_it_stops_and_a_reset_takes_over() {
     .await
     .expect("a line");
     assert!(halted.contains("created again") || halted.contains("topic id differs"), "{halted}");
-    assert!(began.elapsed() < Duration::from_secs(30), "noticed after {:?}", began.elapsed());
+    assert!(started.elapsed() < Duration::from_secs(30), "noticed after {:?}", started.elapsed());
 
-    // Nothing more is written, while the other topic flows.
-    let standing: i64 =
-        column(&pipeline, &pipeline.topic, 0, "last_offset").await.expect("a row").parse().expect("a number");
-    pipeline.kafka.produce(&pipeline.topic, numbered(0, 1200..1300)).await;
-    pipeline.kafka.produce(&other, numbered(0, 0..100)).await;
-    rows_reach(&pipeline, &other, 100).await;
-    assert_eq!(column(&pipeline, &pipeline.topic, 0, "last_offset").await, Some(standing.to_string()));
-    // What the window let through is what stands between the stored offsets, and nothing below them.
-    let written: Vec<i64> = (0..100).chain(1100..1000 + standing).collect();
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, written);
+    // Nothing more is written for this topic, while the other topic continues.
+    let stored_offset: i64 = offset_column(&pipeline, &pipeline.topic, 0, "last_offset")
+        .await
+        .expect("a row")
+        .parse()
+        .expect("a number");
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1200..1300)).await;
+    pipeline.kafka.produce(&other, numbered_records(0, 0..100)).await;
+    wait_for_rows(&pipeline, &other, 100).await;
+    assert_eq!(
+        offset_column(&pipeline, &pipeline.topic, 0, "last_offset").await,
+        Some(stored_offset.to_string())
+    );
+    // Until it noticed, the sink may have read the new topic from offset 100 up to the stored offset. It must
+    // have written exactly those records, and none with a lower offset.
+    let written: Vec<i64> = (0..100).chain(1100..1000 + stored_offset).collect();
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, written);
 
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE seq >= 1000", pipeline.topic);
     eventually_within(PATIENCE, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
-    stands_at(&pipeline, &pipeline.topic, 0, 300).await;
-    end(process).await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 300).await;
+    shut_down(process).await;
 }
 
-/// librdkafka keeps to the leader with the highest epoch that it ever heard of, and epochs begin anew with a
-/// topic.
+/// librdkafka keeps the leader with the highest epoch that it has seen, but the epochs of a recreated topic
+/// start again at 0.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn created_again_on_another_broker_it_is_fetched_from_there() {
+async fn topic_recreated_on_another_broker_is_read_after_reset() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
         TestPipeline::between(kafka, Servers::shared().await.postgres(), "led_elsewhere", 1).await;
-    // Any stalled client is replaced after twice this timeout. That must be well beyond the deadline of this test.
+    // Any stalled client is replaced after twice this timeout. That must be well beyond the deadline of this
+    // test.
     pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", PATIENCE.as_millis());
     let process = pipeline.run();
     pipeline.produce(10).await;
     pipeline.all_once().await;
-    let former = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
-    former.stop().await;
+
+    // A leader change raises the epoch of the old topic.
+    let former_leader = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
+    former_leader.stop().await;
     eventually_within(
         PATIENCE,
         || pipeline.kafka.leader(&pipeline.topic, 0),
-        |id| ![-1, former.id()].contains(id),
+        |id| ![-1, former_leader.id()].contains(id),
     )
     .await;
-    former.restart().await;
+    former_leader.restart().await;
     pipeline.produce(10).await;
     pipeline.all_once().await;
 
     pipeline.kafka.delete_topic(&pipeline.topic).await;
-    pipeline.kafka.create_topic_on(&pipeline.topic, &[former.id()]).await;
-    says(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
+    pipeline.kafka.create_topic_on(&pipeline.topic, &[former_leader.id()]).await;
+    wait_for_log(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
-    pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await;
-    rows_reach(&pipeline, &pipeline.topic, 120).await;
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..20).chain(1000..1100).collect::<Vec<i64>>());
-    end(process).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await;
+    wait_for_rows(&pipeline, &pipeline.topic, 120).await;
+    assert_eq!(
+        sequence_numbers(&pipeline, &pipeline.topic, 0).await,
+        (0..20).chain(1000..1100).collect::<Vec<i64>>()
+    );
+    shut_down(process).await;
 }
 
 /// A real cluster leaves librdkafka with an outdated leader only now and then, so a proxy stalls the fetch.
@@ -114,48 +128,56 @@ async fn a_client_that_stalls_on_a_recreated_topic_is_replaced_before_its_timeou
 
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
-    says(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
-    pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1005)).await;
+    wait_for_log(&process, &["the topic was deleted and created again", "oncesink reset"]).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1005)).await;
+
     let _held = network.hold("oncesink", ApiKey::Fetch);
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was recreated"]).await;
-    says(&process, &["has fetched nothing from it", "creating a new client"]).await;
-    rows_reach(&pipeline, &pipeline.topic, 15).await;
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..10).chain(1000..1005).collect::<Vec<i64>>());
+    wait_for_log(&process, &["has fetched nothing from it", "creating a new client"]).await;
+    wait_for_rows(&pipeline, &pipeline.topic, 15).await;
+    assert_eq!(
+        sequence_numbers(&pipeline, &pipeline.topic, 0).await,
+        (0..10).chain(1000..1005).collect::<Vec<i64>>()
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn created_again_while_stopped_it_is_refused_and_nothing_is_touched_until_a_reset() {
+async fn topic_recreated_between_runs_is_refused_until_reset() {
     let mut pipeline = TestPipeline::new("refused", 1).await;
     pipeline.produce(100).await;
     pipeline.run_until_end().await;
-    let epoch = column(&pipeline, &pipeline.topic, 0, "owner_epoch").await;
-    create_again(&pipeline, 1000..1200).await;
+    let epoch = offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await;
+    recreate_topic(&pipeline, 1000..1200).await;
 
     let process = pipeline.run();
     let reset = format!("oncesink reset ledger {} --to earliest --reason", pipeline.topic);
-    says(&process, &[&format!("{}/0 refused", pipeline.topic), "topic id differs", &reset]).await;
-    assert_eq!(column(&pipeline, &pipeline.topic, 0, "owner_epoch").await, epoch);
-    assert_eq!(column(&pipeline, &pipeline.topic, 0, "last_offset").await.as_deref(), Some("100"));
+    wait_for_log(&process, &[&format!("{}/0 refused", pipeline.topic), "topic id differs", &reset]).await;
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await, epoch);
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "last_offset").await.as_deref(), Some("100"));
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 100);
 
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
-    rows_reach(&pipeline, &pipeline.topic, 300).await;
-    stands_at(&pipeline, &pipeline.topic, 0, 200).await;
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).chain(1000..1200).collect::<Vec<i64>>());
-    end(process).await;
+    wait_for_rows(&pipeline, &pipeline.topic, 300).await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 200).await;
+    assert_eq!(
+        sequence_numbers(&pipeline, &pipeline.topic, 0).await,
+        (0..100).chain(1000..1200).collect::<Vec<i64>>()
+    );
+    shut_down(process).await;
 }
 
-/// The new log is no longer than what was read of the old one: by numbers alone everything is stored.
+/// The new log ends at or before the stored offset, so the offsets alone suggest that everything is written.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn created_again_it_is_not_at_its_end_for_a_run_until_the_end() {
+async fn until_end_does_not_treat_recreated_topic_as_complete() {
     for protocol in ["classic", "consumer"] {
         let mut pipeline = TestPipeline::new(&format!("recreated_{protocol}"), 1).await;
         pipeline.kafka_lines = format!("\"group.protocol\" = \"{protocol}\"\n");
         pipeline.produce(100).await;
         pipeline.run_until_end().await;
+
         for count in [60, 100] {
-            create_again(&pipeline, 1000..1000 + count).await;
+            recreate_topic(&pipeline, 1000..1000 + count).await;
             let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
             assert_eq!(code, 4, "{protocol}: {lines:#?}");
             assert!(
@@ -164,56 +186,59 @@ async fn created_again_it_is_not_at_its_end_for_a_run_until_the_end() {
             );
         }
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, 100);
+
         run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
         pipeline.run_until_end().await;
         assert_eq!(
-            seqs(&pipeline, &pipeline.topic, 0).await,
+            sequence_numbers(&pipeline, &pipeline.topic, 0).await,
             (0..100).chain(1000..1100).collect::<Vec<i64>>()
         );
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_second_sink_in_the_group_is_refused_and_fences_nobody() {
+async fn second_sink_in_group_is_refused_without_fencing_the_first() {
     let mut pipeline = TestPipeline::new("second", 2).await;
     pipeline.produce(10).await;
     let healthy = pipeline.run();
     pipeline.all_once().await;
     let epochs = [
-        column(&pipeline, &pipeline.topic, 0, "owner_epoch").await,
-        column(&pipeline, &pipeline.topic, 1, "owner_epoch").await,
+        offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await,
+        offset_column(&pipeline, &pipeline.topic, 1, "owner_epoch").await,
     ];
 
     let other = pipeline.config().replace("[sinks.ledger]", "[sinks.second]");
-    let second = command_with(&other, &["run"]).start();
-    let line = says(&second, &["refused", "sink differs", "oncesink reset second"]).await;
+    let second = command_with_config(&other, &["run"]).start();
+    let line = wait_for_log(&second, &["refused", "sink differs", "oncesink reset second"]).await;
     let moved = if line.text.contains(&format!("{}/0 refused", pipeline.topic)) { 0 } else { 1 };
-    assert_eq!(column(&pipeline, &pipeline.topic, moved, "owner_epoch").await, epochs[moved as usize]);
-    assert_eq!(column(&pipeline, &pipeline.topic, moved, "state").await.as_deref(), Some("running"));
-    // The partition that the first one kept flows on, and the other one comes back when the second sink has
-    // left.
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, moved, "owner_epoch").await, epochs[moved as usize]);
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, moved, "state").await.as_deref(), Some("running"));
+
+    // The first sink continues with the partition that it kept. It regains the other one when the second sink
+    // has left.
     let kept = 1 - moved;
     let more = pipeline.records(kept, 5);
     pipeline.kafka.produce(&pipeline.topic, more).await;
-    stands_at(&pipeline, &pipeline.topic, kept, 15).await;
-    assert_eq!(column(&pipeline, &pipeline.topic, kept, "owner_epoch").await, epochs[kept as usize]);
-    end(second).await;
+    wait_for_offset(&pipeline, &pipeline.topic, kept, 15).await;
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, kept, "owner_epoch").await, epochs[kept as usize]);
+    shut_down(second).await;
     pipeline.produce(5).await;
     pipeline.all_once().await;
-    end(healthy).await;
+    shut_down(healthy).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_cluster_is_refused() {
+async fn offsets_from_another_cluster_are_refused() {
     let mut pipeline = TestPipeline::new("cluster", 1).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
     pipeline.schema.execute("UPDATE kafka_offsets SET cluster_id = 'another'").await;
-    let epoch = column(&pipeline, &pipeline.topic, 0, "owner_epoch").await;
+    let epoch = offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await;
     pipeline.produce(5).await;
+
     let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
     assert_eq!(code, 4, "{lines:#?}");
     assert!(lines.iter().any(|line| line.text.contains("cluster differs")), "{lines:#?}");
-    assert_eq!(column(&pipeline, &pipeline.topic, 0, "owner_epoch").await, epoch);
+    assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await, epoch);
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 10);
 }

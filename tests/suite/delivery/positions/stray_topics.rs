@@ -1,14 +1,14 @@
-//! A topic that only a pattern matches and that cannot be written does not keep a sink from starting.
+//! Tests that a sink still starts if a topic that only a pattern matches cannot be written.
 
 use oncesink_test_support::scrape::Http;
 
-use super::{command_with, end, ledger, numbered, rows_reach, says};
+use super::{command_with_config, create_table, numbered_records, shut_down, wait_for_log, wait_for_rows};
 use crate::harness::{PATIENCE, TestPipeline};
 
 const NOT_READ: &str = "matches but is not read yet";
 
-/// The pipeline's configuration, with a pattern for its topic and every topic that starts with its name.
-fn with_pattern(pipeline: &TestPipeline) -> String {
+/// Returns the pipeline's configuration with a pattern for every topic that starts with its topic's name.
+fn config_with_pattern(pipeline: &TestPipeline) -> String {
     pipeline
         .config()
         .replace("topics = [\"", "topics = [\"^")
@@ -16,88 +16,98 @@ fn with_pattern(pipeline: &TestPipeline) -> String {
 }
 
 /// Creates a matching topic with ten records.
-async fn matching_topic(pipeline: &TestPipeline, suffix: &str) -> String {
+async fn create_matching_topic(pipeline: &TestPipeline, suffix: &str) -> String {
     let topic = format!("{}_{suffix}", pipeline.topic);
     pipeline.kafka.create_topic(&topic, 1, &[]).await;
-    pipeline.kafka.produce(&topic, numbered(0, 0..10)).await;
+    pipeline.kafka.produce(&topic, numbered_records(0, 0..10)).await;
     topic
 }
 
-async fn outcome(config: &str, args: &[&str]) -> (i32, String) {
-    let (code, lines) = command_with(config, args).run(PATIENCE).await;
+/// Runs the command with this configuration file, and returns its exit code and its output.
+async fn run_with_config(config: &str, args: &[&str]) -> (i32, String) {
+    let (code, lines) = command_with_config(config, args).run(PATIENCE).await;
     (code, lines.into_iter().map(|line| line.text + "\n").collect())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn they_are_reported_and_wait_while_the_others_are_read() {
+async fn unwritable_topics_are_reported_while_others_are_read() {
     let mut pipeline = TestPipeline::new("stray", 1).await;
-    let config = with_pattern(&pipeline);
+    let config = config_with_pattern(&pipeline);
     pipeline.produce(10).await;
-    assert_eq!(outcome(&config, &["run", "--until-end"]).await.0, 0);
-    let (no_table, has_rows) =
-        (matching_topic(&pipeline, "retry").await, matching_topic(&pipeline, "other").await);
-    ledger(&pipeline, &has_rows).await;
+    assert_eq!(run_with_config(&config, &["run", "--until-end"]).await.0, 0);
+
+    // One new topic has no table, and the table of the other already has a row.
+    let no_table = create_matching_topic(&pipeline, "retry").await;
+    let has_rows = create_matching_topic(&pipeline, "other").await;
+    create_table(&pipeline, &has_rows).await;
     pipeline.schema.execute(&format!("INSERT INTO {has_rows} (seq) VALUES (-1)")).await;
 
-    let (code, text) = outcome(&config, &["check"]).await;
+    let (code, text) = run_with_config(&config, &["check"]).await;
     let warns_of = |topic: &str| text.lines().any(|line| line.contains("WARN") && line.contains(topic));
     assert!(code == 0 && warns_of(&no_table) && warns_of(&has_rows), "{code}: {text}");
 
-    // A run to the end reads the others, but does not claim to have read everything.
+    // `run --until-end` reads the writable topic, but its exit code reports that the others were not read.
     pipeline.produce(10).await;
-    let (code, text) = outcome(&config, &["run", "--until-end"]).await;
+    let (code, text) = run_with_config(&config, &["run", "--until-end"]).await;
     assert!(code == 4 && text.contains(&format!("{has_rows}, {no_table}")), "{code}: {text}");
     pipeline.each_once().await;
 
-    let process = command_with(&config, &["run"]).start();
-    says(&process, &[&no_table, NOT_READ]).await;
+    let process = command_with_config(&config, &["run"]).start();
+    wait_for_log(&process, &[&no_table, NOT_READ]).await;
     pipeline.produce(10).await;
     pipeline.all_once().await;
-    ledger(&pipeline, &no_table).await;
-    rows_reach(&pipeline, &no_table, 10).await;
+
+    create_table(&pipeline, &no_table).await;
+    wait_for_rows(&pipeline, &no_table, 10).await;
     // A table that is created between two catalog queries is reported once more, as one with a similar name.
     let is_report = |line: &&str| line.contains(NOT_READ) && !line.contains("; there is ");
     assert_eq!(process.text().lines().filter(is_report).count(), 2, "{}", process.text());
-    end(process).await;
+    shut_down(process).await;
     assert_eq!((pipeline.schema.count(&no_table).await, pipeline.schema.count(&has_rows).await), (10, 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_was_being_read_counts_as_a_stall_and_continues_from_its_offset() {
+async fn topic_that_becomes_unwritable_stalls_and_resumes_from_its_offset() {
     let mut pipeline = TestPipeline::new("stray_stall", 1).await;
     pipeline.sink_lines =
         "table = { mode = 'upsert', key = ['seq'], key_from = 'value', delete = 'none' }".to_owned();
-    let (config, topic) = (with_pattern(&pipeline), matching_topic(&pipeline, "b").await);
-    ledger(&pipeline, &topic).await;
+    let config = config_with_pattern(&pipeline);
+    let topic = create_matching_topic(&pipeline, "b").await;
+    create_table(&pipeline, &topic).await;
     let add_index = format!("CREATE UNIQUE INDEX by_seq ON {topic} (seq)");
     pipeline.schema.execute(&format!("{add_index}; CREATE UNIQUE INDEX ON {} (seq)", pipeline.topic)).await;
-    assert_eq!(outcome(&config, &["run", "--until-end"]).await.0, 0);
-    pipeline.schema.execute(&format!("DROP INDEX by_seq; TRUNCATE {topic}")).await;
-    pipeline.kafka.produce(&topic, numbered(0, 10..15)).await;
+    assert_eq!(run_with_config(&config, &["run", "--until-end"]).await.0, 0);
 
-    let process = command_with(&config, &["run"]).start();
-    says(&process, &[&topic, NOT_READ, "unique index"]).await;
+    // Without its unique index, the table cannot take upserts.
+    pipeline.schema.execute(&format!("DROP INDEX by_seq; TRUNCATE {topic}")).await;
+    pipeline.kafka.produce(&topic, numbered_records(0, 10..15)).await;
+
+    let process = command_with_config(&config, &["run"]).start();
+    wait_for_log(&process, &[&topic, NOT_READ, "unique index"]).await;
     pipeline.produce(10).await;
     pipeline.all_once().await;
     let http = Http::of(&process).await;
     let stalls = || async { http.scrape().await.value("oncesink_standstills", &[("cause", "table")]) };
     oncesink_test_support::eventually_within(PATIENCE, stalls, |stalls| *stalls == Some(1.0)).await;
+
     pipeline.schema.execute(&add_index).await;
-    rows_reach(&pipeline, &topic, 5).await;
+    wait_for_rows(&pipeline, &topic, 5).await;
     assert_eq!((stalls().await, pipeline.schema.count(&topic).await), (Some(0.0), 5));
-    end(process).await;
+    shut_down(process).await;
 }
 
+/// An unwritable topic cannot be postponed if the configuration names it. Nor can it be postponed on a first
+/// start with `start = 'latest'`, because its start position would be lost.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_named_topic_and_a_first_start_position_are_never_left_out() {
+async fn unwritable_topic_fails_startup_if_named_or_starting_at_latest() {
     let mut pipeline = TestPipeline::new("stray_first", 1).await;
-    let topic = matching_topic(&pipeline, "retry").await;
-    let named = with_pattern(&pipeline).replace("topics = [", &format!("topics = ['{topic}', "));
-    let (code, text) = outcome(&named, &["run", "--until-end"]).await;
+    let topic = create_matching_topic(&pipeline, "retry").await;
+    let named = config_with_pattern(&pipeline).replace("topics = [", &format!("topics = ['{topic}', "));
+    let (code, text) = run_with_config(&named, &["run", "--until-end"]).await;
     assert!(code == 3 && text.contains(&topic), "{code}: {text}");
 
     pipeline.sink_lines = "start = 'latest'".to_owned();
-    let (code, text) = outcome(&with_pattern(&pipeline), &["run", "--until-end"]).await;
+    let (code, text) = run_with_config(&config_with_pattern(&pipeline), &["run", "--until-end"]).await;
     assert!(code == 3 && text.contains("its start position cannot be stored"), "{code}: {text}");
     assert_eq!(pipeline.schema.count("oncesink_topics").await, 0);
 }

@@ -6,11 +6,15 @@
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::{column, end, numbered, rows_reach, run_command, says, seqs, stands_at, stops};
+use super::{
+    numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log, wait_for_offset,
+    wait_for_rows, wait_for_stop,
+};
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
-/// Three brokers, of which two have each partition; one of them is enough to write, and to lead.
-async fn cluster() -> KafkaCluster {
+/// Starts three brokers with two replicas of each partition. One replica suffices for a write, and a replica
+/// that is out of sync may become the leader.
+async fn start_cluster() -> KafkaCluster {
     let options = KafkaOptions::three()
         .set("default.replication.factor", "2")
         .set("min.insync.replicas", "1")
@@ -18,8 +22,8 @@ async fn cluster() -> KafkaCluster {
     KafkaCluster::start(options).await
 }
 
-/// A ledger whose rows tell their records.
-async fn ledger(cluster: &KafkaCluster) -> TestPipeline {
+/// Creates a pipeline whose rows also store the Kafka partition and offset of their record.
+async fn pipeline_with_offset_columns(cluster: &KafkaCluster) -> TestPipeline {
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "unclean", 3).await;
     pipeline
@@ -36,13 +40,14 @@ async fn ledger(cluster: &KafkaCluster) -> TestPipeline {
 
 /// Produces offsets 60 to 99 of partition 0 while its follower is offline, and calls `read`. The leader is
 /// then killed, and the follower restarts and becomes the leader.
-async fn lose_the_tail(
+async fn truncate_by_election(
     cluster: &KafkaCluster,
     pipeline: &mut TestPipeline,
     read: impl AsyncFnOnce(&TestPipeline),
 ) {
     let kept = pipeline.records(0, 60);
     pipeline.kafka.produce(&pipeline.topic, kept).await;
+
     let leader = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
     let follower = pipeline.kafka.followers(&pipeline.topic, 0).await;
     let follower = cluster.broker(*follower.first().expect("a follower"));
@@ -50,160 +55,194 @@ async fn lose_the_tail(
     let lost = [pipeline.records(0, 40), pipeline.records(1, 20), pipeline.records(2, 20)].concat();
     pipeline.kafka.produce(&pipeline.topic, lost).await;
     read(pipeline).await;
+
     leader.kill9();
     follower.restart().await;
     eventually_within(PATIENCE, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id == follower.id())
         .await;
-    assert_eq!(pipeline.kafka.high_watermark(&pipeline.topic, 0).await, 60, "the tail is lost");
+    assert_eq!(
+        pipeline.kafka.high_watermark(&pipeline.topic, 0).await,
+        60,
+        "the new leader must lack offsets 60 to 99"
+    );
 }
 
-/// The partition has stopped, with all that was read before and nothing else, and the others flow on.
-async fn is_stopped(pipeline: &mut TestPipeline) {
-    let reason = stops(pipeline, &pipeline.topic, 0).await;
+/// Asserts that partition 0 has stopped with exactly the rows that were read before the truncation, and that
+/// the other partitions continue.
+async fn assert_only_truncated_partition_stopped(pipeline: &mut TestPipeline) {
+    let reason = wait_for_stop(pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 99"), "{reason}");
-    assert_eq!(seqs(pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
+    assert_eq!(sequence_numbers(pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
     assert_eq!(pipeline.stored(0).await, 100);
+
     let more = [pipeline.records(1, 5), pipeline.records(2, 5)].concat();
     pipeline.kafka.produce(&pipeline.topic, more).await;
     let expected = pipeline.produced_each();
     for partition in [1, 2] {
-        stands_at(pipeline, &pipeline.topic, partition, expected[partition as usize]).await;
+        wait_for_offset(pipeline, &pipeline.topic, partition, expected[partition as usize]).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes_on() {
-    let cluster = cluster().await;
-    let mut pipeline = ledger(&cluster).await;
+async fn truncation_stops_running_partition_until_operator_resets_it() {
+    let cluster = start_cluster().await;
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
     let process = pipeline.run();
-    lose_the_tail(&cluster, &mut pipeline, async |pipeline: &TestPipeline| {
-        rows_reach(pipeline, &pipeline.topic, 140).await
+
+    truncate_by_election(&cluster, &mut pipeline, async |pipeline: &TestPipeline| {
+        wait_for_rows(pipeline, &pipeline.topic, 140).await
     })
     .await;
-    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await[0], 60);
-    is_stopped(&mut pipeline).await;
+    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await[0], 60);
+    assert_only_truncated_partition_stopped(&mut pipeline).await;
 
-    let place = format!("{}/0", pipeline.topic);
-    let command = format!("reset ledger {place} --to 60 --expect 100 --write-again");
-    says(&process, &[&format!("{place}@100 stopped"), "to list their rows: SELECT", &command]).await;
+    // The log gives the command to continue, and `status` gives a query for the rows of the lost records.
+    let topic_partition = format!("{}/0", pipeline.topic);
+    let command = format!("reset ledger {topic_partition} --to 60 --expect 100 --write-again");
+    wait_for_log(
+        &process,
+        &[&format!("{topic_partition}@100 stopped"), "to list their rows: SELECT", &command],
+    )
+    .await;
     let status = run_command(&pipeline, &["status"]).await;
-    let (_, listed) = status.split_once("to list their rows: ").expect("a query");
-    let (listed, _) = listed.split_once(" < 100").expect("its end");
-    let listed = format!("{listed} < 100");
-    let lost = format!("SELECT concat(seq) FROM ({listed}) AS lost ORDER BY seq");
+    let (_, query) = status.split_once("to list their rows: ").expect("a query");
+    let (query, _) = query.split_once(" < 100").expect("its end");
+    let query = format!("{query} < 100");
+    let lost = format!("SELECT concat(seq) FROM ({query}) AS lost ORDER BY seq");
     let lost = pipeline.schema.texts(&lost).await;
     assert_eq!(lost, (60..100).map(|seq: i64| seq.to_string()).collect::<Vec<_>>());
 
-    pipeline.schema.execute(&listed.replace("SELECT *", "DELETE")).await;
-    let order = ["--to", "60", "--expect", "100", "--write-again", "--reason", "the tail was lost"];
-    run_command(&pipeline, &[&["reset", "ledger", &place], &order[..]].concat()).await;
-    stands_at(&pipeline, &pipeline.topic, 0, 160).await;
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..60).chain(1000..1100).collect::<Vec<i64>>());
-    end(process).await;
+    // The operator deletes those rows and runs the command.
+    pipeline.schema.execute(&query.replace("SELECT *", "DELETE")).await;
+    let options = ["--to", "60", "--expect", "100", "--write-again", "--reason", "the tail was lost"];
+    run_command(&pipeline, &[&["reset", "ledger", &topic_partition], &options[..]].concat()).await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 160).await;
+    assert_eq!(
+        sequence_numbers(&pipeline, &pipeline.topic, 0).await,
+        (0..60).chain(1000..1100).collect::<Vec<i64>>()
+    );
+    shut_down(process).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_sink_that_is_started_later_stops_the_partition_while_the_log_is_shorter_and_when_it_is_longer() {
-    let cluster = cluster().await;
-    let mut pipeline = ledger(&cluster).await;
-    lose_the_tail(&cluster, &mut pipeline, async |pipeline: &TestPipeline| pipeline.run_until_end().await)
-        .await;
-    // Offsets 60 to 79 are others already.
-    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1020)).await[0], 60);
-    let process = pipeline.run();
-    is_stopped(&mut pipeline).await;
-    end(process).await;
+async fn truncation_is_detected_at_startup_regardless_of_log_length() {
+    let cluster = start_cluster().await;
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
+    truncate_by_election(&cluster, &mut pipeline, async |pipeline: &TestPipeline| {
+        pipeline.run_until_end().await
+    })
+    .await;
 
-    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered(0, 1020..1100)).await[0], 80);
+    // New records reuse offsets 60 to 79, so the log still ends before the stored offset 100.
+    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1020)).await[0], 60);
     let process = pipeline.run();
-    says(&process, &["stopped: the log was truncated"]).await;
-    is_stopped(&mut pipeline).await;
-    end(process).await;
+    assert_only_truncated_partition_stopped(&mut pipeline).await;
+    shut_down(process).await;
+
+    // The log now grows beyond the stored offset.
+    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1020..1100)).await[0], 80);
+    let process = pipeline.run();
+    wait_for_log(&process, &["stopped: the log was truncated"]).await;
+    assert_only_truncated_partition_stopped(&mut pipeline).await;
+    shut_down(process).await;
 
     let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
-    assert_eq!(code, 4, "as long as what was read, and not at its end: {lines:#?}");
+    assert_eq!(code, 4, "a truncated partition must not count as having reached its end: {lines:#?}");
 }
 
-/// Aborted records and markers bring the sink no leader epoch: it asks for one, at its end and while it runs.
+/// Aborted records and transaction markers give the sink no leader epoch. It must request one from the
+/// broker, both before it exits and while it runs.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_sink_that_is_started_later_misses_a_tail_that_ended_in_a_transactions_marker() {
-    let cluster = cluster().await;
-    let mut pipeline = ledger(&cluster).await;
+async fn truncation_is_detected_when_stored_offset_follows_transaction_marker() {
+    let cluster = start_cluster().await;
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
     // The first transaction of a cluster needs all its brokers.
-    let aborted = async |pipeline: &TestPipeline, partition| {
+    let produce_aborted = async |pipeline: &TestPipeline, partition| {
         pipeline.kafka.produce_aborted(&pipeline.topic, [Record::to(partition).value("no JSON")]).await;
     };
-    aborted(&pipeline, 1).await;
-    let has_epoch =
-        async |pipeline: &TestPipeline| column(pipeline, &pipeline.topic, 0, "leader_epoch").await.is_some();
+    produce_aborted(&pipeline, 1).await;
+
+    let has_epoch = async |pipeline: &TestPipeline| {
+        offset_column(pipeline, &pipeline.topic, 0, "leader_epoch").await.is_some()
+    };
     let read = async |pipeline: &TestPipeline| {
-        aborted(pipeline, 0).await;
+        produce_aborted(pipeline, 0).await;
         pipeline.run_until_end().await;
         assert_eq!(pipeline.stored(0).await, 102);
-        assert!(has_epoch(pipeline).await, "behind a sink that ended");
+        assert!(has_epoch(pipeline).await, "the sink must store a leader epoch before it exits");
         let process = pipeline.run();
-        aborted(pipeline, 0).await;
-        stands_at(pipeline, &pipeline.topic, 0, 104).await;
+        produce_aborted(pipeline, 0).await;
+        wait_for_offset(pipeline, &pipeline.topic, 0, 104).await;
         eventually_within(PATIENCE, || has_epoch(pipeline), |has| *has).await;
         process.kill9();
     };
-    lose_the_tail(&cluster, &mut pipeline, read).await;
-    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await[0], 60);
+
+    truncate_by_election(&cluster, &mut pipeline, read).await;
+    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await[0], 60);
+
     let process = pipeline.run();
-    let reason = stops(&pipeline, &pipeline.topic, 0).await;
+    let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 103"), "{reason}");
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
-    end(process).await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
+    shut_down(process).await;
 }
 
-/// Both after a bad record that stopped its partition: a leader that is merely new, and one that lacks what
-/// was read.
+/// In both scenarios, a bad record stops its partition and the operator skips it.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn skipping_a_record_raises_no_alarm_about_a_new_leader_and_hides_no_lost_tail() {
-    let cluster = cluster().await;
-    let bad = || vec![Record::to(0).value("no JSON")];
+async fn skip_distinguishes_leader_change_from_truncation() {
+    let cluster = start_cluster().await;
+    let bad_record = || vec![Record::to(0).value("no JSON")];
     let skip = async |pipeline: &TestPipeline, offset: &str| {
-        let place = format!("{}/0", pipeline.topic);
-        run_command(pipeline, &["skip", "ledger", &place, "--expect", offset, "--reason", "no JSON"]).await;
+        let topic_partition = format!("{}/0", pipeline.topic);
+        run_command(
+            pipeline,
+            &["skip", "ledger", &topic_partition, "--expect", offset, "--reason", "no JSON"],
+        )
+        .await;
     };
 
-    let mut pipeline = ledger(&cluster).await;
+    // The bad record is the first under a new leader that has the complete log, so the partition continues.
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
     let process = pipeline.run();
     let before = pipeline.records(0, 10);
     pipeline.kafka.produce(&pipeline.topic, before).await;
-    stands_at(&pipeline, &pipeline.topic, 0, 10).await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 10).await;
+
     let leader = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
     leader.stop().await;
     eventually_within(PATIENCE, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id != leader.id()).await;
     leader.restart().await;
     assert_eq!(
-        pipeline.kafka.produce(&pipeline.topic, bad()).await,
+        pipeline.kafka.produce(&pipeline.topic, bad_record()).await,
         [10],
-        "the first record under its leader"
+        "the bad record must be the first under the new leader"
     );
-    stops(&pipeline, &pipeline.topic, 0).await;
-    let behind = pipeline.records(0, 10);
-    pipeline.kafka.produce(&pipeline.topic, behind).await;
-    skip(&pipeline, "10").await;
-    stands_at(&pipeline, &pipeline.topic, 0, 21).await;
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..20).collect::<Vec<i64>>());
-    end(process).await;
+    wait_for_stop(&pipeline, &pipeline.topic, 0).await;
 
-    let mut pipeline = ledger(&cluster).await;
+    let after = pipeline.records(0, 10);
+    pipeline.kafka.produce(&pipeline.topic, after).await;
+    skip(&pipeline, "10").await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 21).await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..20).collect::<Vec<i64>>());
+    shut_down(process).await;
+
+    // The new leader lacks records that were already read, so the partition stops again.
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
     let process = pipeline.run();
     let read_and_stop = async |pipeline: &TestPipeline| {
-        rows_reach(pipeline, &pipeline.topic, 140).await;
-        assert_eq!(pipeline.kafka.produce(&pipeline.topic, bad()).await, [100]);
-        stops(pipeline, &pipeline.topic, 0).await;
+        wait_for_rows(pipeline, &pipeline.topic, 140).await;
+        assert_eq!(pipeline.kafka.produce(&pipeline.topic, bad_record()).await, [100]);
+        wait_for_stop(pipeline, &pipeline.topic, 0).await;
     };
-    lose_the_tail(&cluster, &mut pipeline, read_and_stop).await;
-    pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await;
+    truncate_by_election(&cluster, &mut pipeline, read_and_stop).await;
+
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await;
     skip(&pipeline, "100").await;
-    let reason = stops(&pipeline, &pipeline.topic, 0).await;
+    let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 100"), "{reason}");
-    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
-    end(process).await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
+    shut_down(process).await;
 }

@@ -12,73 +12,81 @@ use std::time::Duration;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Outcome, Producer, Record};
 use oncesink_test_support::{Servers, eventually, eventually_within};
 
-use super::{end, metric, seqs, stands_at};
+use super::{metric, sequence_numbers, shut_down, wait_for_offset};
 use crate::harness::{PATIENCE, TestPipeline};
 
-const TIMEOUT: Duration = Duration::from_secs(300);
+const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_whose_marker_the_brokers_forgot_wait_for_the_next_one_and_share_its_fate() {
+async fn records_without_marker_share_outcome_of_next_transaction() {
     let options =
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");
     let cluster = KafkaCluster::start(options).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "undecided", 4).await;
-    let (leader, [kept, dropped]) = led_by_one(&pipeline).await;
+    let (leader, [kept, dropped]) = two_partitions_with_same_leader(&pipeline).await;
     let process = pipeline.run();
 
-    let mut producer = kafka.transactional("forgotten", TIMEOUT, PATIENCE);
+    // The producer commits while both partitions have no leader.
+    let mut producer = kafka.transactional("forgotten", TRANSACTION_TIMEOUT, PATIENCE);
     let first = [pipeline.records(kept, 3), pipeline.records(dropped, 3)].concat();
-    producer = writes(producer, &pipeline.topic, first).await;
+    producer = begin_and_send(producer, &pipeline.topic, first).await;
     cluster.broker(leader).kill9();
     kafka.wait_leaderless(&pipeline.topic, kept).await;
-    producer = ends(producer, Outcome::Committed).await;
+    producer = end_transaction(producer, Outcome::Committed).await;
     cluster.broker(leader).restart().await;
 
     for partition in [kept, dropped] {
-        let ends = kafka.watermarks(&pipeline.topic, partition).await;
-        assert_eq!((ends.last_stable, ends.high), (0, 3), "the coordinator has written no marker");
-        let place = format!("partition=\"{partition}\"");
+        let watermarks = kafka.watermarks(&pipeline.topic, partition).await;
+        assert_eq!(
+            (watermarks.last_stable, watermarks.high),
+            (0, 3),
+            "the coordinator must not have written a marker"
+        );
+        let label = format!("partition=\"{partition}\"");
         eventually(PATIENCE, || async {
-            let waits = metric(&process, &["oncesink_lag_records{", &place]).await == Some(3.0);
-            let readable = metric(&process, &["oncesink_lag_readable_records{", &place]).await;
-            (waits && readable == Some(0.0)).then_some(())
+            let has_lag = metric(&process, &["oncesink_lag_records{", &label]).await == Some(3.0);
+            let readable = metric(&process, &["oncesink_lag_readable_records{", &label]).await;
+            (has_lag && readable == Some(0.0)).then_some(())
         })
         .await;
     }
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
+    // The next transaction commits in one partition and aborts in the other.
     for (partition, outcome) in [(kept, Outcome::Committed), (dropped, Outcome::Aborted)] {
         let one_more = pipeline.records(partition, 1);
-        producer = writes(producer, &pipeline.topic, one_more).await;
-        producer = ends(producer, outcome).await;
-        // Four records and the marker. First in the log, which tells a marker that was forgotten again from a sink that stands.
+        producer = begin_and_send(producer, &pipeline.topic, one_more).await;
+        producer = end_transaction(producer, outcome).await;
+        // The four records and the marker end at offset 5. The log is checked first, to distinguish another
+        // missing marker from a stalled sink.
         let readable = async || kafka.watermarks(&pipeline.topic, partition).await.last_stable;
         eventually_within(PATIENCE, readable, |end| *end == 5).await;
-        stands_at(&pipeline, &pipeline.topic, partition, 5).await;
-        let ended = cluster.broker(leader).ended(&pipeline.topic, partition);
-        let counts: Vec<bool> = ended.iter().map(|record| record.counts).collect();
-        assert_eq!(counts, [outcome == Outcome::Committed; 4], "one marker ends both transactions");
+        wait_for_offset(&pipeline, &pipeline.topic, partition, 5).await;
+        let records = cluster.broker(leader).ended(&pipeline.topic, partition);
+        let counts: Vec<bool> = records.iter().map(|record| record.counts).collect();
+        assert_eq!(counts, [outcome == Outcome::Committed; 4], "one marker must end both transactions");
     }
-    assert_eq!(seqs(&pipeline, &pipeline.topic, kept).await, [0, 1, 2, 3]);
-    assert_eq!(seqs(&pipeline, &pipeline.topic, dropped).await, [0; 0]);
-    end(process).await;
+
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, kept).await, [0, 1, 2, 3]);
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, dropped).await, [0; 0]);
+    shut_down(process).await;
 }
 
-/// A broker and two partitions that it leads: of four on three brokers there are such.
-async fn led_by_one(pipeline: &TestPipeline) -> (i32, [i32; 2]) {
-    let mut led = BTreeMap::<i32, i32>::new();
+/// Returns a broker and two partitions that it leads. With four partitions on three brokers, one must exist.
+async fn two_partitions_with_same_leader(pipeline: &TestPipeline) -> (i32, [i32; 2]) {
+    let mut partition_by_leader = BTreeMap::<i32, i32>::new();
     for partition in 0..4 {
         let leader = pipeline.kafka.leader(&pipeline.topic, partition).await;
-        if let Some(other) = led.insert(leader, partition) {
+        if let Some(other) = partition_by_leader.insert(leader, partition) {
             return (leader, [other, partition]);
         }
     }
     unreachable!("three brokers lead four partitions")
 }
 
-/// Writes records into a transaction that it begins.
-async fn writes(producer: Producer, topic: &str, records: Vec<Record>) -> Producer {
+/// Begins a transaction and sends the records in it.
+async fn begin_and_send(producer: Producer, topic: &str, records: Vec<Record>) -> Producer {
     let topic = topic.to_owned();
     blocking(producer, move |producer| {
         producer.begin().expect("beginning a transaction");
@@ -89,11 +97,12 @@ async fn writes(producer: Producer, topic: &str, records: Vec<Record>) -> Produc
     .await
 }
 
-/// Ends it, with the coordinator's word that it is done.
-async fn ends(producer: Producer, outcome: Outcome) -> Producer {
+/// Commits or aborts the transaction, and asserts that the coordinator confirms this outcome.
+async fn end_transaction(producer: Producer, outcome: Outcome) -> Producer {
     blocking(producer, move |producer| assert_eq!(producer.end(outcome), Ok(outcome))).await
 }
 
+/// Calls the producer on a thread that may block, and returns the producer.
 async fn blocking(producer: Producer, work: impl FnOnce(&Producer) + Send + 'static) -> Producer {
     let work = move || {
         work(&producer);

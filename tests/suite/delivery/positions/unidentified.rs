@@ -1,64 +1,76 @@
-//! Brokers without topic ids, as before Kafka 2.8. The sink reports this and stores no id. If an id is
+//! Tests brokers without topic ids, as before Kafka 2.8. The sink reports this and stores no id. If an id is
 //! already stored, the sink waits until the brokers report one.
 
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
 
-use super::{end, says};
+use super::{shut_down, wait_for_log};
 use crate::harness::MockPipeline;
 
-const PROMISE: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
+const LIMITATION: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 const WARNING: &str = "report no topic ids (Kafka before 2.8";
 
-/// What the stored offset is said to belong to.
-async fn topic_id(mocked: &MockPipeline<Schema>) -> Option<String> {
-    mocked.schema.value("SELECT max(topic_id) FROM kafka_offsets").await
+/// Returns the topic id that is stored with the offset.
+async fn stored_topic_id(pipeline: &MockPipeline<Schema>) -> Option<String> {
+    pipeline.schema.value("SELECT max(topic_id) FROM kafka_offsets").await
 }
 
-fn count(process: &Process, words: &str) -> usize {
-    process.lines().iter().filter(|line| line.text.contains(words)).count()
+/// Counts the log lines that contain a text.
+fn count_log_lines(process: &Process, text: &str) -> usize {
+    process.lines().iter().filter(|line| line.text.contains(text)).count()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_topic_ids_rows_arrive_and_what_cannot_be_noticed_is_said_once() {
+async fn without_topic_ids_rows_are_written_with_one_warning() {
     let pipeline = MockPipeline::<Schema>::new("untold", 0).await;
     pipeline.produce(0..100);
     pipeline.cluster.without_topic_ids().expect("an older cluster");
-    assert!(pipeline.cli("check").await.done().contains(PROMISE));
+
+    assert!(pipeline.cli("check").await.done().contains(LIMITATION));
     let process = pipeline.launch(&["run"]).start();
     pipeline.rows_reach(100).await;
-    says(&process, &["s: exactly once", PROMISE]).await;
-    assert_eq!(count(&process, WARNING), 1, "{}", process.text());
-    assert_eq!(topic_id(&pipeline).await, None, "an id of zeros is none");
-    end(process).await;
+    wait_for_log(&process, &["s: exactly once", LIMITATION]).await;
+    assert_eq!(count_log_lines(&process, WARNING), 1, "{}", process.text());
+    assert_eq!(stored_topic_id(&pipeline).await, None, "an id of all zeros must not be stored");
+    shut_down(process).await;
 
-    // Where ids are told, nothing of this is said, and the next claim stores it.
+    // Once the brokers report ids, neither message is logged, and the next claim stores the id.
     pipeline.produce(100..150);
     pipeline.cluster.with_topic_ids().expect("a newer cluster");
     let process = pipeline.launch(&["run"]).start();
     pipeline.rows_reach(150).await;
-    assert_eq!((count(&process, PROMISE), count(&process, WARNING)), (0, 0), "{}", process.text());
-    assert!(topic_id(&pipeline).await.is_some());
-    end(process).await;
+    assert_eq!(
+        (count_log_lines(&process, LIMITATION), count_log_lines(&process, WARNING)),
+        (0, 0),
+        "{}",
+        process.text()
+    );
+    assert!(stored_topic_id(&pipeline).await.is_some());
+    shut_down(process).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_id_that_is_stored_and_not_told_now_is_waited_for() {
+async fn sink_with_stored_topic_id_waits_until_brokers_report_one() {
     let pipeline = MockPipeline::<Schema>::new("waited", 0).await;
     pipeline.produce(0..100);
     let process = pipeline.launch(&["run"]).start();
     pipeline.rows_reach(100).await;
-    let id = topic_id(&pipeline).await;
+    let id = stored_topic_id(&pipeline).await;
     assert!(id.is_some());
-    end(process).await;
+    shut_down(process).await;
 
     pipeline.produce(100..150);
     pipeline.cluster.without_topic_ids().expect("an older cluster");
     let process = pipeline.launch(&["run"]).start();
-    says(&process, &["claim: orders/0: topic id unknown", "oncesink reset"]).await;
-    assert_eq!(pipeline.schema.count("orders").await, 100, "nothing is read before it can be compared");
+    wait_for_log(&process, &["claim: orders/0: topic id unknown", "oncesink reset"]).await;
+    assert_eq!(
+        pipeline.schema.count("orders").await,
+        100,
+        "nothing must be read until the ids can be compared"
+    );
+
     pipeline.cluster.with_topic_ids().expect("a newer cluster");
     pipeline.rows_reach(150).await;
-    assert_eq!(topic_id(&pipeline).await, id);
-    end(process).await;
+    assert_eq!(stored_topic_id(&pipeline).await, id);
+    shut_down(process).await;
 }
