@@ -100,6 +100,7 @@ impl CaFile {
                 other => return Ok(other?),
             }
         }
+
         // A blocking task would delay the shutdown of the runtime until it has timed out.
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let server = self.clone();
@@ -108,6 +109,7 @@ impl CaFile {
             .map_err(sqlx::Error::Io)?;
         let root = receiver.await.map_err(tls_error)??;
         remembered_roots().insert(key, root.clone());
+
         match connect(root.pem).await {
             Err(sqlx::Error::Tls(error))
                 if root.needs_intermediate && error.to_string().contains("issuer") =>

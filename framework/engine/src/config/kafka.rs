@@ -145,6 +145,48 @@ pub(crate) fn read(
     mut section: SectionReader<'_>,
     known: &dyn KafkaPropertyValidator,
 ) -> Option<KafkaSection> {
+    let given = given_properties(&mut section);
+
+    let names = known.known();
+    let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).chain(login::KEYS).collect();
+    let mut properties = BTreeMap::new();
+    let mut locations: BTreeMap<String, Location> = BTreeMap::new();
+    let count = given.len();
+    for (name, (written, node)) in given {
+        match property(&name, &written, &node, &names, known) {
+            Ok(value) => {
+                locations.insert(name.clone(), node.at);
+                properties.insert(name, value);
+            }
+            Err(message) => section.problems.add(&node.at, message),
+        }
+    }
+
+    if !properties.contains_key(BROKERS) && section.problems.is_empty() {
+        section.problems.add(
+            &section.at,
+            "option \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
+        );
+    }
+
+    // Skip this check if a property was rejected, because it would be reported again as missing.
+    if properties.len() == count
+        && let Err(mistake) = TokenLogin::read(&|key| properties.get(key).map(Secret::expose))
+    {
+        section.problems.add(locations.get(mistake.key).unwrap_or(&section.at), format!("kafka: {mistake}"));
+    }
+
+    let protocol = match properties.get(PROTOCOL).map(Secret::expose) {
+        Some("consumer") => GroupProtocol::Consumer,
+        _ => GroupProtocol::Cooperative,
+    };
+    properties.entry(PROTOCOL.to_owned()).or_insert_with(|| Secret::literal("classic"));
+    apply_session_timeout(&mut section, protocol, &mut properties, &locations);
+    Some(KafkaSection { properties, protocol })
+}
+
+/// Returns the spelling and the value of each property by its name, and reports those that are given twice.
+fn given_properties(section: &mut SectionReader<'_>) -> BTreeMap<String, (String, ConfigNode)> {
     let mut given: BTreeMap<String, (String, ConfigNode)> = BTreeMap::new();
     flatten(section.rest(), "", &mut |written, node| {
         let name = if ALIASES.contains(&written.as_str()) { BROKERS.to_owned() } else { written.clone() };
@@ -168,37 +210,16 @@ pub(crate) fn read(
             }
         }
     });
-    let names = known.known();
-    let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).chain(login::KEYS).collect();
-    let mut properties = BTreeMap::new();
-    let mut places: BTreeMap<String, Location> = BTreeMap::new();
-    let count = given.len();
-    for (name, (written, node)) in given {
-        match property(&name, &written, &node, &names, known) {
-            Ok(value) => {
-                places.insert(name.clone(), node.at);
-                properties.insert(name, value);
-            }
-            Err(message) => section.problems.add(&node.at, message),
-        }
-    }
-    if !properties.contains_key(BROKERS) && section.problems.is_empty() {
-        section.problems.add(
-            &section.at,
-            "option \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
-        );
-    }
-    // Skip this check if a property was rejected, because it would be reported again as missing.
-    if properties.len() == count
-        && let Err(mistake) = TokenLogin::read(&|key| properties.get(key).map(Secret::expose))
-    {
-        section.problems.add(places.get(mistake.key).unwrap_or(&section.at), format!("kafka: {mistake}"));
-    }
-    let protocol = match properties.get(PROTOCOL).map(Secret::expose) {
-        Some("consumer") => GroupProtocol::Consumer,
-        _ => GroupProtocol::Cooperative,
-    };
-    properties.entry(PROTOCOL.to_owned()).or_insert_with(|| Secret::literal("classic"));
+    given
+}
+
+/// Sets the default session timeout if the protocol has one, and reports the timeouts that do not fit.
+fn apply_session_timeout(
+    section: &mut SectionReader<'_>,
+    protocol: GroupProtocol,
+    properties: &mut BTreeMap<String, Secret>,
+    locations: &BTreeMap<String, Location>,
+) {
     match protocol {
         GroupProtocol::Cooperative => {
             properties
@@ -206,7 +227,7 @@ pub(crate) fn read(
                 .or_insert_with(|| Secret::literal(SESSION_TIMEOUT_MS));
             let milliseconds =
                 |name| properties.get(name).and_then(|value| value.expose().parse::<u64>().ok());
-            if let Some(at) = places.get(POLL_INTERVAL)
+            if let Some(at) = locations.get(POLL_INTERVAL)
                 && milliseconds(POLL_INTERVAL) < milliseconds(SESSION_TIMEOUT)
             {
                 section.problems.add(
@@ -219,7 +240,7 @@ pub(crate) fn read(
             }
         }
         GroupProtocol::Consumer => {
-            if let Some(at) = places.get(SESSION_TIMEOUT) {
+            if let Some(at) = locations.get(SESSION_TIMEOUT) {
                 section.problems.add(
                     at,
                     "kafka: \"session.timeout.ms\" cannot be set under group.protocol = \"consumer\": the \
@@ -228,7 +249,6 @@ pub(crate) fn read(
             }
         }
     }
-    Some(KafkaSection { properties, protocol })
 }
 
 /// Returns whether this is one of the names of the property that lists the brokers.
@@ -257,6 +277,7 @@ fn property(
     if let Some((_, reason)) = FORCED.iter().find(|(forced, _)| *forced == name) {
         return Err(format!("kafka: {written:?} cannot be set: {reason}"));
     }
+
     let value = match &node.value {
         Value::Text(text) => text.clone(),
         Value::Integer(number) => Secret::literal(number.to_string()),
@@ -269,6 +290,7 @@ fn property(
             ));
         }
     };
+
     if name == BROKERS && value.expose().trim().is_empty() {
         return Err(format!("kafka: {written:?} must not be empty"));
     }
@@ -278,6 +300,7 @@ fn property(
             value.template()
         ));
     }
+
     if login::KEYS.contains(&name) {
         return Ok(value);
     }

@@ -101,6 +101,7 @@ impl ConfigLayers {
     ) -> Option<ConfigNode> {
         let at = self.place(&value, path);
         let shown = path.join(".");
+
         let value = match value {
             Value::String(_, text) => match Secret::resolve(&text, environment) {
                 Ok(text) => tree::Value::Text(text),
@@ -133,6 +134,7 @@ impl ConfigLayers {
                 tree::Value::List(list)
             }
         };
+
         Some(ConfigNode { at, path: shown, value })
     }
 

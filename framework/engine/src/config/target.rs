@@ -163,6 +163,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
     if let Some(known) = known.filter(|known| known.writes_to_kafka()) {
         return Some(to_kafka(section, known));
     }
+
     let url = section.required("url", &format!("{url_example:?}"), |node| {
         let url = section::secret(node)?;
         if let Some(known) = known {
@@ -170,6 +171,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         }
         Ok(url.clone())
     });
+
     let parts = url.as_ref().and_then(|url| address::UrlParts::split(url.expose()));
     let password = section.optional("password", |node| {
         if parts.is_some_and(|parts| parts.password.is_some()) {
@@ -181,6 +183,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         }
         section::secret(node).cloned()
     });
+
     let offsets = section.optional("offsets", |node| table_name(section::non_empty(node)?));
     let durability = section.optional("durability", |node| match section::word(node, &Durability::WORDS)? {
         "asynchronous" => {
@@ -192,6 +195,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         true => require_support(known, OptionalFeature::Pooler).map(|()| true),
         false => Ok(false),
     });
+
     let own = section.rest();
     Some(TargetSection {
         known: known.copied(),

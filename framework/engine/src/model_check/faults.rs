@@ -50,6 +50,7 @@ impl ModelWorld {
 
     pub(super) fn inject(&mut self, scenario: &Scenario, fault: InjectedFault) -> Option<()> {
         match fault {
+            // These faults hit a transaction.
             InjectedFault::AnswerLost { owner } => {
                 let flight = self.owners[owner].flight.take()?;
                 self.advance(scenario, &flight)?;
@@ -66,33 +67,14 @@ impl ModelWorld {
                 }
                 self.in_doubt(scenario, owner, flight.steps);
             }
-            InjectedFault::LeftOpen { owner } => {
-                let flight = self.owners[owner].flight.take()?;
-                let is_held = !scenario.compares_at_commit;
-                let transaction = self.leave(owner, &flight, is_held, true)?;
-                let by = if is_held { transaction } else { OURS };
-                let matched = self.stored.twin.advance(by, &flight.steps).ok()?;
-                if matched.contains(&false) || bad(scenario, &flight.parts).is_some() {
-                    return None;
-                }
-                self.stored.twin.roll_back(OURS);
-                self.in_doubt(scenario, owner, flight.steps);
-            }
-            InjectedFault::Refused { owner, class } => {
-                let flight = self.owners[owner].flight.take()?;
-                let event = if scenario.loop_bugs.commit_resent {
-                    self.advance(scenario, &flight)?;
-                    self.stored.twin.roll_back(OURS);
-                    writing::WriterEvent::Committed
-                } else {
-                    writing::WriterEvent::RolledBack { class }
-                };
-                self.write(scenario, owner, event);
-            }
+            InjectedFault::LeftOpen { owner } => self.inject_left_open(scenario, owner)?,
+            InjectedFault::Refused { owner, class } => self.inject_refusal(scenario, owner, class)?,
             InjectedFault::SettleLost { owner } => {
                 self.settle(owner)?;
                 self.write(scenario, owner, writing::WriterEvent::SettleFailed);
             }
+
+            // These faults hit a process or its membership of the group.
             InjectedFault::Killed { owner } => self.begin_anew(scenario, owner),
             InjectedFault::Stopped { owner } => {
                 self.owners[owner].is_ending = true;
@@ -116,13 +98,18 @@ impl ModelWorld {
                 let outputs = self.owners[owner].revoke(partition, scenario.loop_bugs);
                 self.apply_outputs(scenario, owner, outputs);
             }
+
+            // These faults hit a claim.
             InjectedFault::ClaimSlow { owner, partition } => {
                 let claim = self.owners[owner].claims[partition].take()?;
                 let Some(Claim::Claimed(claimed)) = self.ask(owner, partition) else { return None };
-                let (fence, offset) = (claimed.fence, claimed.offset);
+                let fence = claimed.fence;
+                let offset = claimed.offset;
                 self.owners[owner].late.push(DelayedClaim { partition, claim, fence, offset });
             }
             InjectedFault::ClaimTwice { owner, partition } => self.abandoned_claims.push((owner, partition)),
+
+            // These faults change the database or the topic.
             InjectedFault::Failover { lost } => {
                 self.past.truncate(self.past.len() - lost + 1);
                 self.stored = self.past.pop()?;
@@ -130,33 +117,8 @@ impl ModelWorld {
                 self.open.clear();
             }
             InjectedFault::Reset { partition } => self.reset(partition),
-            InjectedFault::Skipped { partition } => {
-                let (place, stands) = (place(partition), self.offset(partition));
-                let is_stopped = self.stored.twin.row(&place)?.state == Some("stopped");
-                if !is_stopped
-                    || stands == end(scenario, partition)
-                    || symbol_at(scenario, partition, stands) != b'b'
-                {
-                    return None;
-                }
-                self.stored.twin.skip(&place, stands).ok()?;
-                self.stored.claimant[partition] = None;
-                self.account(partition, stands, after(stands));
-            }
-            InjectedFault::Recreated => {
-                self.topic += 1;
-                self.log_start = [0; PARTITIONS];
-                for owner in 0..OWNERS {
-                    for partition in 0..PARTITIONS {
-                        let halt = PartitionHalt::stopped("the topic was created again");
-                        self.tell(
-                            scenario,
-                            owner,
-                            partitions::PartitionEvent::Halt { place: place(partition), halt },
-                        );
-                    }
-                }
-            }
+            InjectedFault::Skipped { partition } => self.inject_skip(scenario, partition)?,
+            InjectedFault::Recreated => self.inject_new_topic(scenario),
             InjectedFault::Expired { partition } => {
                 let start = self.offset(partition).max(self.log_start[partition]);
                 if start == end(scenario, partition) {
@@ -166,6 +128,67 @@ impl ModelWorld {
             }
         }
         Some(())
+    }
+
+    /// Leaves the owner's transaction open in the database, while its writer is in doubt about the commit.
+    fn inject_left_open(&mut self, scenario: &Scenario, owner: usize) -> Option<()> {
+        let flight = self.owners[owner].flight.take()?;
+        let is_held = !scenario.compares_at_commit;
+        let transaction = self.leave(owner, &flight, is_held, true)?;
+        let by = if is_held { transaction } else { OURS };
+        let matched = self.stored.twin.advance(by, &flight.steps).ok()?;
+        if matched.contains(&false) || bad(scenario, &flight.parts).is_some() {
+            return None;
+        }
+        self.stored.twin.roll_back(OURS);
+        self.in_doubt(scenario, owner, flight.steps);
+        Some(())
+    }
+
+    /// Makes the database refuse the owner's transaction with an error of this class.
+    fn inject_refusal(&mut self, scenario: &Scenario, owner: usize, class: Class) -> Option<()> {
+        let flight = self.owners[owner].flight.take()?;
+        let event = if scenario.loop_bugs.commit_resent {
+            self.advance(scenario, &flight)?;
+            self.stored.twin.roll_back(OURS);
+            writing::WriterEvent::Committed
+        } else {
+            writing::WriterEvent::RolledBack { class }
+        };
+        self.write(scenario, owner, event);
+        Some(())
+    }
+
+    /// Skips the bad record at which a partition has stopped, as an operator would.
+    fn inject_skip(&mut self, scenario: &Scenario, partition: usize) -> Option<()> {
+        let topic_partition = place(partition);
+        let offset = self.offset(partition);
+        let is_stopped = self.stored.twin.row(&topic_partition)?.state == Some("stopped");
+        if !is_stopped || offset == end(scenario, partition) || symbol_at(scenario, partition, offset) != b'b'
+        {
+            return None;
+        }
+
+        self.stored.twin.skip(&topic_partition, offset).ok()?;
+        self.stored.claimant[partition] = None;
+        self.account(partition, offset, after(offset));
+        Some(())
+    }
+
+    /// Creates the topic again, which halts its partitions in every process.
+    fn inject_new_topic(&mut self, scenario: &Scenario) {
+        self.topic += 1;
+        self.log_start = [0; PARTITIONS];
+        for owner in 0..OWNERS {
+            for partition in 0..PARTITIONS {
+                let halt = PartitionHalt::stopped("the topic was created again");
+                self.tell(
+                    scenario,
+                    owner,
+                    partitions::PartitionEvent::Halt { place: place(partition), halt },
+                );
+            }
+        }
     }
 
     /// Leaves a transaction open on the server without its client.

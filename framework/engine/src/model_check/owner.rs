@@ -279,19 +279,23 @@ impl ModelProcess {
         outputs: &mut Vec<ProcessOutput>,
     ) -> Option<partitions::PartitionEvent> {
         let event = match effect {
+            // An acknowledgement goes to the supervisor.
             writing::WriterEffect::AcknowledgeHandOver { place, claim } => {
                 partitions::PartitionEvent::HandedOver { place, claim }
             }
             writing::WriterEffect::AcknowledgeRelease { place, claim } => {
                 partitions::PartitionEvent::Released { place, claim }
             }
+
+            // These effects concern only the writer.
             writing::WriterEffect::Discard { place } => {
                 self.gathering[at(&place)] = None;
                 return None;
             }
             writing::WriterEffect::Run { parts, steps, .. } => {
                 assert!(self.flight.is_none() && self.settle.is_none(), "one transaction at a time");
-                (self.waiting, self.token) = (false, None);
+                self.waiting = false;
+                self.token = None;
                 let repeats = |step: &Step| {
                     self.doubted.iter().any(|old| (&old.place, old.fence) == (&step.place, step.fence))
                 };
@@ -325,6 +329,8 @@ impl ModelProcess {
                 outputs.push(ProcessOutput::Settled(verdict));
                 return None;
             }
+
+            // A report goes to the supervisor.
             writing::WriterEffect::Report(WriterReport::Stored { place, claim, offset, fence, .. }) => {
                 outputs.push(ProcessOutput::Stored(place.clone(), fence, offset));
                 partitions::PartitionEvent::Stored { place, claim, offset, fence }

@@ -14,12 +14,15 @@ impl ModelWorld {
     pub(super) fn step(&mut self, scenario: &Scenario, step: ModelAction) -> Option<()> {
         let loop_bugs = scenario.loop_bugs;
         match step {
+            // A process gets a partition.
             ModelAction::Assign { partition, owner } => {
                 self.group[partition] = Some(owner);
                 let outputs = self.owners[owner].give(partition, loop_bugs);
                 self.apply_outputs(scenario, owner, outputs);
             }
             ModelAction::Claim { owner, partition } => self.claim(scenario, owner, partition),
+
+            // A writer reads records and writes them.
             ModelAction::Begin { owner, which } => {
                 which.partitions().iter().for_each(|partition| self.read(scenario, owner, *partition));
                 let outputs = self.owners[owner].gather(loop_bugs);
@@ -44,6 +47,8 @@ impl ModelWorld {
                 self.owners[owner].waiting = false;
                 self.write(scenario, owner, writing::WriterEvent::BackedOff);
             }
+
+            // A process notices a change, or something arrives late.
             ModelAction::Look { owner, partition } => {
                 self.tell(
                     scenario,
@@ -71,12 +76,15 @@ impl ModelWorld {
                 let outputs = self.owners[owner].deliver(line, loop_bugs);
                 self.apply_outputs(scenario, owner, outputs);
             }
+
+            // A deadline passes.
             ModelAction::Overdue { owner } => {
                 self.tell(scenario, owner, partitions::PartitionEvent::RevokeOverdue)
             }
             ModelAction::DrainOverdue { owner } => {
                 self.tell(scenario, owner, partitions::PartitionEvent::DrainOverdue)
             }
+
             ModelAction::Start { partition } => self.reset(partition),
             ModelAction::Fault(_) => {}
         }

@@ -139,6 +139,7 @@ impl ModelStore {
                 Some(row) => drop(locked.insert(want.place.clone(), row.locked())),
             }
         }
+
         let (mut claims, raises) = claim_rules::claims(identity, wanted, absent, locked);
         for (want, mut fence) in raises {
             let Some(row) = &mut self.rows[index(&want.place)] else { continue };
@@ -157,6 +158,7 @@ impl ModelStore {
             });
             row.go_on("running");
         }
+
         // Return the fence that was really written, even if an injected bug or a constant token changed it.
         for (claim, want) in claims.iter_mut().zip(wanted) {
             if let (Claim::Claimed(claimed), Some(row)) = (claim, self.row(&want.place)) {

@@ -131,6 +131,7 @@ impl ModelWorld {
         {
             return actions.extend((0..OWNERS).map(|owner| ModelAction::Assign { partition, owner }));
         }
+
         for owner in 0..OWNERS {
             for partition in 0..PARTITIONS {
                 actions.extend([
@@ -160,12 +161,14 @@ impl ModelWorld {
             actions
                 .extend((0..self.owners[owner].late.len()).map(|late| ModelAction::Arrive { owner, late }));
         }
+
         actions.extend((0..PARTITIONS).map(|partition| ModelAction::Start { partition }));
         for open in 0..self.open.len() {
             actions.extend([true, false].map(|commits| ModelAction::End { open, commits }));
         }
         actions
             .extend((0..self.abandoned_claims.len()).map(|abandoned| ModelAction::LateClaim { abandoned }));
+
         if self.budget > 0 {
             scenario
                 .faults
@@ -206,6 +209,7 @@ impl ModelWorld {
     /// Checks the preconditions of an action that can be tested without copying the state.
     pub(super) fn may(&self, scenario: &Scenario, action: ModelAction) -> bool {
         let is_free = |partition: usize| !self.stored.twin.is_locked(&place(partition));
+
         match action {
             ModelAction::Assign { partition, owner } => {
                 self.group[partition].is_none()

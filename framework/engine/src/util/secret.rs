@@ -140,6 +140,7 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<SecretPart>, S
             rest = &from[2..];
             continue;
         }
+
         fixed.push_str(before);
         let Some(end) = from.find('}') else {
             return Err("\"${\" has no closing \"}\"".to_owned());
@@ -166,6 +167,7 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<SecretPart>, S
         }
         rest = &from[end + 1..];
     }
+
     fixed.push_str(rest);
     parts.push(SecretPart::Fixed(fixed));
     Ok(parts)

@@ -53,6 +53,7 @@ pub fn explain_probe(
     keys: &TlsOptionNames,
 ) -> Option<String> {
     let TlsOptionNames { address, ca, certificate, key } = keys;
+
     Some(match probe_result {
         TlsProbeResult::Unverified(CertificateFlaw::WrongName) => format!(
             "its certificate is not valid for the name {host:?}. Use one of the certificate's host names in \

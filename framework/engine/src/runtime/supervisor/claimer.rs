@@ -265,6 +265,7 @@ impl<S: Store> Claimer<S> {
             if !self.current.is(&want.place, claim) {
                 return;
             }
+
             let end_frozen = began.elapsed() >= FROZEN_AFTER;
             if end_frozen {
                 let held = format!(
@@ -275,6 +276,7 @@ impl<S: Store> Claimer<S> {
                     log_partition!(warn, want.place, "{}: {held}", want.place);
                 }
             }
+
             let waiting = self.store.claim_waiting(&self.identity, &want, end_frozen);
             let answer = self.with_timeout("claim", waiting).await;
             drop(permit);
@@ -295,6 +297,7 @@ impl<S: Store> Claimer<S> {
                     }
                 }
             }
+
             attempts += 1;
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts).min(Duration::from_secs(1))).await;
         }

@@ -17,7 +17,8 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use self::old_group::{PredecessorGroup, TakeoverOffsets};
+use self::old_group::PredecessorGroup;
+pub(super) use self::old_group::TakeoverOffsets;
 pub(crate) use self::own_group::MirroredGroup;
 pub(super) use self::own_group::{note_mirrored, was_mirrored};
 use crate::clients::kafka::producer::{GroupOffset, ProducerError};

@@ -60,11 +60,13 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
         while !self.to_supervisor.is_closed() {
             tokio::time::sleep(rest).await;
             rest = every;
+
             let Ok(matching) = self.checked.monitor.matching(&self.topics).await else { continue };
             let new: Vec<(Arc<str>, i32)> = matching
                 .into_iter()
                 .filter(|(topic, _)| !self.checked.subscription.contains(topic))
                 .collect();
+
             // A topic that is being read by now, or that was deleted, is not waiting any more.
             said.retain(|topic, _| {
                 let is_waiting = new.iter().any(|(other, _)| other == topic);
@@ -80,6 +82,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
             if new.is_empty() {
                 continue;
             }
+
             let (arrived, troubled) = self.admit(&new).await;
             for (topic, failure) in troubled {
                 rest = rest.max(AGAIN_AFTER.min(every.saturating_mul(10)));
@@ -89,6 +92,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
                     said.insert(topic, words);
                 }
             }
+
             for arrival in &arrived {
                 said.remove(&arrival.topic);
                 self.live.clear_stall(&StallScope::Topic(Arc::clone(&arrival.topic)), StallCause::Table);

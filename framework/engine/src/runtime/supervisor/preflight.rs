@@ -41,12 +41,13 @@ use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
 use crate::model::tables::TableWarning;
+use crate::model::topics::Topics;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
-use crate::runtime::supervisor::handover::{HandoverGuard, note_mirrored, was_mirrored};
+use crate::runtime::supervisor::handover::{HandoverGuard, TakeoverOffsets, note_mirrored, was_mirrored};
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::startup_line::DeliveryGuarantee;
+use crate::runtime::supervisor::startup_line::{DeliveryGuarantee, TopicIdSupport};
 use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::refuse_conflicts;
@@ -143,31 +144,19 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let retry = StartupRetry { live, until_end: settings.until_end };
     let topics = settings.selection()?;
     let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
-    let cluster_id = retry.wait(AwaitedService::Kafka, || cluster_id(&monitor, settings)).await?;
-    let transactions = match (store.seat(), live) {
-        (Some(_), _) => Some(TransactionContents::RecordsAndOffsets),
-        (None, Some(live)) if live.is_of_relay() => Some(TransactionContents::Records),
-        (None, _) => None,
-    };
-    retry.wait(AwaitedService::Kafka, || refuse_unsupported(&monitor, settings, transactions)).await?;
+    let checks = StartupChecks { settings, store, monitor: &monitor, live, retry };
+
+    // Ask the brokers what they support and which topics they have.
+    let cluster_id = checks.check_brokers().await?;
     let ExistingTopics { mut partitions, unknown, ids } =
         retry.wait(AwaitedService::Kafka, || existing_topics(&monitor, topics.names())).await?;
     let matching = retry
         .wait(AwaitedService::Kafka, || async { monitor.matching(&topics).await.map_err(starts::from_kafka) })
         .await?;
+
+    // Open the sink, and leave out the matched topics that cannot be written.
     let matches = PatternMatches::<S, K> { settings, store, config, topics: &topics };
-    let mut is_retry = false;
-    let open = || {
-        let (is_retry, monitor, matches, listed) =
-            (std::mem::replace(&mut is_retry, true), &monitor, &matches, &matching);
-        async move {
-            // The topic that could not be written may have been deleted since, and others may have been
-            // created.
-            let relisted = if is_retry { monitor.matching(matches.topics).await.ok() } else { None };
-            matches.open(relisted.as_ref().unwrap_or(listed)).await
-        }
-    };
-    let mut writable = retry.wait(AwaitedService::Database, open).await?;
+    let mut writable = checks.open_writable(&matches, &matching).await?;
     let offsets = retry
         .wait(AwaitedService::Database, || async { store.verify().await.map_err(retry_own_table_error) })
         .await?;
@@ -181,15 +170,19 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     if let Some(live) = live {
         retry.wait(AwaitedService::Database, || matches.report(&writable.left_out, live)).await?;
     }
+
     let WritableTopics { opened, mut matching, left_out } = writable;
     // Another consumer group can move on in a topic that is left out, so the handover watches those topics
     // too.
-    let watched = partitions.clone().into_iter().chain(matching.iter().cloned()).collect();
+    let watched: BTreeMap<Arc<str>, i32> =
+        partitions.clone().into_iter().chain(matching.iter().cloned()).collect();
     matching.retain(|(topic, _)| !left_out.contains_key(topic));
     partitions.extend(matching.iter().cloned());
     retry
         .wait(AwaitedService::Database, || report_missing_topics(settings, store, &monitor, &unknown, live))
         .await?;
+
+    // Take possession of the store, and announce what the sink guarantees.
     if wait {
         retry.wait(AwaitedService::Database, || store.take_possession()).await?;
     }
@@ -206,27 +199,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         cluster_id: cluster_id.into(),
         owner: Arc::clone(&settings.owner),
     };
-    if live.is_some_and(|live| !live.is_of_relay()) && !opened.tables.is_empty() {
-        let names: Vec<&str> = opened.tables.iter().map(|(_, table)| table.as_str()).collect();
-        let promise = DeliveryGuarantee {
-            sink: &settings.name,
-            group: &settings.group,
-            offsets: &offsets,
-            targets: &names,
-            policy: settings.on_bad_record,
-            ids,
-        };
-        tracing::info!("{}", promise.summary());
-        if let Some(dedupe) = &settings.dedupe {
-            tracing::info!("{}: {dedupe}", settings.name);
-        }
-    }
-    let mirrored = retry.wait(AwaitedService::Database, || was_mirrored(&**store)).await?;
-    let handover = HandoverGuard::new(settings, mirrored, &**store, &monitor, &watched)?;
-    // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
-    if wait && settings.mirror_offsets && !mirrored {
-        retry.wait(AwaitedService::Database, || note_mirrored(&**store, &identity)).await?;
-    }
+    checks.log_guarantee(&opened.tables, &offsets, ids);
+
+    // Refuse a start that would lose or duplicate rows.
+    let handover = checks.guard_handover(&watched, &identity).await?;
     let (takeover, mirror) = retry.wait(AwaitedService::Kafka, || handover.look(settings, &**store)).await?;
     let inherited = retry
         .wait(AwaitedService::Database, || {
@@ -234,21 +210,13 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         })
         .await?;
     inherited.require(&settings.name)?;
-    retry
-        .wait(AwaitedService::Database, || async {
-            let mut past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
-            past.retain(|topic| !takeover.fills_table_of(topic, &opened.tables));
-            refuse_filled_targets(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past)
-                .await?;
-            refuse_other_groups(settings, &**store, &monitor, &opened, &past, wait).await
-        })
-        .await?;
-    if let Some(sink) = &opened.sink {
-        let refuse = || refuse_conflicts(settings, &**store, &monitor, sink, &opened.tables, wait);
-        retry.wait(AwaitedService::Database, refuse).await?;
-    }
+    checks.refuse_duplicates(&topics, &opened, &partitions, &takeover).await?;
     retry.wait(AwaitedService::Database, || check_connector::<S, K>(store, settings, wait)).await?;
-    warn_about_tables(opened.sink.as_ref().filter(|_| wait), &opened.tables);
+
+    // Look for problems in the tables, in sampled records and in the history of the topics.
+    if wait {
+        warn_about_tables(opened.sink.as_ref(), &opened.tables);
+    }
     let sink = opened.sink.map(Arc::new);
     let samples = match &sink {
         Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,
@@ -259,46 +227,23 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         .await?;
     if wait {
         expired_history.iter().for_each(|(topic, warning)| tracing::warn!("topic {topic}: {warning}"));
+    }
+
+    // Store what the running sink and later starts rely on.
+    if wait {
         let record = || record_table_facts(settings, &**store, sink.as_deref(), &opened.tables);
         retry.wait(AwaitedService::Database, record).await?;
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
-    if wait {
-        retry
-            .wait(AwaitedService::Database, || async {
-                inherited.note(&**store).await.map_err(retry_own_table_error)
-            })
-            .await?;
-    }
     let claimed_topics = TopicSet::default();
-    if let Some(old) = handover.old.as_ref().filter(|_| wait) {
-        // Remember these topics, so that they do not restart from the beginning if their rows are lost before
-        // the first claim.
-        for topic in
-            retry.wait(AwaitedService::Kafka, || old.take(settings, &**store, &identity, &targets)).await?
-        {
-            claimed_topics.insert(&topic);
-        }
-    }
     if wait {
-        retry
-            .wait(AwaitedService::Database, || {
-                register_missing_topics(settings, store, &identity, &unknown, &targets)
-            })
-            .await?;
-        let first =
-            PatternRegistrar { settings, store, monitor: &monitor, identity: &identity, targets: &targets };
-        retry.wait(AwaitedService::Database, || first.matches(&topics, &matching)).await?;
+        checks.take_over(&inherited, &handover, &identity, &targets, &claimed_topics).await?;
+        checks.register_topics(&identity, &targets, &unknown, &topics, &matching).await?;
     }
+
     let completeness = Arc::new(CompletenessTracker::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
-    let ends = if settings.until_end {
-        let there: Vec<Arc<str>> = partitions.keys().cloned().collect();
-        retry.wait(AwaitedService::Kafka, || completeness.begin(&there)).await?;
-        retry.wait(AwaitedService::Kafka, || ends(&monitor, &partitions)).await?
-    } else {
-        BTreeMap::new()
-    };
+    let ends = checks.read_ends(&completeness, &partitions).await?;
     let subscription = Subscription::new(targets.clone());
     note_origins(&subscription, sink.as_deref(), targets.keys());
     Ok(StartupCheckReport {
@@ -308,7 +253,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         partitions,
         ends,
         start: handover.old.as_ref().map(|old| old.describe(&takeover)),
-        mirror: mirror.filter(|_| settings.mirror_offsets),
+        mirror: if settings.mirror_offsets { mirror } else { None },
         left_out,
         expired_history,
         handover,
@@ -318,6 +263,186 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         completeness,
         samples,
     })
+}
+
+/// The inputs that the steps of [`check_for`] share.
+struct StartupChecks<'c, S> {
+    settings: &'c SinkConfig,
+    store: &'c Arc<S>,
+    monitor: &'c Monitor,
+    live: Option<&'c LiveSink>,
+    retry: StartupRetry<'c>,
+}
+
+impl<S: Store> StartupChecks<'_, S> {
+    /// Checks that the brokers answer and support what the sink needs, and returns the cluster id.
+    async fn check_brokers(&self) -> Result<String, Failure> {
+        let Self { settings, store, monitor, live, retry } = *self;
+        let cluster_id = retry.wait(AwaitedService::Kafka, || cluster_id(monitor, settings)).await?;
+
+        let transactions = match (store.seat(), live) {
+            (Some(_), _) => Some(TransactionContents::RecordsAndOffsets),
+            (None, Some(live)) if live.is_of_relay() => Some(TransactionContents::Records),
+            (None, _) => None,
+        };
+        retry.wait(AwaitedService::Kafka, || refuse_unsupported(monitor, settings, transactions)).await?;
+        Ok(cluster_id)
+    }
+
+    /// Opens the sink for the named topics, and for the matched topics that can be written.
+    async fn open_writable<K: Sink<S>>(
+        &self,
+        matches: &PatternMatches<'_, S, K>,
+        listed: &[(Arc<str>, i32)],
+    ) -> Result<WritableTopics<K>, Failure> {
+        let Self { monitor, retry, .. } = *self;
+        let mut is_retry = false;
+        let open = || {
+            let is_retry = std::mem::replace(&mut is_retry, true);
+            async move {
+                // The topic that could not be written may have been deleted since, and others may have been
+                // created.
+                let relisted = if is_retry { monitor.matching(matches.topics).await.ok() } else { None };
+                matches.open(relisted.as_deref().unwrap_or(listed)).await
+            }
+        };
+        retry.wait(AwaitedService::Database, open).await
+    }
+
+    /// Logs the delivery guarantee of a starting sink that has targets and does not belong to a relay.
+    fn log_guarantee(&self, tables: &[(Arc<str>, String)], offsets: &str, ids: TopicIdSupport) {
+        let Self { settings, live, .. } = *self;
+        if live.is_some_and(|live| !live.is_of_relay()) && !tables.is_empty() {
+            let names: Vec<&str> = tables.iter().map(|(_, table)| table.as_str()).collect();
+            let guarantee = DeliveryGuarantee {
+                sink: &settings.name,
+                group: &settings.group,
+                offsets,
+                targets: &names,
+                policy: settings.on_bad_record,
+                ids,
+            };
+            tracing::info!("{}", guarantee.summary());
+            if let Some(dedupe) = &settings.dedupe {
+                tracing::info!("{}: {dedupe}", settings.name);
+            }
+        }
+    }
+
+    /// Creates the guard against other consumers of the topics, and notes it if offsets are mirrored.
+    async fn guard_handover(
+        &self,
+        watched: &BTreeMap<Arc<str>, i32>,
+        identity: &Identity,
+    ) -> Result<HandoverGuard, Failure> {
+        let Self { settings, store, monitor, live, retry } = *self;
+        let mirrored = retry.wait(AwaitedService::Database, || was_mirrored(&**store)).await?;
+        let handover = HandoverGuard::new(settings, mirrored, &**store, monitor, watched)?;
+
+        // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
+        if live.is_some() && settings.mirror_offsets && !mirrored {
+            retry.wait(AwaitedService::Database, || note_mirrored(&**store, identity)).await?;
+        }
+        Ok(handover)
+    }
+
+    /// Refuses targets that already hold the records, or that another group or sink fills.
+    async fn refuse_duplicates<K: Sink<S>>(
+        &self,
+        topics: &Topics,
+        opened: &OpenedTargets<K>,
+        partitions: &BTreeMap<Arc<str>, i32>,
+        takeover: &TakeoverOffsets,
+    ) -> Result<(), Failure> {
+        let Self { settings, store, monitor, live, retry } = *self;
+        let wait = live.is_some();
+
+        retry
+            .wait(AwaitedService::Database, || async {
+                let mut past = claimed_from_the_past(settings, store, topics, &opened.tables).await?;
+                past.retain(|topic| !takeover.fills_table_of(topic, &opened.tables));
+                refuse_filled_targets(
+                    settings,
+                    store,
+                    opened.sink.as_ref(),
+                    partitions,
+                    &opened.tables,
+                    &past,
+                )
+                .await?;
+                refuse_other_groups(settings, &**store, monitor, opened, &past, wait).await
+            })
+            .await?;
+
+        if let Some(sink) = &opened.sink {
+            let refuse = || refuse_conflicts(settings, &**store, monitor, sink, &opened.tables, wait);
+            retry.wait(AwaitedService::Database, refuse).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores the tables and the offsets that the sink inherits from the group in `start`.
+    async fn take_over(
+        &self,
+        inherited: &InheritedTables,
+        handover: &HandoverGuard,
+        identity: &Identity,
+        targets: &BTreeMap<Arc<str>, Arc<str>>,
+        claimed_topics: &TopicSet,
+    ) -> Result<(), Failure> {
+        let Self { settings, store, retry, .. } = *self;
+        retry
+            .wait(AwaitedService::Database, || async {
+                inherited.note(&**store).await.map_err(retry_own_table_error)
+            })
+            .await?;
+
+        let Some(old) = &handover.old else { return Ok(()) };
+        let taken =
+            retry.wait(AwaitedService::Kafka, || old.take(settings, &**store, identity, targets)).await?;
+        // Remember these topics, so that they do not restart from the beginning if their rows are lost before
+        // the first claim.
+        for topic in taken {
+            claimed_topics.insert(&topic);
+        }
+        Ok(())
+    }
+
+    /// Registers the named topics that do not exist yet, and the topics that match a new pattern.
+    async fn register_topics(
+        &self,
+        identity: &Identity,
+        targets: &BTreeMap<Arc<str>, Arc<str>>,
+        unknown: &[Arc<str>],
+        topics: &Topics,
+        matching: &[(Arc<str>, i32)],
+    ) -> Result<(), Failure> {
+        let Self { settings, store, monitor, retry, .. } = *self;
+        retry
+            .wait(AwaitedService::Database, || {
+                register_missing_topics(settings, store, identity, unknown, targets)
+            })
+            .await?;
+
+        let registrar = PatternRegistrar { settings, store, monitor, identity, targets };
+        retry.wait(AwaitedService::Database, || registrar.matches(topics, matching)).await
+    }
+
+    /// Returns the offsets that a run with `until_end` has to reach, and no offsets for any other run.
+    async fn read_ends(
+        &self,
+        completeness: &CompletenessTracker,
+        partitions: &BTreeMap<Arc<str>, i32>,
+    ) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
+        let Self { settings, monitor, retry, .. } = *self;
+        if !settings.until_end {
+            return Ok(BTreeMap::new());
+        }
+
+        let existing: Vec<Arc<str>> = partitions.keys().cloned().collect();
+        retry.wait(AwaitedService::Kafka, || completeness.begin(&existing)).await?;
+        retry.wait(AwaitedService::Kafka, || ends(monitor, partitions)).await
+    }
 }
 
 /// Opens the sink for new topics and checks that their targets may be filled. Returns the target of each. New

@@ -289,6 +289,7 @@ impl<S: Store> Supervisor<S> {
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut shutdown = self.shutdown.clone();
+
         while self.session_end.is_none() {
             let revoke_at = self.revoke;
             let stopping = self.stopping.is_some();
@@ -316,6 +317,7 @@ impl<S: Store> Supervisor<S> {
                 () = shutdown_requested(&mut shutdown), if !stopping => self.stop(),
                 _ = tick.tick() => self.tick(),
             }
+
             self.begin_claims();
             self.flush_consumer_commands();
             // Publishing visits every partition, so it waits until a burst of claims and assignments is over.
@@ -323,6 +325,7 @@ impl<S: Store> Supervisor<S> {
                 self.publish_state();
             }
         }
+
         self.close(channels.kafka).await
     }
 }

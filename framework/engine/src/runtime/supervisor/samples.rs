@@ -84,6 +84,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     if places.is_empty() {
         return Ok(BackgroundSamples::default());
     }
+
     let sampler = Arc::new(Sampler {
         settings: settings.clone(),
         monitor: monitor.clone(),
@@ -95,6 +96,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     let Some(rows) = sampler.attempt(&settings.name, || in_time(store.rows(&places))).await else {
         return Ok(BackgroundSamples::default());
     };
+
     let mut stored: BTreeMap<_, _> = rows.into_iter().map(|row| (row.place, row.offset)).collect();
     let topics = places.chunk_by(|one, other| one.topic == other.topic).map(|places| SampledTopic {
         name: Arc::clone(&places[0].topic),
@@ -102,6 +104,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         places: places.to_vec(),
     });
     let (new, known) = topics.partition(SampledTopic::is_new);
+
     let mut checks = sampler.spawn::<S>(new);
     while let Some(checked) = checks.join_next().await {
         let failed = |error| Failure::fatal(format!("the check of the first records has failed: {error}"));

@@ -76,6 +76,7 @@ impl StartupRetry<'_> {
                     None => return Err(failure),
                 },
             };
+
             let (failure, live, cause) = failure;
             attempts += 1;
             let kind = format!("{service:?} {:?} {:?}", failure.class, failure.sql_state);

@@ -201,6 +201,7 @@ impl PartitionMachine {
     pub(crate) fn step(&mut self, event: PartitionEvent) -> Vec<PartitionEffect> {
         let mut effects = Vec::new();
         match event {
+            // The group changes the assignment.
             PartitionEvent::Assigned { places, tenure } => self.assigned(places, tenure, &mut effects),
             PartitionEvent::Revoked(places) => self.revoked(places, &mut effects),
             PartitionEvent::Lost(places) => self.lost(&places, &mut effects),
@@ -210,20 +211,13 @@ impl PartitionMachine {
                 self.revoking = None;
             }
             PartitionEvent::RevokeOverdue => self.answer_revoke(&mut effects),
+
+            // A partition is claimed and started.
             PartitionEvent::Claimed { place, claim, fence, start } => {
                 self.claimed(place, claim, fence, start, &mut effects)
             }
             PartitionEvent::ClaimHalted { place, claim, halt } => {
-                if let Some(partition) = self.current(&place, claim)
-                    && partition.lifecycle == PartitionState::Claiming
-                {
-                    if halt.state == HaltCategory::Paused {
-                        // The pause fenced this process. That is no sign of a second owner.
-                        partition.fenced.clear();
-                    }
-                    partition.lifecycle = PartitionState::Halted(halt.clone());
-                    effects.push(PartitionEffect::Halted { place, halt });
-                }
+                self.claim_halted(place, claim, halt, &mut effects)
             }
             PartitionEvent::HandedOver { place, claim } => {
                 if let Some(partition) = self.current(&place, claim)
@@ -247,20 +241,30 @@ impl PartitionMachine {
                     self.take_out(&place, AfterRelease::Claim, &mut effects);
                 }
             }
+
+            // A partition is released.
             PartitionEvent::Released { place, claim } => self.released(&place, claim, &mut effects),
             PartitionEvent::Unassigned(places) => self.unassigned(places, &mut effects),
+
+            // A writer makes progress.
             PartitionEvent::Stored { place, claim, offset, fence } => {
                 if let Some(partition) = self.current(&place, claim) {
-                    (partition.attempts, partition.alone, partition.broken_since) = (0, false, None);
-                    (partition.stored, partition.fence) = (Some(offset), Some(fence));
+                    partition.attempts = 0;
+                    partition.alone = false;
+                    partition.broken_since = None;
+                    partition.stored = Some(offset);
+                    partition.fence = Some(fence);
                     partition.seen = Some(fence);
                 }
             }
             PartitionEvent::Refenced { place, claim, fence } => {
                 if let Some(partition) = self.current(&place, claim) {
-                    (partition.fence, partition.seen) = (Some(fence), Some(fence));
+                    partition.fence = Some(fence);
+                    partition.seen = Some(fence);
                 }
             }
+
+            // A partition cannot continue.
             PartitionEvent::Gone { place, claim, why } => self.gone(&place, claim, why, &mut effects),
             PartitionEvent::Stray { place, offset } => self.stray(&place, offset, &mut effects),
             PartitionEvent::RowChangedExternally(place) => {
@@ -269,23 +273,43 @@ impl PartitionMachine {
             PartitionEvent::Halt { place, halt } => {
                 self.take_out(&place, AfterRelease::Halt(halt), &mut effects)
             }
+
+            // Time passes, or the sink stops.
             PartitionEvent::Tick(now) => self.tick(now, &mut effects),
             PartitionEvent::Shutdown => self.shutdown(&mut effects),
-            PartitionEvent::DrainOverdue => {
-                for (place, partition) in &self.map {
-                    if let PartitionState::Leaving { writer } = partition.lifecycle {
-                        let claim = partition.claim;
-                        effects.push(PartitionEffect::Release {
-                            writer,
-                            place: place.clone(),
-                            claim,
-                            finish: false,
-                        });
-                    }
-                }
-            }
+            PartitionEvent::DrainOverdue => self.drain_overdue(&mut effects),
         }
         effects
+    }
+
+    /// Halts a partition whose current claim has found that it must not run.
+    fn claim_halted(
+        &mut self,
+        place: TopicPartition,
+        claim: ClaimNumber,
+        halt: PartitionHalt,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
+        if let Some(partition) = self.current(&place, claim)
+            && partition.lifecycle == PartitionState::Claiming
+        {
+            if halt.state == HaltCategory::Paused {
+                // The pause fenced this process. That is no sign of a second owner.
+                partition.fenced.clear();
+            }
+            partition.lifecycle = PartitionState::Halted(halt.clone());
+            effects.push(PartitionEffect::Halted { place, halt });
+        }
+    }
+
+    /// Tells the writers to release the leaving partitions without finishing their records.
+    fn drain_overdue(&self, effects: &mut Vec<PartitionEffect>) {
+        for (place, partition) in &self.map {
+            if let PartitionState::Leaving { writer } = partition.lifecycle {
+                let claim = partition.claim;
+                effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
+            }
+        }
     }
 
     fn current(&mut self, place: &TopicPartition, claim: ClaimNumber) -> Option<&mut AssignedPartition> {

@@ -186,6 +186,7 @@ impl StatusLogger {
                 shown.ends = Some((*stored, *ends));
             }
         }
+
         let blocked = shown.values().any(|shown| matches!(shown.state, "blocked" | "claiming"));
         let mut running = shown.values().filter(|shown| shown.state == "running").peekable();
         let caught_up = !blocked
@@ -194,6 +195,7 @@ impl StatusLogger {
                 shown.ends.zip(shown.stored).is_some_and(|((_, ends), stored)| stored >= ends.last_stable)
             });
         drop(shown);
+
         for (place, held) in self.open_transactions.look(ends, Instant::now()) {
             tracing::warn!(
                 topic = &*place.topic,
@@ -209,6 +211,7 @@ impl StatusLogger {
                 held.offset
             );
         }
+
         self.catch_up.set_behind(is_behind, Instant::now());
         if caught_up
             && let Some((records, took)) = self.catch_up.reached_end(Instant::now())
@@ -265,20 +268,15 @@ impl StatusLogger {
         if is_bad_record && self.log_repeated_stop(place, &halt.reason, stored.unwrap_or(0)) {
             return;
         }
+
         let name = &self.name;
         let at = stored.map(|offset| format!("@{offset}")).unwrap_or_default();
-        let flow = match running {
-            0 => "No other partition is running in this process".to_owned(),
-            1 => "1 other partition is still running".to_owned(),
-            more => format!("{more} other partitions are still running"),
-        };
+        let flow = describe_running(running);
         let to_resume = command_hints::command(format_args!("resume {name} {place}"));
-        let or_dead_letter = can_dead_letter.then(|| {
-            let command = command_hints::command(format_args!("resume {name} {place} --dead-letter"));
-            format!("\n  To save the bad records as dead letters and continue, run: {command}")
-        });
-        let or_dead_letter = or_dead_letter.unwrap_or_default();
-        let (topic, partition) = (&*place.topic, place.partition);
+        let or_dead_letter = if can_dead_letter { dead_letter_hint(name, place) } else { String::new() };
+        let topic = &*place.topic;
+        let partition = place.partition;
+
         match halt.state {
             HaltCategory::Refused => tracing::error!(
                 topic,
@@ -330,35 +328,53 @@ impl StatusLogger {
                     halt.reason
                 );
             }
-            HaltCategory::Stopped if halt.is_topic_lost => {
-                let remedy = command_hints::command(format_args!(
-                    "reset {name} {topic} --to earliest --reason \"...\""
-                ));
-                tracing::error!(
-                    topic,
-                    partition,
-                    "{place} stopped: {}. {flow}. You can reset the topic to a time or to latest. To rebuild an \
-                     empty target, run: {remedy}",
-                    halt.reason
-                );
-            }
-            HaltCategory::Stopped => {
-                let (purpose, options) = match halt.needed_reset().zip(stored) {
-                    Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
-                    // Without a stored offset, only the rows in the table show how far it was read.
-                    None => ("To continue after the last record that was written", "--to OFFSET".to_owned()),
-                };
-                let remedy =
-                    command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
-                tracing::error!(
-                    topic,
-                    partition,
-                    offset = stored,
-                    "{place}{at} stopped: {}. {flow}. {purpose}, run: {remedy}",
-                    halt.reason
-                );
-            }
+            HaltCategory::Stopped if halt.is_topic_lost => self.log_lost_topic(place, halt, &flow),
+            HaltCategory::Stopped => self.log_needed_reset(place, halt, stored, &at, &flow),
         }
+    }
+
+    /// Logs the stop of a partition whose topic is lost, with the command that resets the topic.
+    fn log_lost_topic(&self, place: &TopicPartition, halt: &PartitionHalt, flow: &str) {
+        let name = &self.name;
+        let topic = &*place.topic;
+        let partition = place.partition;
+        let remedy =
+            command_hints::command(format_args!("reset {name} {topic} --to earliest --reason \"...\""));
+        tracing::error!(
+            topic,
+            partition,
+            "{place} stopped: {}. {flow}. You can reset the topic to a time or to latest. To rebuild an \
+             empty target, run: {remedy}",
+            halt.reason
+        );
+    }
+
+    /// Logs the stop of a partition that needs a new offset, with the command that sets it.
+    fn log_needed_reset(
+        &self,
+        place: &TopicPartition,
+        halt: &PartitionHalt,
+        stored: Option<i64>,
+        at: &str,
+        flow: &str,
+    ) {
+        let name = &self.name;
+        let topic = &*place.topic;
+        let partition = place.partition;
+
+        let (purpose, options) = match halt.needed_reset().zip(stored) {
+            Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
+            // Without a stored offset, only the rows in the table show how far it was read.
+            None => ("To continue after the last record that was written", "--to OFFSET".to_owned()),
+        };
+        let remedy = command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
+        tracing::error!(
+            topic,
+            partition,
+            offset = stored,
+            "{place}{at} stopped: {}. {flow}. {purpose}, run: {remedy}",
+            halt.reason
+        );
     }
 
     /// Logs the last line of a clean stop.
@@ -381,4 +397,19 @@ impl StatusLogger {
             _ => tracing::info!("{}: the end is reached", self.name),
         }
     }
+}
+
+/// Says how many other partitions are still running.
+fn describe_running(running: usize) -> String {
+    match running {
+        0 => "No other partition is running in this process".to_owned(),
+        1 => "1 other partition is still running".to_owned(),
+        more => format!("{more} other partitions are still running"),
+    }
+}
+
+/// Returns the line with the command that saves a partition's bad records as dead letters.
+fn dead_letter_hint(name: &str, place: &TopicPartition) -> String {
+    let command = command_hints::command(format_args!("resume {name} {place} --dead-letter"));
+    format!("\n  To save the bad records as dead letters and continue, run: {command}")
 }

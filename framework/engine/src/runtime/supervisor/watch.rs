@@ -159,11 +159,13 @@ async fn poll_topics(
                 live.raise_stall(StallScope::Sink, StallCause::Kafka, "", "Kafka does not answer", WAITING)
             }
         }
+
         let topics = answer.ok().and_then(Result::ok);
         let told = topics.as_deref().is_some_and(|topics| all_ids_reported(topics, &mut identified));
         if let Some(topics) = topics {
             let _ = to_supervisor.send(BackgroundTaskResult::Topics(topics));
         }
+
         if told {
             if std::mem::take(&mut said) {
                 tracing::info!("the brokers report topic ids again");

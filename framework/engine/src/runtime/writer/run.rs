@@ -212,6 +212,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return self.fatal(Failure::fatal(format!("a writer cannot wait for records: {error}")));
             }
         };
+
         let mut not_empty = true;
         loop {
             turn.tick();
@@ -236,6 +237,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     self.due();
                 }
             }
+
             if not_empty && self.may_drain() {
                 not_empty = self.drain(&mut queue);
             }

@@ -193,6 +193,7 @@ impl WriterState {
             WriterEvent::SettleFailed => self.settle_failed(&mut effects),
             outcome => self.outcome(outcome, &mut effects),
         }
+
         effects
     }
 

@@ -156,6 +156,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn pass(&mut self, place: &TopicPartition) -> Result<(), Failure> {
         self.settle(place).await?;
         self.report.left.retain(|(of, _), _| of != place);
+
         // List the dead letters before reading the stored offset. Otherwise one that is saved in between
         // would seem to be ahead of that offset.
         let mut letters = self.list(&self.selection, place, EVERY_OFFSET).await?;
@@ -167,6 +168,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, NotReplayedReason::OtherSink));
             return Ok(());
         };
+
         self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
@@ -174,10 +176,12 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 obstacle.map(|obstacle| self.leave(place, letter.offset, obstacle)).is_none()
             });
         }
+
         let batches = self.batches(&letters);
         for offsets in &batches {
             self.make_tables(&mut pass, offsets).await?;
         }
+
         if !self.permissions.force {
             for offsets in &batches {
                 let part = self.records(place, offsets).await?;
@@ -189,6 +193,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             let stored = pass.history.offset;
             self.read_log(&mut pass, stored).await?;
         }
+
         for offsets in &batches {
             // Read what the sink has written in the meantime before taking the lock, so that little is left
             // to read under it.

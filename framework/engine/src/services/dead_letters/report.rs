@@ -61,6 +61,7 @@ impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const FORCE: &str = "Use --force to overwrite the current row, or discard it. Discarding loses whatever \
              the newer record lacks, such as an amount for a sum or a large value that it omitted";
+
         match self {
             Self::StillBad(bad) => {
                 write!(

@@ -33,6 +33,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         while let Some(mut letters) = waiting.pop() {
             self.take_out(&pass.place, &mut letters, |offset| pass.order.obstacle(offset));
             let Some(first) = letters.first().map(|first| first.offset) else { continue };
+
             let bad = match self.transaction(pass, &letters, suspected).await {
                 Ok(true) => continue,
                 Ok(false) => {
@@ -50,6 +51,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                     continue;
                 }
             };
+
             // The rejection may depend on the earlier dead letters, so they are committed first.
             if let [only] = &bad[..]
                 && let Some(index @ 1..) = letters.iter().position(|letter| letter.offset == only.offset)
@@ -58,6 +60,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 waiting.extend([letters.split_off(index), letters]);
                 continue;
             }
+
             let mut bad: HashMap<i64, NotReplayedReason> =
                 bad.into_iter().map(|bad| (bad.offset, NotReplayedReason::StillBad(Box::new(bad)))).collect();
             let before = letters.len();

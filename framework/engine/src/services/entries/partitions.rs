@@ -86,10 +86,12 @@ impl GroupEntries {
         if identity.group != self.group {
             return Err(Failure::fatal(format!("this store belongs to group {:?}", self.group)));
         }
+
         // The topics are read first, so that a registration in between does not look like a deleted entry.
         let topics = Vec::from_iter(wanted.iter().map(|want| self.keys.topic(&want.place.topic)));
         let topics = self.read_many::<TopicEntry>(&topics).await?;
         let places = Vec::from_iter(wanted.iter().map(|want| want.place.clone()));
+
         let mut change = self.change();
         loop {
             change.load_partitions(&places).await?;
@@ -103,6 +105,7 @@ impl GroupEntries {
                     absent.insert(want.place.clone(), claim_rules::absent(want, count, id)?);
                 }
             }
+
             let (claims, fences) = claim_rules::claims(identity, wanted, absent, found);
             for (want, fence) in fences {
                 let Some(mut entry) = change.partition(&want.place)? else { continue };
@@ -117,6 +120,7 @@ impl GroupEntries {
                 entry.owner = Some(identity.owner.to_string());
                 change.put_partition(&want.place, &entry)?;
             }
+
             if change.commit().await? {
                 return Ok(claims);
             }

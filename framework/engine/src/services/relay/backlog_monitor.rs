@@ -39,6 +39,7 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(
         deletes: ForeignDeleteDetector::new(Instant::now()),
     };
     let scope = StallScope::Topic(running.relay.ledger.topic.clone());
+
     loop {
         let began = Instant::now();
         let counted = running.relay.timed(monitor.count()).await;
@@ -66,6 +67,7 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(
                 took
             }
         };
+
         monitor.check_readable().await;
         tokio::time::sleep(pause.max(if until_end { EVERY_UNTIL_END } else { EVERY })).await;
     }

@@ -188,6 +188,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             Some(active) => active,
             None => self.take_over().await?,
         };
+
         let mut page = EventPage::new(self.limit, relay.section.batch.bytes);
         let routed = match relay.timed(self.look(&mut active, &mut page)).await {
             Ok(()) => self.route(&mut active.producer, &page.events).await,
@@ -203,6 +204,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 return nothing.map(|_| PublishRoundOutcome::Empty);
             }
         };
+
         // This smaller limit remains if the transaction fails, because it may have been too large for this
         // machine.
         self.limit = routed.len().div_ceil(2);
@@ -214,6 +216,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             }
             Ok(PublishOutcome::Refused(_)) | Err(_) => self.leftovers.failed(&events),
         }
+
         match sent? {
             PublishOutcome::Committed => {}
             PublishOutcome::Refused(refusal) => {
@@ -225,6 +228,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 return Ok(PublishRoundOutcome::Aborted);
             }
         }
+
         self.limit = page.next_limit(relay.section.batch.rows);
         Ok(PublishRoundOutcome::Published { more: page.is_full() })
     }

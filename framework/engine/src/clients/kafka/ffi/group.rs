@@ -95,6 +95,7 @@ fn describe_group_once<C: InterruptibleContext>(
     let request = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
     let include = (permissions == IncludeAuthorizedOperations::Check).into();
+
     // SAFETY: the name outlives the call, which copies it. The client, options and queue are valid. We own
     // the error object, and destroying a null one is allowed.
     unsafe {
@@ -108,6 +109,7 @@ fn describe_group_once<C: InterruptibleContext>(
             request.queue.0,
         );
     }
+
     let event = request.answer()?;
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
@@ -256,9 +258,11 @@ fn setting<C: InterruptibleContext>(
     // librdkafka creates no resource for an empty name.
     let name = CString::new(name).ok().filter(|name| !name.is_empty());
     let name = name.ok_or_else(|| AdminError::new(ErrorCode::InvalidArgument, "no name"))?;
+
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS;
     let options = options(client, operation, timeout);
     let request = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
+
     // SAFETY: the client, options and queue are valid. We own the resource, the call copies it, and it is
     // destroyed once.
     unsafe {
@@ -273,10 +277,12 @@ fn setting<C: InterruptibleContext>(
         );
         native::rd_kafka_ConfigResource_destroy(resource);
     }
+
     let event = match request.answer() {
         Err(error) if error.is_permanent() => return Ok(vec![None; keys.len()]),
         answer => answer?,
     };
+
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
     unsafe {
@@ -289,12 +295,14 @@ fn setting<C: InterruptibleContext>(
         if found.is_null() || count == 0 {
             return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
+
         // The resource has an error of its own. One that is hidden or missing has no settings to show.
         let code = ErrorCode::from(native::rd_kafka_ConfigResource_error(*found));
         let error = AdminError::new(code, &code.to_string());
         if !matches!(code, ErrorCode::NoError | ErrorCode::UnknownTopicOrPartition) && !error.is_permanent() {
             return Err(error);
         }
+
         let mut entries = 0;
         let first = native::rd_kafka_ConfigResource_configs(*found, &raw mut entries);
         let value = |key: &CStr| {

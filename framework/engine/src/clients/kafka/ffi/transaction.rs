@@ -25,6 +25,7 @@ pub(in crate::clients::kafka) fn produce<C: ClientContext>(
     use native::rd_kafka_vtype_t::*;
     let topic = CString::new(record.topic).map_err(|_| ErrorCode::InvalidTopic)?;
     let ((key, key_size), (value, value_size)) = (raw(record.key), raw(record.value));
+
     // SAFETY: the client is valid, and the calls copy all bytes. Each tag is followed by the types that
     // rdkafka.h specifies for it. The record owns the headers once it is accepted. Otherwise they are
     // destroyed here.
@@ -35,6 +36,7 @@ pub(in crate::clients::kafka) fn produce<C: ClientContext>(
             let name_size = name.len().cast_signed();
             native::rd_kafka_header_add(headers, name.as_ptr().cast(), name_size, value, size.cast_signed());
         }
+
         let code = native::rd_kafka_producev(
             client.native_ptr(),
             RD_KAFKA_VTYPE_TOPIC,

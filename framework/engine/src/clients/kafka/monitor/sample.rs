@@ -81,13 +81,14 @@ fn records(
     each: usize,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Vec<Part>, MonitorError> {
-    let mut open: BTreeSet<i32> = partitions.iter().map(|(place, _)| place.partition).collect();
+    let mut open: BTreeSet<i32> = partitions.iter().map(|(partition, _)| partition.partition).collect();
     let mut slices: BTreeMap<i32, (SliceBuilder, i64)> = partitions
         .iter()
-        .map(|(place, ends)| {
-            (place.partition, (SliceBuilder::new(place.clone(), ends.log_start), ends.last_stable))
+        .map(|(partition, ends)| {
+            (partition.partition, (SliceBuilder::new(partition.clone(), ends.log_start), ends.last_stable))
         })
         .collect();
+
     let deadline = Instant::now() + READ_MAX;
     let mut last_error = None;
     while !open.is_empty() && Instant::now() < deadline && !is_cancelled() {
@@ -101,7 +102,8 @@ fn records(
                 let Some((slice, end)) = slices.get_mut(&message.partition()) else { continue };
                 let record = RawRecord::of(&message);
                 if slice.len() < each && record.offset() >= slice.to() {
-                    let (offset, timestamp) = (record.offset(), record.timestamp());
+                    let offset = record.offset();
+                    let timestamp = record.timestamp();
                     slice.push(
                         offset,
                         timestamp,
@@ -111,6 +113,7 @@ fn records(
                         record.headers(),
                     );
                 }
+
                 if slice.len() >= each || after(record.offset()) >= *end {
                     open.remove(&message.partition());
                     // A partition with a backlog would keep filling the queue, and delay the others.
@@ -121,11 +124,13 @@ fn records(
             }
         }
     }
+
     let read: Vec<Part> = slices
         .into_values()
         .filter(|(slice, _)| !slice.is_empty())
         .map(|(slice, _)| Part::whole(Arc::new(slice.build())))
         .collect();
+
     // It is not an error if every partition reached its end, because all remaining records may belong to
     // aborted transactions.
     if read.is_empty() && !open.is_empty() {

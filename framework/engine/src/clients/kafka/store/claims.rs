@@ -84,10 +84,12 @@ impl Kafka {
         };
         let _locks = locks?;
         let membership = self.0.seat.with(&places, HELD_MAX).await.ok_or_else(failures::no_member)?;
+
         let Some(old) = self.0.offsets.decided(&places).await? else { return busy() };
         let Some(CheckedOffsets { offsets, mut warnings }) = self.repaired(&old).await? else {
             return busy();
         };
+
         let rows = offsets.iter().map(|(place, stored)| (place.clone(), stored.locked())).collect();
         let (claims, raises) = claim_rules::claims(identity, wanted, self.absent(wanted, &old).await?, rows);
         let mut new = StoredOffsets::new();
@@ -101,10 +103,12 @@ impl Kafka {
             }
             new.insert(want.place.clone(), stored);
         }
+
         let claimed: Vec<TopicPartition> = new.keys().cloned().collect();
         if !new.is_empty() {
             self.write(OffsetChange { membership, old, new }).await?;
         }
+
         for place in claimed {
             locked(&self.0.repairs).claimed(&place);
             if let Some(warning) = warnings.remove(&place) {

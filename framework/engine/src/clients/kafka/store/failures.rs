@@ -27,8 +27,10 @@ impl ProducerPool {
     /// Classifies an error of the producer `id`, whose transaction has been open for `age`.
     pub(super) fn failure(&self, trouble: &ProducerError, id: &str, age: Duration) -> Failure {
         use ErrorCode::*;
+
         let refused = |why: String| Failure { refused: true, ..Failure::new(Class::Transient, why) };
         let properties = (self.properties)().unwrap_or_default();
+
         match trouble.code {
             IllegalGeneration | UnknownMemberId | FencedInstanceId | StaleMemberEpoch => no_member(),
             MessageSizeTooLarge | MessageBatchTooLarge => {

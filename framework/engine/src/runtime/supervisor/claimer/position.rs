@@ -97,6 +97,7 @@ impl<S: Store> Claimer<S> {
             if claimed.is_empty() {
                 return;
             }
+
             let places: Vec<TopicPartition> = claimed.iter().map(|(want, ..)| want.place.clone()).collect();
             match self.monitor.ends(&places).await {
                 Ok(answers) => {
@@ -131,6 +132,7 @@ impl<S: Store> Claimer<S> {
                 }
                 Err(error) => tracing::debug!("reading start and end offsets: {error}; trying again"),
             }
+
             if claimed.is_empty() {
                 return;
             }
@@ -193,6 +195,7 @@ impl<S: Store> Claimer<S> {
                 return self.restart_claim(place, claim);
             }
         };
+
         let reason = format!(
             "expired: offsets {}..{} are gone; continuing at {offset} because of on_expired = {policy}",
             row.offset, ends.log_start

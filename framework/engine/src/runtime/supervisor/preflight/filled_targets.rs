@@ -51,11 +51,16 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
     tables: &[(Arc<str>, String)],
     past: &BTreeSet<Arc<str>>,
 ) -> Result<(), Failure> {
-    let Some(sink) = sink.filter(|_| !settings.into_rows) else { return Ok(()) };
+    let Some(sink) = sink else { return Ok(()) };
+    if settings.into_rows {
+        return Ok(());
+    }
+
     let mut topics: BTreeMap<&str, Vec<Arc<str>>> = BTreeMap::new();
     for (topic, table) in tables {
         topics.entry(table).or_default().push(Arc::clone(topic));
     }
+
     // The transaction is opened only if a table has to be checked. Dropping it rolls it back.
     let mut looking = None;
     for (table, topics) in topics {
@@ -64,6 +69,7 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         {
             continue;
         }
+
         store.may_begin(table).await?;
         let tx = match &mut looking {
             Some(tx) => tx,
@@ -71,29 +77,12 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         };
         let holds = any_holds_rows::<S, K>(sink, tx, &topics, past).await;
         let name = &settings.name;
-        let holds = holds.map_err(|error| {
-            let failure = match error {
-                SinkError::Failed(failure) => failure,
-                SinkError::Bad(_) => Failure::fatal(
-                    "the connector reported bad records while checking whether the table has rows",
-                ),
-            };
-            let is_denied = failure.sql_state.as_deref().is_some_and(|state| DENIED.contains(&state));
-            if failure.class == Class::SickObject && !is_denied {
-                let failure = Failure { class: Class::Transient, ..failure };
-                return failure.context(&format!(
-                    "sinks.{name}: {table} is locked by another session or cannot be used"
-                ));
-            }
-            failure.context(&format!(
-                "sinks.{name}: cannot check whether {table} holds rows (GRANT SELECT on it, or set \
-                 into_rows = \"accept\")"
-            ))
-        })?;
+        let holds = holds.map_err(|error| explain_failed_check(error, name, table))?;
         if holds {
             // The next query must not wait for this transaction.
             looking = None;
         }
+
         // Another process of this group may have started and written the rows in the meantime.
         if holds && !was_claimed_before(store, partitions, &topics).await? {
             return Err(Failure::fatal(format!(
@@ -106,6 +95,7 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
                 settings.group, settings.start
             )));
         }
+
         if !holds && !K::is_built_in_on(store) {
             looking = None;
             for topic in &topics {
@@ -116,6 +106,27 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         }
     }
     Ok(())
+}
+
+/// Explains why the sink called `name` cannot check whether a table has rows.
+fn explain_failed_check(error: SinkError, name: &str, table: &str) -> Failure {
+    let failure = match error {
+        SinkError::Failed(failure) => failure,
+        SinkError::Bad(_) => {
+            Failure::fatal("the connector reported bad records while checking whether the table has rows")
+        }
+    };
+
+    let is_denied = failure.sql_state.as_deref().is_some_and(|state| DENIED.contains(&state));
+    if failure.class == Class::SickObject && !is_denied {
+        let failure = Failure { class: Class::Transient, ..failure };
+        return failure
+            .context(&format!("sinks.{name}: {table} is locked by another session or cannot be used"));
+    }
+    failure.context(&format!(
+        "sinks.{name}: cannot check whether {table} holds rows (GRANT SELECT on it, or set \
+         into_rows = \"accept\")"
+    ))
 }
 
 /// Refuses the first start of a custom sink whose target another group has written. Such a sink may be unable

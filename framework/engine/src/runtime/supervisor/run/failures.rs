@@ -41,6 +41,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn on_partition_given_up(&mut self, place: &TopicPartition, why: &GiveUpReason) {
         let group = Arc::clone(&self.settings.group);
         let group = &group;
+
         match why {
             GiveUpReason::NotMine => {
                 emit::fenced(group, &place.topic);
@@ -169,6 +170,7 @@ impl<S: Store> Supervisor<S> {
         let stored = self.partitions.get(place).and_then(|partition| partition.stored);
         self.status_logger.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
         self.log_awaited_schemas(place);
+
         // We must not write to the row of a refused partition, so its reason is stored as an event, as for
         // any row that cannot be claimed.
         let (cause, reason) = match halt.state {
@@ -185,6 +187,7 @@ impl<S: Store> Supervisor<S> {
         if let Some(cause) = cause {
             self.live.stall_table().raise_stall(place.into(), cause, "", &reason, Instant::now());
         }
+
         let Some(fence) = self.partitions.get(place).and_then(|partition| partition.fence) else { return };
         let (store, place) = (Arc::clone(&self.store), place.clone());
         let (reason, leader_epoch) = (halt.stored_reason(), halt.leader_epoch);
@@ -193,6 +196,7 @@ impl<S: Store> Supervisor<S> {
         let current = self.claimer.current.clone();
         // A halt during a claim gets a new claim number.
         current.set(&place, claim);
+
         while self.halts.try_join_next().is_some() {}
         self.halts.spawn(async move {
             let mut attempts = 0;
@@ -329,9 +333,19 @@ impl<S: Store> Supervisor<S> {
         if *kind == FatalErrorKind::FencedInstanceId && !by_ourselves {
             self.remember_fences();
         }
+
         self.step(PartitionEvent::ClientLost);
         self.joined = false;
-        self.session_end = Some(match kind {
+        self.session_end = Some(self.report_dead_client(kind, reason, by_ourselves));
+
+        if matches!(self.session_end, Some(SessionEnd::ClientLost)) {
+            emit::client_replaced(&self.settings.group, "died");
+        }
+    }
+
+    /// Reports why the Kafka client died, and returns whether it is replaced or the sink ends.
+    fn report_dead_client(&self, kind: &FatalErrorKind, reason: &str, by_ourselves: bool) -> SessionEnd {
+        match kind {
             FatalErrorKind::FencedInstanceId if by_ourselves => {
                 tracing::warn!(
                     "while rejoining, this process was mistaken for another one with the same \
@@ -377,9 +391,6 @@ impl<S: Store> Supervisor<S> {
                 );
                 SessionEnd::ClientLost
             }
-        });
-        if matches!(self.session_end, Some(SessionEnd::ClientLost)) {
-            emit::client_replaced(&self.settings.group, "died");
         }
     }
 }

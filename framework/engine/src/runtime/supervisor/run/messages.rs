@@ -6,6 +6,7 @@ use crate::runtime::supervisor::state::{ClaimFinding, HaltCategory};
 impl<S: Store> Supervisor<S> {
     pub(super) fn on_kafka_event(&mut self, event: kafka::ConsumerEvent) {
         let group = Arc::clone(&self.settings.group);
+
         match event {
             kafka::ConsumerEvent::Joined => {
                 self.dirty = true;
@@ -35,6 +36,7 @@ impl<S: Store> Supervisor<S> {
                 self.awaits_group();
                 self.step(PartitionEvent::Lost(places));
             }
+
             kafka::ConsumerEvent::Positioned { place, claim } => {
                 self.live.clear_stall(&StallScope::from(&place), StallCause::Kafka);
                 self.step(PartitionEvent::Positioned { place, claim });

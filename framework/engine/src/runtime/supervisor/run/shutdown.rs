@@ -110,11 +110,13 @@ impl<S: Store> Supervisor<S> {
             // The sink continues with another client, or has a COMMIT in doubt.
             _ => return,
         };
+
         let mut held: Vec<(TopicPartition, Fence)> = std::mem::take(&mut self.held).into_iter().collect();
         if held.is_empty() {
             return;
         }
         held.sort_by(|(a, _), (b, _)| a.cmp(b));
+
         let noted = async {
             loop {
                 match self.store.let_go(&held, why.as_deref()).await {
@@ -124,6 +126,7 @@ impl<S: Store> Supervisor<S> {
                 }
             }
         };
+
         // An offset that passed a final transaction marker has no leader epoch, and no later check will add
         // it.
         let completed = async {
@@ -133,6 +136,7 @@ impl<S: Store> Supervisor<S> {
                 epochs::complete(&*self.store, &self.claimer.monitor, rows).await;
             }
         };
+
         let (noted, _) = tokio::join!(
             tokio::time::timeout(LET_GO_MAX, noted),
             tokio::time::timeout(LET_GO_MAX, completed)

@@ -23,7 +23,9 @@ impl PartitionMachine {
         if matches!(why, GiveUpReason::Broken(_)) {
             partition.broken_since.get_or_insert(now);
         }
+
         let then = match why {
+            // Someone else has locked or changed the offset row.
             GiveUpReason::NotMine => {
                 partition.fenced.retain(|at| now.saturating_sub(*at) < FENCED_WITHIN);
                 partition.fenced.push(now);
@@ -44,12 +46,16 @@ impl PartitionMachine {
                 partition.stored = None;
                 AfterRelease::Claim
             }
+
+            // The records cannot be written yet.
             GiveUpReason::TableFailed
             | GiveUpReason::MissingParentRow { .. }
             | GiveUpReason::Waiting { .. } => {
                 partition.alone = true;
                 AfterRelease::Claim
             }
+
+            // Reading was interrupted.
             GiveUpReason::Broken(ReadInterruption::OutOfRange | ReadInterruption::Error) => {
                 AfterRelease::Claim
             }
@@ -69,6 +75,8 @@ impl PartitionMachine {
             GiveUpReason::Broken(ReadInterruption::Truncated { intact: None }) => {
                 AfterRelease::Halt(PartitionHalt::truncated(None))
             }
+
+            // Bad records stop the partition.
             GiveUpReason::TooManyBadRecords { bad, records } => {
                 AfterRelease::Halt(PartitionHalt::too_many_bad_records(&bad, records))
             }
@@ -76,6 +84,7 @@ impl PartitionMachine {
                 AfterRelease::Halt(PartitionHalt::at_bad_record(bad.message, leader_epoch))
             }
         };
+
         self.take_out(place, then, effects);
     }
 

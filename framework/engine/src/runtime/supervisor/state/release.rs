@@ -108,6 +108,7 @@ impl PartitionMachine {
     ) {
         let claim = ClaimNumber(self.last_claim + 1);
         let Some(partition) = self.map.get_mut(place) else { return };
+
         match &mut partition.lifecycle {
             PartitionState::HandingOver { writer, .. }
             | PartitionState::Positioning { writer }

@@ -237,6 +237,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return self.suspect(failure, suspicion, code);
             }
         }
+
         if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
             self.conflicts = self.conflicts.saturating_add(1);
             if self.conflicts <= UNREPORTED_CONFLICTS {
@@ -249,6 +250,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return WriterEvent::RolledBack { class: Class::Transient };
             }
         }
+
         match class {
             Class::BadRecord => WriterEvent::UnidentifiedBadRecord { description: describe(failure) },
             Class::Fatal => {

@@ -12,6 +12,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if self.batch_builder.is_full() {
                 return true;
             }
+
             match queue.poll() {
                 None => {
                     if !queue.was_full(now) {

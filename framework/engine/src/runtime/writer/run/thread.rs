@@ -43,11 +43,13 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
 ) -> Result<WriterHandle, Failure> {
     let (instructions, inbox) = unbounded_channel();
-    let (last_turn, last_empty) = (SharedInstant::now(), SharedInstant::now());
+    let last_turn = SharedInstant::now();
+    let last_empty = SharedInstant::now();
     let buffered_counts = BufferedCounts::default();
     let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
     let ahead = settings.ahead;
+
     let mut state = WriterState::new(settings.policy).stopping_at(settings.bad_records_max);
     state.size = sizing::initial_size(K::is_built_in_on(&store));
     let writer: WriterLoop<S, K> = WriterLoop {
@@ -86,7 +88,9 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         last_empty: last_empty.clone(),
         meters: HashMap::new(),
     };
-    let (turn, span) = (last_turn.clone(), tracing::Span::current());
+
+    let turn = last_turn.clone();
+    let span = tracing::Span::current();
     let thread = std::thread::Builder::new()
         .name(format!("writer-{index}"))
         .spawn(move || {

@@ -132,6 +132,7 @@ impl WriterState {
                     effects,
                 );
             }
+
             match held.part.policy_at(offset, self.policy) {
                 OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
                     let message =
@@ -145,6 +146,7 @@ impl WriterState {
                 }
             }
         }
+
         match self.exceeds_bad_records_max(&held) {
             Some((bad, records)) => {
                 self.leave_before(held, bad.offset, GiveUpReason::TooManyBadRecords { bad, records }, effects)

@@ -35,6 +35,7 @@ impl WriterState {
         }
         let Some(mut run) = self.queue.pop_front() else { return };
         self.phase = WriterPhase::Idle;
+
         let (mut mine, mut released, mut fenced) = (Vec::new(), Vec::new(), Vec::new());
         for (mut held, verdict) in run.held.drain(..).zip(verdicts) {
             match *verdict {
@@ -47,12 +48,14 @@ impl WriterState {
                 }
             }
         }
+
         // Released partitions need no further action, but the outcome of the transaction is still reported.
         let verdict = verdict(if mine.is_empty() { &released } else { &mine });
         effects.push(WriterEffect::Verdict(verdict));
         for held in fenced {
             self.give_up(held, GiveUpReason::NotMine, effects);
         }
+
         // The transaction was atomic. If one of its parts is stored, no other part may be retried as not
         // applied.
         let contradicted = mine.iter().any(|(held, offset)| *offset == held.part.interval().to);
@@ -68,6 +71,7 @@ impl WriterState {
                 self.give_up(held, GiveUpReason::UnexpectedOffset { found }, effects);
             }
         }
+
         run.undone += 1;
         if !run.held.is_empty() && run.undone >= UNDONE_MAX && run.held.len() > 1 {
             run.undone = 0;

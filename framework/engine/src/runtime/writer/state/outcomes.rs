@@ -10,6 +10,7 @@ impl WriterState {
         let Some(mut run) = self.queue.pop_front() else { return };
         let committed = matches!(outcome, WriterEvent::Committed);
         self.acknowledge_leaving(effects);
+
         if committed {
             self.size.ceiling.committed(run.size());
             for held in run.held.drain(..) {
@@ -18,18 +19,15 @@ impl WriterState {
             self.phase = WriterPhase::Idle;
             return self.start_next(effects);
         }
+
         if let WriterEvent::NotMine { matched } = &outcome {
-            let mut matched = matched.iter();
-            let unmatched: Vec<ClaimedPart> =
-                run.held.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
-            for held in unmatched {
-                self.give_up(held, GiveUpReason::NotMine, effects);
-            }
+            self.give_up_unmatched(&mut run, matched, effects);
         }
         let held = run.held.len();
         run.held.retain(|held| !held.released);
         let some_left = run.held.len() < held;
         self.phase = WriterPhase::Idle;
+
         match outcome {
             WriterEvent::InDoubt => return self.in_doubt(run, effects),
             WriterEvent::Contended { locked } => {
@@ -44,6 +42,7 @@ impl WriterState {
                 }
                 self.queue.push_front(run);
             }
+
             WriterEvent::Suspect(_) if some_left => self.queue.push_front(run),
             WriterEvent::Suspect(error) => return self.suspect(run, error, effects),
             // An examination that was withdrawn has not seen all records.
@@ -51,6 +50,7 @@ impl WriterState {
             WriterEvent::Examined { findings } => {
                 self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
             }
+
             WriterEvent::Bad { records } => self.bad(run, records, effects),
             WriterEvent::Rejected { .. } if some_left => self.queue.push_front(run),
             WriterEvent::Rejected { records, is_partial } => self.rejected(run, records, is_partial, effects),
@@ -61,6 +61,7 @@ impl WriterState {
             // before drawing any conclusion.
             WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(run),
             WriterEvent::UnidentifiedBadRecord { description } => self.search(run, description, effects),
+
             WriterEvent::LockTimeout => self.lock_timeout(run, effects),
             WriterEvent::RolledBack { class } => match class {
                 Class::Fatal => {
@@ -78,7 +79,23 @@ impl WriterState {
             },
             _ => self.queue.push_front(run),
         }
+
         self.start_next(effects);
+    }
+
+    /// Takes the parts whose offset rows did not match out of the transaction, and gives their partitions up.
+    fn give_up_unmatched(
+        &mut self,
+        run: &mut PendingTransaction,
+        matched: &[bool],
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        let mut matched = matched.iter();
+        let unmatched: Vec<ClaimedPart> =
+            run.held.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
+        for held in unmatched {
+            self.give_up(held, GiveUpReason::NotMine, effects);
+        }
     }
 
     fn acknowledge_leaving(&mut self, effects: &mut Vec<WriterEffect>) {

@@ -79,12 +79,14 @@ impl WriterState {
         let Some(held) = run.held.pop() else { return };
         let only = held.part.records().next().map(|record| record.offset());
         let Some(offset) = only else { return self.give_up(held, GiveUpReason::TableFailed, effects) };
+
         let mut findings = run.findings.iter().flatten();
         let evidence = findings
             .find(|found| found.place == *held.place() && found.offset == offset && found.code == error.code)
             .map(|found| found.evidence);
         let mut bad = error.description.of(held.place().clone(), offset);
         self.retract_after(held.place(), offset);
+
         let rest = match (error.suspicion, evidence) {
             (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
@@ -120,6 +122,7 @@ impl WriterState {
                 }
             },
         };
+
         run.held.extend(rest);
         self.queue.push_front(run);
     }
