@@ -59,6 +59,7 @@ impl Selection {
             return Ok(TableRoute::Skip(section.when));
         }
         section.config.delete.take_if(|_| self.rejects_tombstones);
+
         // The extra column has no source. Its converter serves the fields that are not listed.
         let values = self.values.iter().cloned().chain([(String::new(), ValueKind::Any)]);
         let (mut units, mut times) = (Vec::new(), Vec::new());
@@ -67,6 +68,7 @@ impl Selection {
             units.push(options.as_deref().and_then(TimeOutput::unit_of_numbers));
             times.push(options.and_then(|options| TimeOutput::take(options, kind)));
         }
+
         let columns = values.clone().zip(&times).map(|((name, kind), time)| Column {
             name,
             type_name: "value".to_owned(),
@@ -82,6 +84,7 @@ impl Selection {
             updatable: true,
         });
         let table = ValueTable { name: self.name.clone(), columns: columns.collect(), times };
+
         let mut mapping = Mapping::of(section, Arc::new(table))?;
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);

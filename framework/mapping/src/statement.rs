@@ -72,6 +72,7 @@ impl Statement {
     ) -> Result<Self, String> {
         let mut statement = Self::parse(text, dialect)?;
         statement.needs_row = statement.verb == "UPDATE" && !section.ignores_missing_row;
+
         let known = || statement.parameters.iter().map(|parameter| parameter.name.as_str());
         if let Some(name) = section.columns.keys().find(|name| !known().any(|known| known == *name)) {
             return Err(format!(
@@ -79,6 +80,7 @@ impl Statement {
                 names::list(known())
             ));
         }
+
         let by_name = section
             .config
             .by_name
@@ -112,6 +114,7 @@ impl Statement {
         let mut statement =
             Self { pieces: Vec::new(), parameters: Vec::new(), verb: String::new(), needs_row: false };
         let (mut piece, mut has_ended) = (String::new(), false);
+
         for SqlToken { kind, text: token, is_unclosed } in dialect.tokens(text) {
             match kind {
                 _ if is_unclosed => return Err("a quote or a comment is not closed".to_owned()),
@@ -143,6 +146,7 @@ impl Statement {
                 }
             }
         }
+
         statement.pieces.push((piece, None));
         if !FIRST_KEYWORDS.contains(&statement.verb.as_str()) {
             return Err(format!("the statement must begin with one of {}", FIRST_KEYWORDS.join(", ")));

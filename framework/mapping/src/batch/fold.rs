@@ -167,7 +167,6 @@ impl KeyFolder {
         counts: &mut [Counts],
     ) -> FoldOutcome {
         let net = self.by_key.entry(entry.key);
-        let (mapping, version) = (entry.mapping, &entry.row.version);
         match (self.rule, net.put) {
             (FoldRule::All, _) => net.more().rows.push((row, entry.place)),
             (_, None) if op == MissingRowAction::Update && matches!(net.deleted, Some((_, false, _))) => {
@@ -177,65 +176,18 @@ impl KeyFolder {
                 net.accumulate(entry);
                 net.place = entry.place;
                 net.can_move = entry.can_move;
-                net.set((row, op, entry.counted), version);
+                net.set((row, op, entry.counted), &entry.row.version);
             }
             (_, Some(_)) if !entry.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
             (FoldRule::First, Some(_)) => collapse(counts, entry.counted),
-            (FoldRule::Last, Some((earlier, earlier_op, counted))) => {
-                let covers = covers(groups, row, earlier);
-                let is_older = match (version, net.more.as_ref().and_then(|more| more.version.as_ref())) {
-                    (None, None) => false,
-                    // The stored version may lie between these two. In that case nothing of the earlier row
-                    // may be written, so the later row has to cover it.
-                    (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
-                    _ => return FoldOutcome::NeedsNextPass,
-                };
-                // As a part of an update, the upsert would bypass the insert triggers.
-                if (earlier_op, op) == (MissingRowAction::Update, MissingRowAction::Upsert)
-                    && mapping.table.behaviour().insert_triggers.is_some()
-                {
-                    return FoldOutcome::NeedsNextPass;
-                }
-                let affects_other_keys = entry.rules.order != WriteOrder::ByKey
-                    && net.changes_related_columns(entry.rules, row, op, groups);
-                if !is_older && !net.is_directly_before(entry) {
-                    if affects_other_keys {
-                        return FoldOutcome::NeedsNextPass;
-                    }
-                    if net.must_stay(entry) {
-                        return FoldOutcome::EarlierRowStays;
-                    }
-                }
-                if (earlier_op == MissingRowAction::UpdateIfExists && !covers)
-                    || !(is_older || net.accumulate(entry))
-                {
-                    return FoldOutcome::NeedsNextPass;
-                }
-                collapse(counts, if is_older { entry.counted } else { counted });
-                if !is_older {
-                    if entry.rules.order == WriteOrder::AllByRecord || net.is_directly_before(entry) {
-                        net.place = entry.place;
-                        net.can_move &= !affects_other_keys;
-                    }
-                    // The earlier row is also kept if its key is spelled differently, because a row keeps the
-                    // spelling with which it was inserted.
-                    if !covers
-                        || (earlier_op != MissingRowAction::UpdateIfExists
-                            && groups.differ(earlier, row, &mapping.key))
-                    {
-                        net.more().earlier_rows.push(earlier);
-                    }
-                    net.set(
-                        (
-                            row,
-                            if earlier_op == MissingRowAction::UpdateIfExists { op } else { earlier_op },
-                            entry.counted,
-                        ),
-                        version,
-                    );
+            (FoldRule::Last, Some(earlier)) => {
+                let outcome = net.overwrite(earlier, entry, row, op, groups, counts);
+                if outcome != FoldOutcome::Merged {
+                    return outcome;
                 }
             }
         }
+
         net.is_created |= op == MissingRowAction::Upsert;
         if op == MissingRowAction::Update && !net.is_created {
             net.more().sources.push(entry.from);
@@ -299,6 +251,7 @@ impl KeyFolder {
                 }
                 changes.select(RowSet::Deletes, 0, row, place);
             }
+
             for (at, place) in &more.rows {
                 changes.select(RowSet::Groups, at.group, at.row, *place);
             }
@@ -320,6 +273,7 @@ impl KeyFolder {
                     .groups
                     .copy_row_with(at, |column| (mapping.merge.fields == Some(column)).then_some(cell));
             }
+
             let set = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
                 RowSet::Groups
             } else {
@@ -330,11 +284,79 @@ impl KeyFolder {
                 selection.sources.push(more.sources);
             }
         }
+
         changes
     }
 }
 
 impl NetChange {
+    /// Folds a row into `put`, the earlier row of its key, under [`FoldRule::Last`].
+    #[inline]
+    fn overwrite<T: Table>(
+        &mut self,
+        put: (RowPosition, MissingRowAction, Option<CountedRecord>),
+        entry: &FoldInput<'_, '_, T>,
+        row: RowPosition,
+        op: MissingRowAction,
+        groups: &RowGroups,
+        counts: &mut [Counts],
+    ) -> FoldOutcome {
+        let (earlier, earlier_op, counted) = put;
+        let mapping = entry.mapping;
+        let version = &entry.row.version;
+
+        let covers = covers(groups, row, earlier);
+        let is_older = match (version, self.more.as_ref().and_then(|more| more.version.as_ref())) {
+            (None, None) => false,
+            // The stored version may lie between these two. In that case nothing of the earlier row
+            // may be written, so the later row has to cover it.
+            (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
+            _ => return FoldOutcome::NeedsNextPass,
+        };
+
+        // As a part of an update, the upsert would bypass the insert triggers.
+        if (earlier_op, op) == (MissingRowAction::Update, MissingRowAction::Upsert)
+            && mapping.table.behaviour().insert_triggers.is_some()
+        {
+            return FoldOutcome::NeedsNextPass;
+        }
+
+        let affects_other_keys = entry.rules.order != WriteOrder::ByKey
+            && self.changes_related_columns(entry.rules, row, op, groups);
+        if !is_older && !self.is_directly_before(entry) {
+            if affects_other_keys {
+                return FoldOutcome::NeedsNextPass;
+            }
+            if self.must_stay(entry) {
+                return FoldOutcome::EarlierRowStays;
+            }
+        }
+        if (earlier_op == MissingRowAction::UpdateIfExists && !covers)
+            || !(is_older || self.accumulate(entry))
+        {
+            return FoldOutcome::NeedsNextPass;
+        }
+
+        collapse(counts, if is_older { entry.counted } else { counted });
+        if !is_older {
+            if entry.rules.order == WriteOrder::AllByRecord || self.is_directly_before(entry) {
+                self.place = entry.place;
+                self.can_move &= !affects_other_keys;
+            }
+            // The earlier row is also kept if its key is spelled differently, because a row keeps the
+            // spelling with which it was inserted.
+            if !covers
+                || (earlier_op != MissingRowAction::UpdateIfExists
+                    && groups.differ(earlier, row, &mapping.key))
+            {
+                self.more().earlier_rows.push(earlier);
+            }
+            let op = if earlier_op == MissingRowAction::UpdateIfExists { op } else { earlier_op };
+            self.set((row, op, entry.counted), version);
+        }
+        FoldOutcome::Merged
+    }
+
     fn more(&mut self) -> &mut NetChangeExtras {
         self.more.get_or_insert_default()
     }

@@ -272,6 +272,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         if self.needs_new_stage(step, row, target, deletes)? {
             self.end_stage();
         }
+
         let mut pass = self.current_pass(target, step, row);
         let mut can_move = false;
         // The loop runs at most twice, because a pass accepts any step whose key it does not have.
@@ -281,6 +282,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 self.end_stage();
                 pass = 0;
             }
+
             let stage = self.open[target].get_or_insert_with(|| {
                 self.used.push(target);
                 let passes = Vec::with_capacity(1);
@@ -293,12 +295,18 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     * if is_binary { ROW_BYTES_PER_BINARY_BYTE } else { 1 };
                 stage.passes.push(Pass::new(mapping, capacity, row.clears_version));
             }
-            *(if deletes { &mut stage.has_deletes } else { &mut stage.has_rows }) = true;
+            if deletes {
+                stage.has_deletes = true;
+            } else {
+                stage.has_rows = true;
+            }
+
             let work = &mut stage.passes[pass];
             if step.action == RowAction::Truncate {
                 work.truncate = Some((from, self.place));
                 return Ok(());
             }
+
             let at = if deletes { None } else { Some(row.encode(step, &mut work.groups)?) };
             let Some(fold) = &mut work.fold else {
                 work.order.extend(at.map(|at| PlacedRow::new(RowSet::Groups, at.group, at.row, self.place)));
@@ -307,12 +315,14 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 }
                 return Ok(());
             };
+
             let key = &mut self.key;
             match at {
                 Some(at) => key_of(mapping, &work.groups, at, key),
                 None => *key = row.key(step)?,
             }
             self.same.replace(target, key);
+
             let counted = step
                 .is_sole()
                 .then_some(CountedRecord { part: from.part, deletes: step.action == RowAction::Delete });
@@ -328,29 +338,13 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 can_move,
                 is_first_pass: pass == 0,
             };
-            let folded = match at {
-                Some(at) => fold.put(&entry, at, row_op(step, row), &work.groups, &mut self.counts),
-                None => {
-                    let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
-                    let cells = cells.collect::<Result<Vec<_>, _>>()?;
-                    fold.delete(&entry, &cells, &mut self.counts)
-                }
-            };
-            match folded {
+
+            match fold_step(fold, &entry, step, at, &work.groups, &mut self.counts)? {
                 FoldOutcome::NeedsNextPass => {}
                 FoldOutcome::EarlierRowStays => can_move = true,
                 FoldOutcome::RowDeleted if self.deletes_may_fail => {}
                 FoldOutcome::RowDeleted if !self.has_partial_record => {
-                    let message = format!(
-                        "no row of {} has this key: it was deleted just before",
-                        mapping.table.display()
-                    );
-                    return Err(Box::new(mapping.bad_record(
-                        step.input.record,
-                        Reason::MissingRow,
-                        message,
-                        None,
-                    )));
+                    return Err(Box::new(update_of_deleted_row(mapping, step)));
                 }
                 FoldOutcome::Merged | FoldOutcome::RowDeleted => return Ok(()),
             }
@@ -379,6 +373,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         }) {
             return Ok(true);
         }
+
         for other in self
             .ordered
             .iter()
@@ -407,6 +402,33 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         }
         Ok(false)
     }
+}
+
+/// Folds the row that is encoded at `at`, or a delete if there is no such row.
+#[inline]
+fn fold_step<T: Table>(
+    fold: &mut KeyFolder,
+    entry: &FoldInput<'_, '_, T>,
+    step: &RowStep<'_, '_, T>,
+    at: Option<RowPosition>,
+    groups: &RowGroups,
+    counts: &mut [Counts],
+) -> Result<FoldOutcome, Box<BadRecord>> {
+    let row = entry.row;
+    Ok(match at {
+        Some(at) => fold.put(entry, at, row_op(step, row), groups, counts),
+        None => {
+            let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
+            let cells = cells.collect::<Result<Vec<_>, _>>()?;
+            fold.delete(entry, &cells, counts)
+        }
+    })
+}
+
+/// Rejects a step that updates a row which an earlier step has deleted.
+fn update_of_deleted_row<T: Table>(mapping: &Mapping<T>, step: &RowStep<'_, '_, T>) -> BadRecord {
+    let message = format!("no row of {} has this key: it was deleted just before", mapping.table.display());
+    mapping.bad_record(step.input.record, Reason::MissingRow, message, None)
 }
 
 /// Replaces the content of `key` with the key of an encoded row.

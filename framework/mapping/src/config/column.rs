@@ -207,48 +207,44 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
             }
         }
-        match keys {
-            Some(keys) if !keys.from.is_empty() && keys.constant.is_some() => {
-                Err(de::Error::custom("from and constant cannot be used together"))
-            }
-            Some(keys) if keys.join.is_some() && keys.from.len() < 2 => {
-                Err(de::Error::custom("join needs a list of at least two field paths in from"))
-            }
-            Some(keys) if keys.join.is_some() && (keys.reading.is_some() || keys.conversion.is_some()) => {
-                Err(de::Error::custom("join and as cannot be used together"))
-            }
-            Some(keys) if keys.sql.is_some() && keys.add => Err(de::Error::custom(
-                "sql and add cannot be used together, because amounts are added up before they reach the \
-                 database; write the whole statement with the option sql of the table mapping",
-            )),
-            Some(keys)
-                if keys.timestamp_converter.is_some()
-                    && (keys.reading.is_some() || keys.conversion.is_some()) =>
-            {
-                Err(de::Error::custom("timestamp_converter and as cannot be used together"))
-            }
-            Some(keys)
-                if keys.timestamp_converter.as_ref().is_some_and(|transform| transform.lacks_format()) =>
-            {
-                Err(de::Error::custom("the target type string needs a format, such as \"yyyy-MM-dd\""))
-            }
-            Some(keys)
-                if keys.time_format.is_some()
-                    && (keys.timestamp_converter.is_some()
-                        || keys.join.is_some()
-                        || keys.reading.is_some()
-                        || !matches!(
-                            keys.conversion,
-                            None | Some(ValueConversion::Date | ValueConversion::Time)
-                        )) =>
-            {
-                Err(de::Error::custom(
-                    "time_format cannot be used with timestamp_converter or join, and as can only be \"date\" or \
-                     \"time\"",
-                ))
-            }
-            Some(keys) => Ok(keys),
-            None => Err(de::Error::invalid_length(0, &self)),
+
+        let Some(keys) = keys else { return Err(de::Error::invalid_length(0, &self)) };
+        match conflict(&keys) {
+            Some(message) => Err(de::Error::custom(message)),
+            None => Ok(keys),
         }
+    }
+}
+
+/// Returns the error message for the first combination of a column's options that is not allowed.
+fn conflict(keys: &ColumnOptions) -> Option<&'static str> {
+    let has_as = keys.reading.is_some() || keys.conversion.is_some();
+    let allows_time_format = keys.timestamp_converter.is_none()
+        && keys.join.is_none()
+        && keys.reading.is_none()
+        && matches!(keys.conversion, None | Some(ValueConversion::Date | ValueConversion::Time));
+
+    if !keys.from.is_empty() && keys.constant.is_some() {
+        Some("from and constant cannot be used together")
+    } else if keys.join.is_some() && keys.from.len() < 2 {
+        Some("join needs a list of at least two field paths in from")
+    } else if keys.join.is_some() && has_as {
+        Some("join and as cannot be used together")
+    } else if keys.sql.is_some() && keys.add {
+        Some(
+            "sql and add cannot be used together, because amounts are added up before they reach the \
+             database; write the whole statement with the option sql of the table mapping",
+        )
+    } else if keys.timestamp_converter.is_some() && has_as {
+        Some("timestamp_converter and as cannot be used together")
+    } else if keys.timestamp_converter.as_ref().is_some_and(|transform| transform.lacks_format()) {
+        Some("the target type string needs a format, such as \"yyyy-MM-dd\"")
+    } else if keys.time_format.is_some() && !allows_time_format {
+        Some(
+            "time_format cannot be used with timestamp_converter or join, and as can only be \"date\" or \
+             \"time\"",
+        )
+    } else {
+        None
     }
 }

@@ -25,6 +25,7 @@ impl ColumnConverter {
         let raw = || arena.json(value);
         let is_year =
             self.class == Class::Year || schema.is_some_and(|of| of.logical_type == LogicalType::Year);
+
         match self.class {
             Class::Boolean if matches!(raw(), "0" | "1") => Ok(Value::Bool(raw() == "1")),
             Class::Bits if matches!(value, Value::Bool(_)) => {

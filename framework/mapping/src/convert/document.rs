@@ -74,6 +74,7 @@ impl ColumnConverter {
         let field = |name: &str, raw, schema| {
             Ok(format!("{}:{}", json::string(name), self.nested(raw, schema, arena)?))
         };
+
         let parts: Result<Vec<String>, ConversionError> = match encoding {
             Encoding::Array(element) => json::elements(raw)
                 .map_err(schema_mismatch)?
@@ -102,6 +103,7 @@ impl ColumnConverter {
                 members.iter().map(|(name, raw)| field(name, raw, encoding.field(name))).collect()
             }
         };
+
         let parts = parts?.join(",");
         Ok(if matches!(encoding, Encoding::Array(_)) { format!("[{parts}]") } else { format!("{{{parts}}}") })
     }

@@ -479,13 +479,16 @@ impl ColumnConverter {
         encoding: &Encoding,
         arena: &'b RecordArena,
     ) -> ConversionResult<'b> {
-        let (raw, json) = (|| arena.json(value), |text: String| Value::Json(arena.keep(&text)));
+        let raw = || arena.json(value);
+        let json = |text: String| Value::Json(arena.keep(&text));
         let class = match encoding {
             Encoding::Bytes if self.takes_any => Class::Bytes,
             Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..) if self.takes_any => Class::Json,
             _ => self.class,
         };
+
         Ok(match (encoding, class) {
+            // The value is a number.
             (Encoding::Decimal(scale), _) if value.is_string() => match unscaled::small(value) {
                 Some(unscaled) => Value::Decimal(unscaled, *scale),
                 None => json(unscaled::decimal(raw(), *scale)?),
@@ -495,6 +498,8 @@ impl ColumnConverter {
                 Value::Float(_) => value,
                 _ => raw().parse().ok().and_then(value::shortest).map_or(unchanged(value, arena), json),
             },
+
+            // The value is binary.
             (Encoding::Bytes | Encoding::Bits(_), Class::Bytes) => match value {
                 Value::Bytes(_) => value,
                 _ => Value::Formatted {
@@ -518,6 +523,7 @@ impl ColumnConverter {
                 arena.string(&format!("{:0length$b}", unscaled::bits(raw())?))
             }
             (Encoding::Bits(_), _) => json(unscaled::bits(raw())?.to_string()),
+
             // A numeric column stores the count of a time as it is.
             _ if self.is_number() => unchanged(value, arena),
             (Encoding::TimeOfDay(unit) | Encoding::Duration(unit), Class::Interval) => {
@@ -531,6 +537,8 @@ impl ColumnConverter {
             }
             (Encoding::Instant(unit), _) => self.time(value, TimeKind::Instant(*unit), arena)?,
             (Encoding::Unzoned, _) => arena.string(value::text(raw())?.trim_end_matches('Z')),
+
+            // The value is a document.
             (Encoding::Json, Class::Json) => match value::text(raw())? {
                 // The JSON document `null` is not SQL's NULL.
                 inner if json::is_value(&inner) => Value::Json(arena.keep(inner.trim_ascii())),

@@ -65,6 +65,7 @@ impl ColumnConverter {
         };
         let timestamp =
             |unit| value::micros(count, unit).map(|micros| with_nanos(iso::timestamp(micros), unit));
+
         Ok(match (kind, self.class) {
             (TimeKind::Day, Class::Date) => with_unit(EpochUnit::Days, false),
             (TimeKind::Day, _) => {

@@ -66,6 +66,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         let soft = section.soft.as_ref().map(|name| &name.value);
         let rest = section.column_for_unknown_fields();
         let configured = section.columns.keys().filter(|name| rest != Some(*name));
+
         let mut layout = TableLayout {
             columns: Vec::new(),
             key: key.len(),
@@ -76,6 +77,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             if !placed.insert(name) {
                 continue;
             }
+
             let field =
                 own.iter().find(|column| column.name == *name).map(|column| (column.of, column.is_array));
             let field = field.or_else(|| self.type_by_name(name, &key));
@@ -100,6 +102,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             })?;
             layout.columns.push(NewColumn { name: name.clone(), of, is_array });
         }
+
         if layout.columns.is_empty() {
             return Err(
                 "its rows have no fields; map them to a column, such as columns.item = \"row\"".to_owned()
@@ -118,6 +121,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         if is_change && !self.section.is_debezium && self.section.config.by_name != Some(false) {
             return Err("this is a Debezium change event; set format = \"debezium\"".to_owned());
         }
+
         let mut waiting: Vec<_> = top
             .into_iter()
             .rev()
@@ -130,6 +134,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             if !is_name(&name) || is_excluded || there(&name) || self.covers(used, &nodes) {
                 continue;
             }
+
             let (inner, naming) = (self.fields(&nodes), self.section.naming);
             let column_name = naming.column_name(&name);
             let is_its_column = |column: &String| naming.column_name(column) == column_name;
@@ -247,6 +252,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         if let Some(transform) = &keys.timestamp_converter {
             return found.map(|_| (transform.column_type(), false));
         }
+
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
             (_, None, _) if keys.time_format.is_some() => match keys.time_format.as_ref()? {
                 format if !format.has_time() => ColumnType::Date,
@@ -284,6 +290,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             (.., Some(ColumnType::Scaled(_, scale))) if keys.add => ColumnType::Scaled(None, scale),
             (.., of) => of?,
         };
+
         Some((of, found.is_some_and(|(_, is_array)| is_array)))
     }
 

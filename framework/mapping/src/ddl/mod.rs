@@ -126,6 +126,7 @@ impl<T: Table> TopicMappings<T> {
                 format!("table {table} cannot be created or altered for {at}: {why}"),
             )
         })?;
+
         let (sql, result) = match &mapping.absent {
             Some(name) => {
                 let mut sql = layout.create(name, dialect);
@@ -142,11 +143,13 @@ impl<T: Table> TopicMappings<T> {
                 )
             }
         };
+
         let alteration = TableAlteration { table, quoted, creates: mapping.absent.is_some(), sql };
         let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
         if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, dialect) {
             return Err(alteration.refused(why));
         }
+
         let mut next =
             self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
         next.alteration_warnings.clone_from(&self.alteration_warnings);

@@ -185,6 +185,7 @@ impl DdlParser<'_> {
     /// Applies one statement. Returns the affected table if the statement's effect on it is not understood.
     fn statement(&mut self, mut tokens: TokenCursor<'_>) -> Option<&mut DeclaredTable> {
         let dialect = self.dialect;
+
         if tokens.take("create table")
             || tokens.take("create unlogged table")
             || tokens.take("create or replace table")
@@ -228,6 +229,7 @@ impl DdlParser<'_> {
             let of = self.resolved(tokens.type_name(dialect));
             self.types.insert(name, of);
         }
+
         None
     }
 

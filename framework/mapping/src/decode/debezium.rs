@@ -58,12 +58,14 @@ impl<'b> ChangeEvent<'b> {
             let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null").map(RowLocation::Nested));
             return Self::from_op(op.unwrap_or_default(), row);
         }
+
         if object.has("iodebeziumop") && object.has("specversion") {
             let message = "a change event from Debezium's CloudEvents converter, which is not supported; configure \
                  another converter on the source connector. To read only its inserts, remove format and set \
                  rows = \"value.data.after\"";
             return Err(RecordError::new(Reason::Rejected, message));
         }
+
         let row = RowLocation::TopLevel;
         match (field(DELETED)?, field("__op")?) {
             (Some("true" | "\"true\""), _) => Ok(Self::Delete(Some(row))),

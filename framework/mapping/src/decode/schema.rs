@@ -256,12 +256,14 @@ impl Schema {
     /// adds nothing to the underlying type.
     pub(crate) fn from_logical_name(name: &str, parameters: &Value) -> Result<Option<Self>, &'static str> {
         use EpochUnit::{Microseconds, Milliseconds, Nanoseconds};
+
         let parameter = |name: &str| parameters[name].to_string().trim_matches('"').to_owned();
         let Some(short) =
             name.strip_prefix("org.apache.kafka.").or_else(|| name.strip_prefix("io.debezium."))
         else {
             return Ok(None);
         };
+
         let (encoding, logical_type) = match short {
             "connect.data.Decimal" => {
                 let scale = parameter("scale").parse().map_err(|_| "has a decimal without a scale")?;
@@ -299,6 +301,7 @@ impl Schema {
             "data.Uuid" => (Encoding::Plain, LogicalType::Uuid),
             _ => return Ok(None),
         };
+
         Ok(Some(Self::new(encoding, logical_type).named(Some(name))))
     }
 

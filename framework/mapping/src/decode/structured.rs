@@ -73,6 +73,7 @@ pub(crate) fn read(raw: &str) -> Option<StructuredTime> {
     let has_only = |lists: &[&[&str]]| {
         members.iter().all(|(name, _)| lists.iter().any(|list| list.contains(&name.as_ref())))
     };
+
     if has_only(&[&DURATION, &["precision"]]) {
         let [years, months, days, hours, minutes, seconds, nanos] = DURATION.map(number);
         let nanos = i128::from(seconds?) * 1_000_000_000 + i128::from(nanos?);
@@ -84,6 +85,7 @@ pub(crate) fn read(raw: &str) -> Option<StructuredTime> {
             nanos,
         }));
     }
+
     if !has_only(&[&DATE, &TIME, &OTHER]) {
         return None;
     }
@@ -93,6 +95,7 @@ pub(crate) fn read(raw: &str) -> Option<StructuredTime> {
         Some(_) => return None,
         None => {}
     }
+
     let has_any = |names: &[&str]| names.iter().any(|name| field(name).is_some());
     let (mut parts, mut is_zero) = (Vec::new(), false);
     if has_any(&DATE) {
@@ -110,6 +113,7 @@ pub(crate) fn read(raw: &str) -> Option<StructuredTime> {
             if has_any(&["offsetSeconds"]) { iso::offset(number("offsetSeconds")?) } else { String::new() };
         parts.push(format!("{hour:02}:{minute:02}:{second:02}{fraction}{offset}"));
     }
+
     let text = Some(parts.join("T")).filter(|text| !text.is_empty())?;
     Some(if is_zero { StructuredTime::ZeroDate(text) } else { StructuredTime::Time(text) })
 }

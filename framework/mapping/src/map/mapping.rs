@@ -118,6 +118,7 @@ impl<T: Table> Mapping<T> {
             return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
         }
         check_supported(&section, &*table)?;
+
         let naming = section.naming;
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
@@ -125,29 +126,45 @@ impl<T: Table> Mapping<T> {
         if section.config.key.is_empty() && section.config.mode.folds() {
             section.config.key = primary_key(&*table, &section)?;
         }
-        let config = &section.config;
-        let key =
-            config.key.iter().map(|name| column_of(&*table, "key", name)).collect::<Result<Vec<_>, _>>()?;
-        if let Some(double) = config
-            .key
-            .iter()
-            .enumerate()
-            .find(|(nth, name)| config.key.iter().take(*nth).any(|before| before == *name))
+        let key = checked_key_columns(&section, &*table)?;
+
+        let mut mapping = Self::without_sources(&section, table, key)?;
+        mapping.find_sources(&section)?;
+        // With `delete_when`, a soft delete does not need tombstones, which may be unable to name their row.
+        let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
+        if section.delete_when.is_some()
+            && section.soft.is_some()
+            && !key_sources.all(ColumnSource::is_outside_value)
         {
-            return Err(format!("key lists column {:?} twice", double.1));
+            mapping.tombstones = TombstonePolicy::Bad;
         }
-        if let Some(dialect) = table.dialect() {
-            capability::check(dialect, config.mode, &required_capabilities(&section))?;
-            key.iter().try_for_each(|index| check_key_column(&*table, dialect, *index))?;
-        }
-        if !key.is_empty() && section.write_mode != WriteMode::Replace {
-            table.check_key(&key)?;
-        }
-        table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
+        mapping.check_sources()?;
+
+        mapping.apply_value_options()?;
+        mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
+            && mapping
+                .key
+                .iter()
+                .flat_map(|key| &mapping.sources[*key])
+                .any(|source| mapping.is_in_before(source));
+        mapping.flatten = RowFlattener::new(&mapping);
+        mapping.merge = MergeRules::from_mapping(&mapping)?;
+        mapping.identity = mapping.find_identity();
+        mapping.check_session_zone()?;
+        Ok(mapping)
+    }
+
+    /// Returns a mapping in which no column has a source yet.
+    fn without_sources(
+        section: &TableMappingSection,
+        table: Arc<T>,
+        key: Vec<usize>,
+    ) -> Result<Self, String> {
+        let config = &section.config;
         let unknown = match &config.unknown_fields {
             UnknownFields::Error => UnknownFieldPolicy::Error,
             UnknownFields::Ignore => UnknownFieldPolicy::Ignore,
-            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name, &section)?),
+            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name, section)?),
         };
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
@@ -157,7 +174,8 @@ impl<T: Table> Mapping<T> {
             converter.nulls_non_finite = section.nulls_non_finite;
             converter
         };
-        let mut mapping = Self {
+
+        Ok(Self {
             mode: config.mode,
             key,
             unknown,
@@ -192,29 +210,7 @@ impl<T: Table> Mapping<T> {
             constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
             binding: None,
             table,
-        };
-        mapping.find_sources(&section)?;
-        // With `delete_when`, a soft delete does not need tombstones, which may be unable to name their row.
-        let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
-        if section.delete_when.is_some()
-            && section.soft.is_some()
-            && !key_sources.all(ColumnSource::is_outside_value)
-        {
-            mapping.tombstones = TombstonePolicy::Bad;
-        }
-        mapping.check_sources()?;
-        mapping.apply_value_options()?;
-        mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
-            && mapping
-                .key
-                .iter()
-                .flat_map(|key| &mapping.sources[*key])
-                .any(|source| mapping.is_in_before(source));
-        mapping.flatten = RowFlattener::new(&mapping);
-        mapping.merge = MergeRules::from_mapping(&mapping)?;
-        mapping.identity = mapping.find_identity();
-        mapping.check_session_zone()?;
-        Ok(mapping)
+        })
     }
 
     /// Returns a mapping that never calls [`Table::encode_typed`]. Tests use it to check that a connector
@@ -382,6 +378,30 @@ impl<T: Table> Mapping<T> {
         bad.sql_state = self.table.sql_state(bad.reason).map(ToOwned::to_owned);
         bad
     }
+}
+
+/// Returns the indices of the key columns, after checking that the table can be written by them in this mode.
+fn checked_key_columns<T: Table>(section: &TableMappingSection, table: &T) -> Result<Vec<usize>, String> {
+    let config = &section.config;
+    let key = config.key.iter().map(|name| column_of(table, "key", name)).collect::<Result<Vec<_>, _>>()?;
+    if let Some(double) = config
+        .key
+        .iter()
+        .enumerate()
+        .find(|(nth, name)| config.key.iter().take(*nth).any(|before| before == *name))
+    {
+        return Err(format!("key lists column {:?} twice", double.1));
+    }
+
+    if let Some(dialect) = table.dialect() {
+        capability::check(dialect, config.mode, &required_capabilities(section))?;
+        key.iter().try_for_each(|index| check_key_column(table, dialect, *index))?;
+    }
+    if !key.is_empty() && section.write_mode != WriteMode::Replace {
+        table.check_key(&key)?;
+    }
+    table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
+    Ok(key)
 }
 
 /// Refuses the options that a connector would otherwise ignore, so that it wrote wrong rows.

@@ -71,6 +71,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
         })
         .collect();
     let Some(&(place, column)) = found.first() else { return String::new() };
+
     let columns = names::list(found.iter().map(|(_, column)| *column));
     let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
     let filled_by = if section.columns.get(column).is_some_and(|keys| keys.value.has_source()) {
@@ -81,6 +82,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
         matches!(&section.config.unknown_fields, UnknownFields::Column(rest) if rest == column)
             .then(|| "the option unknown_fields".to_owned())
     };
+
     let other_use = "map the field to another column, or set unknown_fields = \"ignore\"";
     let entry = format!("columns.{column} = \"{root}.{place}\"");
     match filled_by {

@@ -99,6 +99,7 @@ impl<'b> RowBuilder<'b> {
             self.cells.fill(None);
             return Ok(());
         }
+
         let writes = step.action == RowAction::Write;
         // Values from outside the rows are looked up only for the first row of a record.
         let is_first = step.element.is_none_or(|nth| nth == 0);
@@ -116,6 +117,7 @@ impl<'b> RowBuilder<'b> {
                  to message.key.columns in the source connector";
             return Err(reject(RecordError::new(Reason::NoKey, message)));
         }
+
         self.fill_cells(step, is_first)?;
         if writes {
             self.fill_implied_cells(step, is_first).map_err(reject)?;
@@ -126,6 +128,7 @@ impl<'b> RowBuilder<'b> {
         if is_first && mapping.reads_key {
             step.check_key_fields()?;
         }
+
         let Some(column) = mapping.merge.version else { return self.check(step) };
         let snapshot = step.snapshot_version(column, self.cells[column]);
         self.clears_version = snapshot == Some(SnapshotVersion::Clear);
@@ -202,6 +205,7 @@ impl<'b> RowBuilder<'b> {
             self.shared.clear();
         }
         self.is_partial = false;
+
         let may_copy = writes && mapping.section.text.is_none();
         for (column, (source, converter)) in mapping.sources.iter().zip(&mapping.converters).enumerate() {
             // Fast path: most columns take a top-level field as it is. Copying it directly is much cheaper
@@ -216,6 +220,7 @@ impl<'b> RowBuilder<'b> {
                 self.cells[column] = Some(field.value);
                 continue;
             }
+
             self.cells[column] = match source {
                 None => None,
                 Some(ColumnSource::Field(slot)) if writes => self.field_cell(mapping, column, *slot, context),
@@ -323,6 +328,7 @@ impl<'b> RowBuilder<'b> {
                 self.outer_unmapped.iter().map(|(name, rest)| (format!("value.{name}").into(), rest.clone())),
             );
         }
+
         if let (UnknownFieldPolicy::Column(column), false) = (mapping.unknown, unmapped.is_empty()) {
             let mut json = String::new();
             projection::write_object(unmapped, &mut json);

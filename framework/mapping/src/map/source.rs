@@ -84,13 +84,7 @@ impl ColumnSource {
 impl<T: Table> Mapping<T> {
     pub(crate) fn find_sources(&mut self, section: &TableMappingSection) -> Result<(), String> {
         let table = Arc::clone(&self.table);
-        let mut written: BTreeMap<usize, &ColumnOptions> = BTreeMap::new();
-        for (name, keys) in &section.columns {
-            let index = column_of(&*table, "columns", name).map_err(|error| keys.mistake(&error))?;
-            self.read_as(index, &keys.value)
-                .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?;
-            written.insert(index, &keys.value);
-        }
+        let written = self.read_column_options(section)?;
         let gone = section
             .soft
             .as_ref()
@@ -101,12 +95,14 @@ impl<T: Table> Mapping<T> {
         let alone =
             self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_source())).count()
                 == 1;
+
         let mut used: BTreeMap<usize, Projection> = BTreeMap::new();
         let mut named_slots = Vec::new();
         let is_excluded =
             |column: &str| section.excluded.iter().any(|field| section.naming.matches(field, column));
         for (index, column) in table.columns().iter().enumerate() {
-            let (named, is_key) = (written.get(&index), self.key.contains(&index));
+            let named = written.get(&index);
+            let is_key = self.key.contains(&index);
             let source = match named {
                 Some(ColumnOptions { constant: Some(raw), .. }) => ColumnSource::Constant(raw.clone()),
                 Some(keys) if keys.has_source() => self.named(index, keys),
@@ -130,68 +126,126 @@ impl<T: Table> Mapping<T> {
                 // A field with the name of a column is never unknown, even if it is not written. `key_from`
                 // applies to the key columns even with `by_name = false`.
                 _ if by_name || named.is_some() || is_key => {
-                    // A parameter of an expression can read the same field as a column.
-                    let parameter = named.and_then(|keys| keys.field.as_ref());
-                    let slot = self.slot_of(parameter.unwrap_or(&column.name));
-                    // A misspelled parameter must be reported like a misspelled field path. This is only
-                    // possible if the field has exactly the parameter's name.
-                    if let Some(field) = parameter
-                        && named.is_some_and(|keys| !keys.optional)
-                        && section.naming == FieldNaming::Exact
-                        && section.flatten.is_none()
-                    {
-                        self.places.push((index, vec![FieldPath::Row(vec![field.clone()])]));
-                    }
-                    if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
-                        && !named_slots.contains(&slot)
-                    {
-                        named_slots.push(slot);
-                    }
-                    ColumnSource::Field(slot)
+                    self.field_source(section, index, column, named.copied(), &mut named_slots)
                 }
                 _ => continue,
             };
-            for source in source.each() {
-                match source {
-                    ColumnSource::Field(slot) => used.entry(*slot).or_default().add(&[]),
-                    ColumnSource::Below(slot, path) => used.entry(*slot).or_default().add(path),
-                    ColumnSource::Value(path) if !path.is_empty() => self.outer_projection.add(path),
-                    ColumnSource::Key(path) => self.key_projection.add(path),
-                    ColumnSource::KeyColumn { .. } => {
-                        self.key_projection.add(std::slice::from_ref(&column.name))
-                    }
-                    _ => {}
-                }
-            }
+            self.project_source(&source, column, &mut used);
             self.sources[index] = (column.takes != AcceptedValueKind::Generated).then_some(source);
         }
+
         // An excluded field gets a slot, so that it does not count as unknown.
         for field in &section.excluded {
             used.entry(self.slot_of(field)).or_default().add(&[]);
         }
+        self.prepare_name_matching(section, named_slots, gone);
+        for slot in self.key_fields_in_value.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
+            used.entry(*slot).or_default().add(&[]);
+        }
+        self.projections = used.into_iter().filter(|(_, used)| *used != Projection::All).collect();
+
+        self.reads_key = self.key_projection != Projection::default();
+        self.project_option_paths(section);
+        Ok(())
+    }
+
+    /// Applies the entries of `columns` to their converters, and returns them by the index of their column.
+    fn read_column_options<'s>(
+        &mut self,
+        section: &'s TableMappingSection,
+    ) -> Result<BTreeMap<usize, &'s ColumnOptions>, String> {
+        let mut written = BTreeMap::new();
+        for (name, keys) in &section.columns {
+            let index = column_of(&*self.table, "columns", name).map_err(|error| keys.mistake(&error))?;
+            self.read_as(index, &keys.value)
+                .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?;
+            written.insert(index, &keys.value);
+        }
+        Ok(written)
+    }
+
+    /// Returns the source of a column that takes a top-level field by name. Its slot joins `named_slots`.
+    fn field_source(
+        &mut self,
+        section: &TableMappingSection,
+        index: usize,
+        column: &Column,
+        named: Option<&ColumnOptions>,
+        named_slots: &mut Vec<usize>,
+    ) -> ColumnSource {
+        // A parameter of an expression can read the same field as a column.
+        let parameter = named.and_then(|keys| keys.field.as_ref());
+        let slot = self.slot_of(parameter.unwrap_or(&column.name));
+
+        // A misspelled parameter must be reported like a misspelled field path. This is only possible if the
+        // field has exactly the parameter's name.
+        if let Some(field) = parameter
+            && named.is_some_and(|keys| !keys.optional)
+            && section.naming == FieldNaming::Exact
+            && section.flatten.is_none()
+        {
+            self.places.push((index, vec![FieldPath::Row(vec![field.clone()])]));
+        }
+
+        if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
+            && !named_slots.contains(&slot)
+        {
+            named_slots.push(slot);
+        }
+        ColumnSource::Field(slot)
+    }
+
+    /// Adds the paths that a column's source reads to the projections of the slots, the value and the key.
+    fn project_source(
+        &mut self,
+        source: &ColumnSource,
+        column: &Column,
+        used: &mut BTreeMap<usize, Projection>,
+    ) {
+        for source in source.each() {
+            match source {
+                ColumnSource::Field(slot) => used.entry(*slot).or_default().add(&[]),
+                ColumnSource::Below(slot, path) => used.entry(*slot).or_default().add(path),
+                ColumnSource::Value(path) if !path.is_empty() => self.outer_projection.add(path),
+                ColumnSource::Key(path) => self.key_projection.add(path),
+                ColumnSource::KeyColumn { .. } => self.key_projection.add(std::slice::from_ref(&column.name)),
+                _ => {}
+            }
+        }
+    }
+
+    /// Creates the matcher for field names, and finds the slot of the field that marks deleted rows.
+    fn prepare_name_matching(
+        &mut self,
+        section: &TableMappingSection,
+        mut named_slots: Vec<usize>,
+        soft_column: Option<usize>,
+    ) {
         // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key
         // column is filled from elsewhere, and a generated column by the database.
         if section.naming != FieldNaming::Exact {
             named_slots.retain(|named| self.key_fields_in_value.iter().all(|(_, slot)| slot != named));
             named_slots.extend(self.key_fields_in_value.iter().map(|(_, slot)| *slot));
         }
+
         let is_marked_by_field =
-            |column: usize| section.naming.matches(DELETED, &table.columns()[column].name);
-        if !section.is_debezium && gone.is_some_and(is_marked_by_field) {
+            |column: usize| section.naming.matches(DELETED, &self.table.columns()[column].name);
+        if !section.is_debezium && soft_column.is_some_and(is_marked_by_field) {
             self.deleted_field = Some(self.slot_of(DELETED));
         }
+
         self.matcher = NameMatcher::new(section.naming, &self.slots, &named_slots);
         if section.is_debezium {
             self.deleted_field = self.slot_for(DELETED);
         }
-        for slot in self.key_fields_in_value.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
-            used.entry(*slot).or_default().add(&[]);
-        }
-        self.projections = used.into_iter().filter(|(_, used)| *used != Projection::All).collect();
-        self.reads_key = self.key_projection != Projection::default();
+    }
+
+    /// Adds the paths of `rows`, of the filters and of the key parts that are not decoded to the projections.
+    fn project_option_paths(&mut self, section: &TableMappingSection) {
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
-        for place in section.filters().flat_map(RecordFilter::places) {
-            match place {
+
+        for field_path in section.filters().flat_map(RecordFilter::places) {
+            match field_path {
                 FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
                 _ => {}
             }
@@ -200,11 +254,11 @@ impl<T: Table> Mapping<T> {
             self.key_projection.add(&[]);
         }
         section.ignored_key_fields.iter().for_each(|path| self.key_projection.add(path));
-        Ok(())
     }
 
     fn read_as(&mut self, index: usize, keys: &ColumnOptions) -> Result<(), String> {
-        let (column, converter) = (&self.table.columns()[index], &mut self.converters[index]);
+        let column = &self.table.columns()[index];
+        let converter = &mut self.converters[index];
         let unsuited = |word: &str| {
             Err(format!(
                 "as = {word:?} cannot be used for column {}.{} {}",
@@ -217,10 +271,11 @@ impl<T: Table> Mapping<T> {
             || converter.class == Class::Money
             || matches!(column.takes, AcceptedValueKind::Text | AcceptedValueKind::Json);
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
-        let is_bytes = |place: &FieldPath| {
-            matches!(place, FieldPath::Record(Path::Header(_)))
-                || *place == FieldPath::Record(Path::Key(Vec::new()))
+        let is_bytes = |path: &FieldPath| {
+            matches!(path, FieldPath::Record(Path::Header(_)))
+                || *path == FieldPath::Record(Path::Key(Vec::new()))
         };
+
         match (keys.reading, keys.conversion) {
             _ if keys.has_source() && column.takes == AcceptedValueKind::Generated => {
                 return Err("the column is computed by the database".to_owned());
@@ -232,6 +287,7 @@ impl<T: Table> Mapping<T> {
             {
                 return Err("join needs a text column that is not a key column".to_owned());
             }
+
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
             (Some(reading @ ValueInterpretation::Epoch(EpochUnit::Days)), _) if has_hours => {
                 return unsuited(reading.name());
@@ -262,8 +318,11 @@ impl<T: Table> Mapping<T> {
             }
             _ => {}
         }
+
         converter.read_as(keys.reading, keys.conversion);
-        self.optional.extend(keys.optional.then_some(index));
+        if keys.optional {
+            self.optional.push(index);
+        }
         Ok(())
     }
 

@@ -19,10 +19,12 @@ impl<T: Table> Mapping<T> {
                 }
                 (None, _) => None,
             };
+
         for (index, column) in self.table.columns().iter().enumerate() {
             let (converter, name) = (&mut self.converters[index], &column.name);
             (converter.jdbc, converter.rounds) = (jdbc, self.section.rounds && converter.can_round());
             converter.connector_zone.clone_from(&self.section.connector_zone);
+
             let Some(entry) = self.section.columns.get(name) else { continue };
             let options = &entry.value;
             if options.round == Some(true) && !converter.can_round() {
@@ -33,6 +35,7 @@ impl<T: Table> Mapping<T> {
                 )));
             }
             converter.rounds = options.round.unwrap_or(converter.rounds);
+
             // The connector sends the fields of its timestamp.fields.list in its zone too.
             if converter.form.unit().is_some() && converter.connector_zone.is_some() {
                 converter.form.zone.clone_from(&converter.connector_zone);
@@ -44,6 +47,7 @@ impl<T: Table> Mapping<T> {
             {
                 converter.jdbc = None;
             }
+
             if let Some(format) = &options.time_format {
                 let needed = match converter.class {
                     _ if converter.is_moment() => (!format.has_date()).then_some("a pattern with a date"),
@@ -62,6 +66,7 @@ impl<T: Table> Mapping<T> {
                 }
                 converter.read_times_as(format);
             }
+
             // The transform changes a field of the value, and not the key's field of the same name.
             if !matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
                 converter.timestamp_converter.clone_from(&options.timestamp_converter);

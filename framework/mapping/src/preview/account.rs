@@ -52,8 +52,10 @@ impl<T: Table> TopicMappings<T> {
         let arena = RecordArena::default();
         let mut seen: Vec<SamplesByPathRoot<'_>> =
             topic.sections.iter().map(|_| SamplesByPathRoot::default()).collect();
-        let (mut left, mut known, mut router) =
-            (Vec::new(), BTreeMap::new(), RecordRouter::new(topic, &arena));
+        let mut left = Vec::new();
+        let mut known = BTreeMap::new();
+        let mut router = RecordRouter::new(topic, &arena);
+
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
         for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
@@ -62,41 +64,28 @@ impl<T: Table> TopicMappings<T> {
                 if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
                     return Ok(());
                 }
-                let members = step
-                    .row()
-                    .filter(|row| {
-                        let may_be_whole = step.mapping.section.text.is_some()
-                            || step.mapping.takes_any_value()
-                            || step.mapping.has(&ColumnSource::Value(Vec::new()));
-                        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
-                    })
-                    .map(|row| fields(row.raw))
-                    .transpose();
-                for (name, _) in
-                    members.map_err(|_| record.bad_record(Reason::InvalidJson, ""))?.unwrap_or_default()
-                {
-                    let mapping = step.mapping;
-                    let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
-                        || mapping.slot_for(&name).is_some()
-                        || mapping.flattens(&name)
-                        || step.is_taken(&name);
-                    *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
-                }
+                note_known_fields(step, &mut known)
+                    .map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
                 seen[step.section].add(step);
                 seen[step.section].readings.note(step, &arena);
                 collect_dropped_fields(step, &mut left);
                 Ok(())
             });
         }
-        let (mut places, mut misread) = (Vec::new(), Vec::new());
+
+        let mut places = Vec::new();
+        let mut misread = Vec::new();
         for (mapping, seen) in
             topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
         {
             misread.extend(seen.readings.warnings(mapping));
-            misread.extend(seen.hides_snapshots.then(|| mapping.hidden_snapshot_warning()));
+            if seen.hides_snapshots {
+                misread.push(mapping.hidden_snapshot_warning());
+            }
             misread.extend(seen.lost_cascades.clone());
             let sampled_rows = seen.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
             misread.extend(super::excluded::warnings(mapping, sampled_rows));
+
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
             places.extend(
                 rows.map(|path| {
@@ -107,6 +96,7 @@ impl<T: Table> TopicMappings<T> {
                 seen.best_match(mapping, &mapping.table.columns()[*column].name, places)
             }));
         }
+
         // If the last mapping skips all other records, a mistake in a `when` drops records without any error.
         let unmet = (1..)
             .zip(topic.sections.iter().zip(&seen))
@@ -115,6 +105,7 @@ impl<T: Table> TopicMappings<T> {
             let mapping = section.mapping().filter(|mapping| !mapping.section.when.is_empty())?;
             Some(format!("section {nth} ({})", mapping.table.display()))
         });
+
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
         account.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
@@ -134,6 +125,33 @@ impl<T: Table> TopicMappings<T> {
         account.without_schema = topic.without_schema(records);
         Some(account)
     }
+}
+
+/// Whether any mapping takes a field, by the path of the field's rows and by its name.
+type KnownFields<'b> = BTreeMap<(Option<Vec<String>>, Cow<'b, str>), bool>;
+
+/// Notes for each top-level field of a step's row whether the step's mapping takes it.
+fn note_known_fields<'b, T: Table>(
+    step: &RowStep<'_, 'b, T>,
+    known: &mut KnownFields<'b>,
+) -> Result<(), serde_json::Error> {
+    let mapping = step.mapping;
+    let row = step.row().filter(|row| {
+        let may_be_whole = mapping.section.text.is_some()
+            || mapping.takes_any_value()
+            || mapping.has(&ColumnSource::Value(Vec::new()));
+        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
+    });
+    let Some(row) = row else { return Ok(()) };
+
+    for (name, _) in fields(row.raw)? {
+        let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
+            || mapping.slot_for(&name).is_some()
+            || mapping.flattens(&name)
+            || step.is_taken(&name);
+        *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
+    }
+    Ok(())
 }
 
 impl<'r> SamplesByPathRoot<'r> {

@@ -142,64 +142,9 @@ impl MisreadDetector {
 
     /// Returns a warning for each column that is probably misread, with a name that identifies the warning.
     pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<(String, String)> {
-        let warning = |(column, values): (&usize, &Vec<Option<AlternativeReading>>)| {
-            let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
-            let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
-            kinds.dedup();
-            let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
-            // An explicit unit in a change event confirms times near 1970, but none after the year 9999.
-            let can_be_confirmed = match suspicion {
-                AlternativeReading::Unit(used, plausible) => {
-                    let rank = |unit| UNITS.iter().position(|other| *other == unit);
-                    mapping.section.is_debezium && rank(plausible) < rank(used)
-                }
-                _ => true,
-            };
-            let (finding, word, otherwise) = match suspicion {
-                AlternativeReading::Hex if count(suspicion) == values.len() => (
-                    "all sampled values consist of hexadecimal digits, but they are read as base64. If the \
-                     source has binary.handling.mode=hex"
-                        .to_owned(),
-                    "hex",
-                    "base64",
-                ),
-                AlternativeReading::Unit(used, plausible) if count(suspicion) * 2 >= values.len() => {
-                    let [used, plausible] =
-                        [used, plausible].map(|unit| ValueInterpretation::Epoch(unit).name());
-                    let finding = format!(
-                        "the sampled numbers are read as {used:?}, which gives implausible times. If the \
-                         source sends {plausible:?}"
-                    );
-                    (finding, plausible, used)
-                }
-                AlternativeReading::Unsigned => (
-                    "the sample has negative integers from MySQL, which is how Debezium sends a bigint \
-                     unsigned of 2^63 or more. If the source's column has that type"
-                        .to_owned(),
-                    "unsigned",
-                    "number",
-                ),
-                _ => return None,
-            };
-            let name = &mapping.table.columns()[*column].name;
-            let is_bare = name.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '_' | '-'));
-            let option = format!("columns.{}", if is_bare { name.clone() } else { json::string(name) });
-            let fix = match mapping.section.columns.contains_key(name) {
-                _ if mapping.is_selection() || mapping.converters[*column].conversion.is_some() => {
-                    format!("set times = {word:?}")
-                }
-                true => format!("set as = {word:?} in {option}"),
-                false => format!("add the line {option} = {{ as = {word:?} }}"),
-            };
-            let place = format!("column {}.{name}", mapping.table.display());
-            let mut text = format!("{place}: {finding}, {fix}");
-            text.extend(
-                can_be_confirmed.then(|| format!(". Otherwise, as = {otherwise:?} ends this warning")),
-            );
-            Some((place, text))
-        };
         let difference = |(column, text): &(usize, &str)| {
-            let (table, name) = (mapping.table.display(), &mapping.table.columns()[*column].name);
+            let table = mapping.table.display();
+            let name = &mapping.table.columns()[*column].name;
             let text =
                 format!("column {table}.{name}: new rows can differ from those of Kafka Connect: {text}");
             (text.clone(), text)
@@ -210,8 +155,74 @@ impl MisreadDetector {
             (text.clone(), text)
         });
         let differences = self.differences.iter().map(difference);
-        self.suspicions.iter().filter_map(warning).chain(differences).chain(lost_zeros).collect()
+        let misread =
+            self.suspicions.iter().filter_map(|(column, values)| misread_warning(mapping, *column, values));
+        misread.chain(differences).chain(lost_zeros).collect()
     }
+}
+
+/// Returns the name and the text of a warning, if enough of a column's values suggest another reading.
+fn misread_warning<T: Table>(
+    mapping: &Mapping<T>,
+    column: usize,
+    values: &[Option<AlternativeReading>],
+) -> Option<(String, String)> {
+    let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
+    let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
+    kinds.dedup();
+    let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
+    // An explicit unit in a change event confirms times near 1970, but none after the year 9999.
+    let can_be_confirmed = match suspicion {
+        AlternativeReading::Unit(used, plausible) => {
+            let rank = |unit| UNITS.iter().position(|other| *other == unit);
+            mapping.section.is_debezium && rank(plausible) < rank(used)
+        }
+        _ => true,
+    };
+
+    let (finding, word, otherwise) = match suspicion {
+        AlternativeReading::Hex if count(suspicion) == values.len() => (
+            "all sampled values consist of hexadecimal digits, but they are read as base64. If the \
+             source has binary.handling.mode=hex"
+                .to_owned(),
+            "hex",
+            "base64",
+        ),
+        AlternativeReading::Unit(used, plausible) if count(suspicion) * 2 >= values.len() => {
+            let [used, plausible] = [used, plausible].map(|unit| ValueInterpretation::Epoch(unit).name());
+            let finding = format!(
+                "the sampled numbers are read as {used:?}, which gives implausible times. If the \
+                 source sends {plausible:?}"
+            );
+            (finding, plausible, used)
+        }
+        AlternativeReading::Unsigned => (
+            "the sample has negative integers from MySQL, which is how Debezium sends a bigint \
+             unsigned of 2^63 or more. If the source's column has that type"
+                .to_owned(),
+            "unsigned",
+            "number",
+        ),
+        _ => return None,
+    };
+
+    let name = &mapping.table.columns()[column].name;
+    let is_bare = name.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '_' | '-'));
+    let option = format!("columns.{}", if is_bare { name.clone() } else { json::string(name) });
+    let fix = match mapping.section.columns.contains_key(name) {
+        _ if mapping.is_selection() || mapping.converters[column].conversion.is_some() => {
+            format!("set times = {word:?}")
+        }
+        true => format!("set as = {word:?} in {option}"),
+        false => format!("add the line {option} = {{ as = {word:?} }}"),
+    };
+
+    let subject = format!("column {}.{name}", mapping.table.display());
+    let mut text = format!("{subject}: {finding}, {fix}");
+    if can_be_confirmed {
+        text.push_str(&format!(". Otherwise, as = {otherwise:?} ends this warning"));
+    }
+    Some((subject, text))
 }
 
 /// Returns the field in each slot of the mapping, or `None` if the row cannot be read.
@@ -272,6 +283,7 @@ fn check_reading(
         return (schema.is_none() && raw.starts_with('"') && raw != "\"\"")
             .then(|| is_hex(raw).then_some(AlternativeReading::Hex));
     }
+
     // A time can have a fraction, or be written as a string.
     let whole = if converter.is_moment() { raw.trim_matches('"').split('.').next()? } else { raw };
     let count = whole.parse::<i64>().ok().filter(|count| *count != 0)?;
@@ -281,6 +293,7 @@ fn check_reading(
             && writer.database() == Some(SourceDatabase::Mysql);
         return is_overflow.then_some(Some(AlternativeReading::Unsigned));
     }
+
     let (explicit, is_debezium) = (converter.form.unit(), matches!(writer, ValueProducerKind::Debezium(_)));
     let used = match explicit {
         Some(EpochUnit::Days)
@@ -295,6 +308,7 @@ fn check_reading(
     if markers::timestamp(count, used).is_some() {
         return None;
     }
+
     // A unit that is 1,000 times too short gives the first weeks of 1970, or the first 86.4 seconds of a day.
     let (possible, usual, tiny) = match converter.class {
         Class::TimeOfDay => (-35 * DAY..35 * DAY, 0..DAY + 1, DAY / 1000),
@@ -308,6 +322,7 @@ fn check_reading(
     if is_within(used, &possible) {
         return Some(None);
     }
+
     // With times = "adaptive", a number that is too large is judged when its record is written.
     if converter.times == Some(EpochUnitOption::Adaptive)
         && explicit.is_none()

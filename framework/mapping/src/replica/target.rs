@@ -105,6 +105,7 @@ fn describe<T: Table>(
     let has_key = |columns: &[String]| {
         mapping.key.iter().all(|key| columns.contains(&mapping.table.columns()[*key].name))
     };
+
     Some(match object {
         TableObject::ForeignKey { name, parent } => format!(
             "foreign key {name} to {parent} can stop the sink or lose rows, because changes do not arrive in \

@@ -113,6 +113,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     ) -> Result<Option<ActionWithRow<'b>>, RecordError> {
         let deletes = mapping.tombstones == TombstonePolicy::Delete;
         let is_column = |field: &str| mapping.slot_for(field).is_some();
+
         Ok(match mapping.section.events.read(event, self.key.as_ref().ok(), &is_column)? {
             ChangeEvent::Bare(_) if deletes && mapping.ignores_tombstones() => {
                 return Err(RecordError::new(

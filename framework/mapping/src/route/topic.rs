@@ -277,6 +277,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             Some(Ok(value)) if !value.is_null() => value,
             _ => return self.route_value(record, None, &key, None, take),
         };
+
         let several = if self.splits_arrays && value.starts_with(b'[') {
             match value.node().elements() {
                 Ok(elements) => elements,
@@ -290,6 +291,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             let several = may_be_several.then(|| json::split_concatenated(value.node().raw)).flatten();
             several.ok_or(bad)?.into_iter().map(|raw| JsonNode { raw, schema: None }).collect()
         };
+
         for (nth, node) in several.into_iter().enumerate() {
             let payload =
                 self.values.payload(node.raw.as_bytes()).map_err(|error| self.topic.reject(record, error))?;

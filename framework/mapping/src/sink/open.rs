@@ -29,12 +29,14 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     ) -> Result<Self, SinkError> {
         let mut sink = Self::of(TopicMappings::default());
         sink.mappings.deletes_may_fail = true;
+
         // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
         // and a new definition of one table.
         let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
         let mut found =
             Vec::from_iter(topics.iter().enumerate().map(|(nth, topic)| (nth, topic, Vec::new())));
         found.sort_by_key(|(_, topic, _)| before(topic).is_some());
+
         for (_, topic, sections) in &mut found {
             for (name, section) in config.sections(topic) {
                 let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
@@ -63,6 +65,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     }
                     sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
+
                 let mut expressions = Vec::new();
                 for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {
                     sink.statements = Statements::Foreign;
@@ -75,11 +78,13 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
                     expressions.push((expression, parameters));
                 }
+
                 sections.push(
                     D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?,
                 );
             }
         }
+
         // Restore the order of the topics, so that all writers write their tables in the same order.
         found.sort_by_key(|(nth, ..)| *nth);
         for (_, topic, sections) in found {

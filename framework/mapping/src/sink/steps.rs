@@ -149,6 +149,7 @@ impl<T: Table> BatchChanges<T> {
                 work_index += 1;
                 continue;
             }
+
             let mut rows = Vec::new();
             for work in interleaved {
                 steps.extend(lock_step(work, work_index));
@@ -163,6 +164,7 @@ impl<T: Table> BatchChanges<T> {
                     (row.place.value, change, row.work_index, row.operation)
                 }),
             }
+
             for run in rows
                 .chunk_by(|one, next| (one.work_index, one.operation) == (next.work_index, next.operation))
             {

@@ -70,11 +70,13 @@ impl<T: Table> DestinationTable<T> {
             let mut columns = columns.clone();
             columns.find(|column| each().all(|mapping| mapping.sources[*column].as_ref() == Some(&source)))
         };
+
         let ignores_any_conflict = table.dialect().is_some_and(|dialect| dialect.ignores_any_conflict);
         let may_delete = each().any(|mapping| {
             (mapping.section.deletes() || mapping.tombstones == TombstonePolicy::Delete)
                 && mapping.section.soft.is_none()
         });
+
         // A change event that changes a key deletes one row and writes another.
         let rows_of_topic = |mappings: &[(&str, &Mapping<T>)]| {
             mappings.iter().map(|(_, mapping)| 1 + u64::from(mapping.deletes_by_before)).sum()
@@ -83,6 +85,7 @@ impl<T: Table> DestinationTable<T> {
         // If mappings share a column, one that merges decides how it is compared.
         let mut collecting = Vec::from_iter(each().filter_map(Mapping::collecting_column));
         collecting.sort_by_key(|column| column.is_merged);
+
         Self {
             topics: mappings.iter().map(|(topic, _)| (*topic).to_owned()).collect(),
             keys: each()

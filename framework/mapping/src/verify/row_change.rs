@@ -177,16 +177,19 @@ impl<T: Table> TopicMappings<T> {
             let name = section.mapping().filter(|mapping| !mapping.is_statement())?.table.sql();
             destinations.iter().enumerate().find(|(_, destination)| destination.table.sql() == name)
         }));
+
         let (arena, mut buffers) = (RecordArena::default(), Buffers::default());
         let mut router = RecordRouter::new(topic, &arena);
         let mut builders = Vec::from_iter(topic.sections.iter().map(|_| None));
         let mut all = Vec::with_capacity(records.len());
+
         for record in records {
             let mut found = RecordChanges { changes: Vec::with_capacity(1), ..RecordChanges::default() };
             let routed = router.route(record, &mut |step| {
                 if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
                     return Ok(());
                 }
+
                 let row = builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, &arena));
                 let is_first = step.element.is_none_or(|nth| nth == 0);
                 if is_first {
@@ -199,6 +202,7 @@ impl<T: Table> TopicMappings<T> {
                     built = row.build(step);
                     row.accepts_unknown_fields = false;
                 }
+
                 let encoded = buffers.encode(step, row);
                 let bad = built.and(encoded).err();
                 found.has_several_values |= step.input.nth.is_some();
@@ -218,6 +222,7 @@ impl<T: Table> TopicMappings<T> {
                 }
                 Ok(())
             });
+
             if let Err(bad) = routed {
                 (found.rejection, found.is_incomplete) = (Some(bad.code()), true);
             }

@@ -11,31 +11,22 @@ use oncesink_engine::internal::path::Path;
 impl RawSection {
     /// Returns the error message for the first combination of options that is not allowed.
     pub(super) fn conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
-        let (debezium, newer, sql, adds) =
-            (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
-        let by_key = matches!(write_mode, WriteMode::Upsert | WriteMode::Update);
-        let delete = self.delete.as_ref().map(|delete| &delete.value);
-        let (deletes, soft) = (
-            matches!(delete, Some(DeleteOption(TombstoneAction::Tombstone, _))),
-            matches!(delete, Some(DeleteOption(_, Some(_)))),
-        );
-        let truncates = self.truncate == Some(TruncateAction::Apply);
-        let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
-        let begins = |place: &FieldPath, words: &[&str]| match place {
-            FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) => {
-                names.first().is_some_and(|name| words.contains(&name.as_str()))
-            }
-            FieldPath::Record(Path::Header(name)) => words.contains(&name.as_str()),
-            _ => false,
-        };
-        let chooses_by_row = self.when.places().any(|place| begins(place, &["before", "after"]));
-        let mut places =
-            self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
-        let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
-        let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
-        let computes = self.columns.values().any(|column| column.value.sql.is_some());
+        self.delete_when_conflict(write_mode)
+            .or_else(|| self.column_conflict(write_mode))
+            .or_else(|| self.event_filter_conflict(write_mode))
+            .or_else(|| self.mode_conflict(write_mode))
+            .or_else(|| self.format_conflict(write_mode))
+            .or_else(|| self.merge_conflict(write_mode))
+    }
+
+    /// Checks the option `delete_when`.
+    fn delete_when_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
         let delete_when = self.delete_when.as_ref();
-        let conflicts = [
+        let sql = self.sql.is_some();
+        let by_key = is_by_key(write_mode);
+        let debezium = self.is_debezium();
+
+        first_conflict([
             (
                 delete_when.is_some_and(RecordFilter::is_empty),
                 "delete_when has no condition, so every record would delete its row; write for instance \
@@ -49,6 +40,16 @@ impl RawSection {
                 delete_when.is_some() && debezium,
                 "format = \"debezium\" recognizes deletes by itself; remove delete_when",
             ),
+        ])
+    }
+
+    /// Checks the options that compute or create columns.
+    fn column_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let sql = self.sql.is_some();
+        let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
+        let computes = self.columns.values().any(|column| column.value.sql.is_some());
+
+        first_conflict([
             (
                 computes && sql,
                 "a parameter of a statement cannot have an expression; write the expression into the statement",
@@ -74,8 +75,21 @@ impl RawSection {
                 "unknown_fields = \"add\" names new columns after fields, and by_name = false would leave \
                  them empty; remove one of the two options",
             ),
+        ])
+    }
+
+    /// Checks that the delete events of Debezium are neither missed nor taken for writes.
+    fn event_filter_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let debezium = self.is_debezium();
+        let sql = self.sql.is_some();
+        let by_key = is_by_key(write_mode);
+        let chooses_by_row = self.when.places().any(|path| begins_with(path, &["before", "after"]));
+        let mut paths = self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
+        let reads_op = paths.any(|path| begins_with(path, &["op", "__op", "__deleted"]));
+
+        first_conflict([
             (
-                debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
+                debezium && by_key && chooses_by_row && (self.deletes() || self.delete.is_none()),
                 "when on a field of before or after would miss events that lack that field, including \
                  deletes; filter on the key or on value.source, or set delete = \"none\"",
             ),
@@ -84,6 +98,20 @@ impl RawSection {
                 "sql would also run for delete events; set when = { \"value.op\" = [\"c\", \"r\", \"u\"] } \
                  and add a table mapping for \"d\", or pass columns.op = \"value.op\"",
             ),
+        ])
+    }
+
+    /// Checks what `sql` and the modes `skip` and `replace` require or exclude.
+    fn mode_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let sql = self.sql.is_some();
+        let of_table = self.table.is_some()
+            || !self.key.is_empty()
+            || self.newer.is_some()
+            || self.adds()
+            || self.deletes()
+            || self.truncates();
+
+        first_conflict([
             (
                 sql && (of_table || self.mode.is_some()),
                 "sql cannot be combined with table, mode, key, newer or add; delete can only be \"none\", \
@@ -108,6 +136,15 @@ impl RawSection {
                 write_mode == WriteMode::Replace && !self.accept_unique_indexes.is_empty(),
                 "mode = \"replace\" only deletes and inserts; remove accept_unique_indexes",
             ),
+        ])
+    }
+
+    /// Checks the options that depend on the format of the records.
+    fn format_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let debezium = self.is_debezium();
+        let adds = self.adds();
+
+        first_conflict([
             (debezium && self.rows.is_some(), "format = \"debezium\" finds the row by itself; remove rows"),
             (
                 debezium && write_mode == WriteMode::InsertIgnore,
@@ -137,6 +174,19 @@ impl RawSection {
                 "flatten needs the separator that joins nested field names; write for instance flatten = \
                  \"_\"",
             ),
+        ])
+    }
+
+    /// Checks the options that combine a record with the stored row of its key.
+    fn merge_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let by_key = is_by_key(write_mode);
+        let adds = self.adds();
+        let newer = self.newer.is_some();
+        let soft =
+            self.delete.as_ref().is_some_and(|delete| matches!(delete.value, DeleteOption(_, Some(_))));
+        let truncates = self.truncates();
+
+        first_conflict([
             (adds && !by_key, "add requires mode = \"upsert\" or \"update\""),
             (newer && !by_key, "newer requires mode = \"upsert\" or \"update\""),
             (soft && !by_key, "delete = \"soft:...\" requires mode = \"upsert\" or \"update\""),
@@ -150,7 +200,37 @@ impl RawSection {
                 "truncate = \"apply\" deletes all rows, which defeats newer and delete = \"soft:...\"; set \
                  truncate = \"skip\"",
             ),
-        ];
-        conflicts.into_iter().find_map(|(is, message)| is.then_some(message))
+        ])
+    }
+
+    /// Returns whether the option `delete` is set to delete rows, softly or not.
+    fn deletes(&self) -> bool {
+        self.delete
+            .as_ref()
+            .is_some_and(|delete| matches!(delete.value, DeleteOption(TombstoneAction::Tombstone, _)))
+    }
+
+    fn truncates(&self) -> bool {
+        self.truncate == Some(TruncateAction::Apply)
+    }
+}
+
+/// Returns the message of the first condition that is true.
+fn first_conflict<const N: usize>(conflicts: [(bool, &'static str); N]) -> Option<&'static str> {
+    conflicts.into_iter().find_map(|(applies, message)| applies.then_some(message))
+}
+
+fn is_by_key(write_mode: WriteMode) -> bool {
+    matches!(write_mode, WriteMode::Upsert | WriteMode::Update)
+}
+
+/// Returns whether a path begins with a field of the value, or is a header, that has one of these names.
+fn begins_with(path: &FieldPath, words: &[&str]) -> bool {
+    match path {
+        FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) => {
+            names.first().is_some_and(|name| words.contains(&name.as_str()))
+        }
+        FieldPath::Record(Path::Header(name)) => words.contains(&name.as_str()),
+        _ => false,
     }
 }

@@ -203,6 +203,19 @@ impl RawSection {
         self.sql.is_none()
             && (self.is_debezium() || self.newer.is_some() || self.adds() || self.delete_when.is_some())
     }
+
+    /// Checks that the options of a JDBC connector come with the `convert_like` that they belong to.
+    fn check_connector_options(&self) -> Result<(), String> {
+        if self.schema_defaults && self.convert_like.is_none() {
+            return Err("schema_defaults requires convert_like; set that, or remove this option".to_owned());
+        }
+        if self.connector_zone.is_some() && self.convert_like != Some(JdbcSink::Confluent) {
+            return Err(
+                "connector_zone requires convert_like = \"confluent-jdbc\"; use zone instead".to_owned()
+            );
+        }
+        Ok(())
+    }
 }
 
 impl TryFrom<RawSection> for TableMappingSection {
@@ -214,14 +227,8 @@ impl TryFrom<RawSection> for TableMappingSection {
         if let Some(conflict) = written.conflict(write_mode) {
             return Err(conflict.to_owned());
         }
-        if written.schema_defaults && written.convert_like.is_none() {
-            return Err("schema_defaults requires convert_like; set that, or remove this option".to_owned());
-        }
-        if written.connector_zone.is_some() && written.convert_like != Some(JdbcSink::Confluent) {
-            return Err(
-                "connector_zone requires convert_like = \"confluent-jdbc\"; use zone instead".to_owned()
-            );
-        }
+        written.check_connector_options()?;
+
         let connector_zone = written.connector_zone.as_deref().map(Zone::find).transpose();
         let connector_zone = connector_zone.map_err(|why| format!("connector_zone: {why}"))?;
         let mode = match write_mode {
@@ -230,43 +237,19 @@ impl TryFrom<RawSection> for TableMappingSection {
             WriteMode::InsertIgnore => Mode::InsertIgnore,
             WriteMode::Insert | WriteMode::Replace | WriteMode::Skip => Mode::Insert,
         };
-        let (is_debezium, text) = (written.is_debezium(), written.text()?);
-        let (delete, soft) = match written.delete {
-            Some(Located { value: DeleteOption(delete, soft), at }) => {
-                (Some(delete), soft.map(|value| Located { value, at }))
-            }
-            None => (
-                is_debezium.then_some(if mode.folds() {
-                    TombstoneAction::Tombstone
-                } else {
-                    TombstoneAction::None
-                }),
-                None,
-            ),
-        };
-        let rows = match written.rows {
-            None => None,
-            Some(FieldPath::Record(Path::Value(names))) => Some(names),
-            Some(place) => {
-                return Err(format!(
-                    "rows = \"{place}\": the path must be in the record's value; write for instance \
-                     \"value.lines\""
-                ));
-            }
-        };
-        let key_field = |field: &String| match Path::parse(&format!("key.{field}")) {
-            Ok(Path::Key(path)) => Ok(path),
-            _ => Err(format!(
-                "ignore_key_fields: {field:?} is not the name of a field; write for instance [\"tenant\"]"
-            )),
-        };
-        let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
+        let is_debezium = written.is_debezium();
+        let text = written.text()?;
+        let (delete, soft) = tombstone_action(written.delete, is_debezium, mode);
+        let rows = written.rows.map(rows_path).transpose()?;
+        let ignored_key_fields =
+            written.ignore_key_fields.iter().map(|field| key_field_path(field)).collect::<Result<_, _>>()?;
         let merges_unknown_fields = matches!(written.unknown_fields, Some(UnknownFieldsOption::Merge(_)));
         let (unknown_fields, unknown_fields_is_set, adds_columns) = match written.unknown_fields {
             Some(UnknownFieldsOption::Other(word)) => (word, true, false),
             Some(UnknownFieldsOption::Merge(column)) => (UnknownFields::Column(column), true, false),
             add => (UnknownFields::Error, false, add.is_some()),
         };
+
         let config = TableConfig {
             table: written.table,
             mode,
@@ -282,6 +265,7 @@ impl TryFrom<RawSection> for TableMappingSection {
         if write_mode != WriteMode::Replace {
             rules(&config, implied)?;
         }
+
         let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
         let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
         Ok(Self {
@@ -318,5 +302,41 @@ impl TryFrom<RawSection> for TableMappingSection {
             ignored_key_fields,
             pattern: None,
         })
+    }
+}
+
+/// Returns what a tombstone does, and the column of a soft delete.
+fn tombstone_action(
+    delete: Option<Located<DeleteOption>>,
+    is_debezium: bool,
+    mode: Mode,
+) -> (Option<TombstoneAction>, Option<Located<String>>) {
+    match delete {
+        Some(Located { value: DeleteOption(action, soft), at }) => {
+            (Some(action), soft.map(|value| Located { value, at }))
+        }
+        None if !is_debezium => (None, None),
+        None if mode.folds() => (Some(TombstoneAction::Tombstone), None),
+        None => (Some(TombstoneAction::None), None),
+    }
+}
+
+/// Returns the field names of the option `rows`, which must be a path in the record's value.
+fn rows_path(rows: FieldPath) -> Result<Vec<String>, String> {
+    match rows {
+        FieldPath::Record(Path::Value(names)) => Ok(names),
+        path => Err(format!(
+            "rows = \"{path}\": the path must be in the record's value; write for instance \"value.lines\""
+        )),
+    }
+}
+
+/// Parses an entry of `ignore_key_fields` as a path in the record's key.
+fn key_field_path(field: &str) -> Result<Vec<String>, String> {
+    match Path::parse(&format!("key.{field}")) {
+        Ok(Path::Key(path)) => Ok(path),
+        _ => Err(format!(
+            "ignore_key_fields: {field:?} is not the name of a field; write for instance [\"tenant\"]"
+        )),
     }
 }

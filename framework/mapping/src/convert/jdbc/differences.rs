@@ -31,6 +31,7 @@ impl ColumnConverter {
             }
             field = transform.apply(field, arena).ok()?;
         }
+
         let (value, schema) = (field.value, field.schema?);
         let (rules, is_known) = (jdbc.rules, jdbc.reads_debezium_type(schema));
         let is_float = matches!(schema.logical_type, LogicalType::Float32 | LogicalType::Float64);

@@ -56,11 +56,13 @@ impl ColumnConverter {
             let is_string = value.is_string() && !context.source.is_debezium();
             return is_string.then(|| self.jdbc_string(jdbc, value, arena))?;
         };
+
         if let Some(time) = SentTime::of_field(jdbc, value, schema, arena) {
             let is_ordinary = self.special_time(value, Some(schema), context).is_none();
             let time = time.in_zone(jdbc, self.connector_zone.as_ref())?;
             return is_ordinary.then(|| self.jdbc_time(jdbc, time, arena))?.map(Ok);
         }
+
         let is_known = jdbc.reads_debezium_type(schema);
         Some(Ok(match (&schema.encoding, schema.logical_type, value) {
             (.., Value::Bool(truth))

@@ -41,6 +41,7 @@ impl SentTime {
         if !is_of_connect && !jdbc.reads_debezium_type(schema) {
             return None;
         }
+
         let count = |unit| match (unit, value.as_i64()?) {
             (EpochUnit::Days, days) => days.checked_mul(DAY),
             (EpochUnit::Seconds, seconds) => seconds.checked_mul(SECOND),
@@ -49,6 +50,7 @@ impl SentTime {
             (EpochUnit::Microseconds, micros) => Some(value::cut(micros, if is_of_connect { 3 } else { 6 })),
             (EpochUnit::Nanoseconds, nanos) => Some(nanos.checked_add(500)?.div_euclid(1000)),
         };
+
         let mut has_offset = jdbc.sink == JdbcSink::Confluent;
         let (parts, micros) = match (&schema.encoding, schema.logical_type) {
             (Encoding::Day, _) => (TimeParts::Date, count(EpochUnit::Days)?),
@@ -69,6 +71,7 @@ impl SentTime {
             }
             _ => return None,
         };
+
         Self { parts, micros, offset: (has_offset && jdbc.rules.sends_offsets).then_some(0) }
             .within_calendar()
     }
@@ -147,6 +150,7 @@ impl ColumnConverter {
         if rules.stores_as_sent {
             return (!self.is_time()).then_some(Value::Int(time.micros.div_euclid(1000)));
         }
+
         let round = |micros: i64, digits: u8, origin: i64| {
             let step = 10_i64.pow(6_u32.saturating_sub(digits.into()));
             let half = if self.detail.truncates_times { 0 } else { (step - i64::from(micros < origin)) / 2 };
@@ -160,6 +164,7 @@ impl ColumnConverter {
                 0,
             )
         };
+
         Some(match (self.class, time.parts, time.in_utc()) {
             _ if self.is_text() => arena.string(&time.text(jdbc)),
             (Class::TimeOfDay | Class::TimeWithOffset, TimeParts::Date, _) => return None,

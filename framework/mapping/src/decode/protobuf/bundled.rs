@@ -25,7 +25,9 @@ fn of_google(file: &str) -> Option<String> {
     const DAY: &str = "int32 year; int32 month; int32 day";
     const CLOCK: &str = "int32 hours; int32 minutes; int32 seconds; int32 nanos";
     let import = |file: &str| format!("import 'google/protobuf/{file}.proto';");
+
     Some(match file {
+        // These files describe dates and times.
         "date" => message("Date", DAY),
         "timeofday" => message("TimeOfDay", CLOCK),
         "datetime" => format!(
@@ -56,6 +58,8 @@ fn of_google(file: &str) -> Option<String> {
             "MONTH_UNSPECIFIED; JANUARY; FEBRUARY; MARCH; APRIL; MAY; JUNE; JULY; AUGUST; SEPTEMBER; \
              OCTOBER; NOVEMBER; DECEMBER",
         ),
+
+        // These files describe numbers.
         "decimal" => message("Decimal", "string value"),
         "fraction" => message("Fraction", "int64 numerator; int64 denominator"),
         "money" => message("Money", "string currency_code; int64 units; int32 nanos"),
@@ -65,6 +69,8 @@ fn of_google(file: &str) -> Option<String> {
             import("wrappers")
                 + &message("Color", "float red; float green; float blue; google.protobuf.FloatValue alpha")
         }
+
+        // These files describe texts and addresses.
         "expr" => message("Expr", "string expression; string title; string description; string location"),
         "localized_text" => message("LocalizedText", "string text; string language_code"),
         "phone_number" => format!(

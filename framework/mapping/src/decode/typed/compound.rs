@@ -120,6 +120,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
                 Cow::Owned(name) => arena.keep(name),
             }))
         };
+
         let takes_objects = matches!(
             self.encoding(),
             Encoding::Struct(_) | Encoding::Map(..) | Encoding::Plain | Encoding::Document
@@ -133,6 +134,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
             let values = values.map(|(&value, &schema)| FieldValue { value, schema });
             return Ok(object.names().iter().map(name).zip(values).collect());
         }
+
         let repeated =
             |_| ConversionError::new(Reason::InvalidJson, "an object in which a name occurs twice");
         self.convert(expected, |scalar| match (arena.json(scalar.field.value), self.encoding()) {

@@ -26,6 +26,7 @@ pub const fn mode(mode: Mode) -> CapabilityRow {
 /// Returns which databases support an option.
 pub const fn option(choice: OptionalFeature) -> CapabilityRow {
     match choice {
+        // These options say what is written, and where.
         OptionalFeature::Tombstone | OptionalFeature::Zone | OptionalFeature::DeadLetters => {
             row(Yes, Yes, Yes)
         }
@@ -46,10 +47,14 @@ pub const fn option(choice: OptionalFeature) -> CapabilityRow {
             No("the table must be in the target's database file, whose schema is named `main`. Other files \
                  are never attached, because they would not commit atomically with the offsets"),
         ),
+
+        // These options concern concurrent writers.
         OptionalFeature::Writers => row(Yes, Yes, No(ONE_WRITER)),
         OptionalFeature::Processes => {
             row(Yes, Yes, No("only one process can write to the file, and a second one is refused"))
         }
+
+        // These options concern the connection.
         OptionalFeature::Password => {
             row(Yes, Yes, No("a SQLite file takes no password, so remove this option"))
         }
@@ -77,6 +82,7 @@ pub const fn option(choice: OptionalFeature) -> CapabilityRow {
             With("oncesink connects to the host that accepts writes"),
             Absent("SQLite has no server"),
         ),
+
         OptionalFeature::OwnStatements => row(
             With(
                 "if the connector runs COMMIT, oncesink detects the commit and stops the sink with an error. The committed rows remain in the table",
@@ -124,6 +130,7 @@ pub const fn rules(mode: Mode) -> WriteModeRules {
 /// Returns on which databases a class of column types can be written.
 pub const fn written(class: Class) -> CapabilityRow {
     match class {
+        // These are the numbers, and the classes that need no remark.
         Class::Integer | Class::Date | Class::TimeOfDay | Class::Bytes => row(Yes, Yes, Yes),
         Class::Unsigned => row(
             With("this type has 32 bits. Use `numeric` for larger values"),
@@ -145,6 +152,8 @@ pub const fn written(class: Class) -> CapabilityRow {
             ),
             With("booleans are stored as 1 and 0"),
         ),
+
+        // These are texts and other strings.
         Class::Text => row(
             With("text that contains U+0000 is rejected, because Postgres cannot store it"),
             With(
@@ -182,6 +191,8 @@ pub const fn written(class: Class) -> CapabilityRow {
             ),
             With("the JSON text is stored unchanged"),
         ),
+
+        // These are dates and times.
         Class::TimeWithOffset => row(Yes, Absent("use a text column"), Absent("use a TEXT column")),
         Class::WallTime => row(
             Yes,
@@ -203,6 +214,8 @@ pub const fn written(class: Class) -> CapabilityRow {
         Class::Interval => {
             row(Yes, Absent("use an integer or a text column"), Absent("use an integer or a text column"))
         }
+
+        // Most of these classes exist in only one database.
         Class::Network => row(
             Yes,
             With("only MariaDB has these types. On MySQL, use a text column"),

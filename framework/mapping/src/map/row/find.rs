@@ -52,14 +52,20 @@ impl<'b> RowBuilder<'b> {
         column: usize,
         source: &ColumnSource,
     ) -> FoundValue<'b> {
-        let (mapping, record, value, arena) = (step.mapping, step.input.record, step.input.value, self.arena);
-        let (takes, converter) = (mapping.table.columns()[column].takes, &mapping.converters[column]);
-        let (key, context) = (step.input.key.as_ref().unwrap_or(&RecordKey::None), self.context(step));
+        let mapping = step.mapping;
+        let record = step.input.record;
+        let arena = self.arena;
+        let takes = mapping.table.columns()[column].takes;
+        let converter = &mapping.converters[column];
+        let key = step.input.key.as_ref().unwrap_or(&RecordKey::None);
+        let context = self.context(step);
         let convert = |field: FieldValue<'b>| converter.convert(&field, context);
         // The rules for Debezium apply only to the columns of its source table, and not to any metadata.
         let convert_metadata =
             |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
+
         Ok(match source {
+            // The source is in the value.
             ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
             ColumnSource::Below(slot, path) => self
                 .available(self.fields.values[*slot], mapping)
@@ -67,48 +73,13 @@ impl<'b> RowBuilder<'b> {
                 .map(convert),
             ColumnSource::Row => step.row().map(|row| convert(row.into())),
             ColumnSource::Index => Some(Value::Uint(step.element.or(step.input.nth).unwrap_or(0) as u64)),
-            ColumnSource::Value(path) => match (value, path.first().map(String::as_str)) {
-                (None, _) => None,
-                (Some(value), None) if takes == AcceptedValueKind::Bytes => {
-                    let whole = record.value().filter(|_| step.input.nth.is_none());
-                    Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
-                }
-                (Some(value), _) if mapping.outer_keys.contains(&column) => {
-                    let object = value.object()?;
-                    mapping
-                        .member_for_key(column, object.names())?
-                        .and_then(|name| object.get(name))
-                        .map(convert_metadata)
-                }
-                (Some(value), Some(name))
-                    if matches!(name, "before" | "after")
-                        || (step.is_at_top() && !name.starts_with("__")) =>
-                {
-                    self.available(value.value_at(path)?, mapping).map(convert)
-                }
-                (Some(value), _) => value.value_at(path)?.map(convert_metadata),
-            },
+            ColumnSource::Value(path) => self.value_cell(step, column, path, context)?,
             ColumnSource::SchemaName => {
-                value.and_then(|value| value.schema?.name.as_deref()).map(Value::Text)
+                step.input.value.and_then(|value| value.schema?.name.as_deref()).map(Value::Text)
             }
-            ColumnSource::KeyColumn { alone } => match key {
-                RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
-                    let message = "the key is not a JSON object, but there are several key columns";
-                    return Err(RecordError::new(Reason::NoKey, message));
-                }
-                RecordKey::Scalar(node) => Some(convert((*node).into())),
-                RecordKey::Text(text) => {
-                    Some(convert_metadata(FieldValue::without_schema(Value::Text(text))))
-                }
-                RecordKey::Object(key) => {
-                    let object = key.object()?;
-                    mapping
-                        .member_for_key(column, object.names())?
-                        .and_then(|name| object.get(name))
-                        .map(convert)
-                }
-                RecordKey::None => None,
-            },
+
+            // The source is in the key.
+            ColumnSource::KeyColumn { alone } => self.key_column_cell(step, column, *alone, context)?,
             ColumnSource::Key(path) => match key.at(path) {
                 found if !path.is_empty() => found.map(|node| convert(node.into())),
                 Some(node)
@@ -122,6 +93,8 @@ impl<'b> RowBuilder<'b> {
             ColumnSource::KeyBytes => {
                 record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?
             }
+
+            // The source is in the metadata of the record.
             ColumnSource::Header(name) => match record.headers().find(name) {
                 Some(Some(bytes)) => Some(self.convert_bytes(mapping, column, bytes)?),
                 Some(None) => Some(Value::Null),
@@ -136,26 +109,108 @@ impl<'b> RowBuilder<'b> {
             ColumnSource::Timestamp => self
                 .timestamp(mapping, column, record)
                 .map(|time| converter.day_only(time, arena).unwrap_or_else(|fault| arena.invalid(fault))),
+
+            // The value is given or computed.
             ColumnSource::Constant(raw) => {
                 Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
             }
-            ColumnSource::DeleteMark => Some(match (takes, self.is_deleted(step)?) {
-                (AcceptedValueKind::Time, true) => {
-                    self.timestamp(mapping, column, record).ok_or_else(|| {
-                        RecordError::new(
-                            Reason::Rejected,
-                            "the record has no timestamp for the soft delete column",
-                        )
-                    })?
-                }
-                (AcceptedValueKind::Time, false) => Value::Null,
-                (AcceptedValueKind::Text, is_deleted) => {
-                    Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" })
-                }
-                (_, is_deleted) => Value::Bool(is_deleted),
-            }),
+            ColumnSource::DeleteMark => Some(self.delete_mark_cell(step, column)?),
             ColumnSource::First(sources) => self.first(step, column, sources)?,
             ColumnSource::Joined(parts, separator) => self.joined(step, column, parts, separator)?,
+        })
+    }
+
+    /// Returns the cell for a column that takes a path in the value that surrounds the row.
+    #[inline]
+    fn value_cell<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        path: &[String],
+        context: ConversionContext<'_, 'b>,
+    ) -> FoundValue<'b> {
+        let mapping = step.mapping;
+        let record = step.input.record;
+        let takes = mapping.table.columns()[column].takes;
+        let arena = self.arena;
+        let converter = &mapping.converters[column];
+        let convert = |field: FieldValue<'b>| converter.convert(&field, context);
+        let convert_metadata =
+            |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
+
+        Ok(match (step.input.value, path.first().map(String::as_str)) {
+            (None, _) => None,
+            (Some(value), None) if takes == AcceptedValueKind::Bytes => {
+                let whole = if step.input.nth.is_none() { record.value() } else { None };
+                Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
+            }
+            (Some(value), _) if mapping.outer_keys.contains(&column) => {
+                let object = value.object()?;
+                mapping
+                    .member_for_key(column, object.names())?
+                    .and_then(|name| object.get(name))
+                    .map(convert_metadata)
+            }
+            (Some(value), Some(name))
+                if matches!(name, "before" | "after") || (step.is_at_top() && !name.starts_with("__")) =>
+            {
+                self.available(value.value_at(path)?, mapping).map(convert)
+            }
+            (Some(value), _) => value.value_at(path)?.map(convert_metadata),
+        })
+    }
+
+    /// Returns the cell for a key column that takes the field of its name in the key, or a scalar key.
+    #[inline]
+    fn key_column_cell<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        alone: bool,
+        context: ConversionContext<'_, 'b>,
+    ) -> FoundValue<'b> {
+        let mapping = step.mapping;
+        let arena = self.arena;
+        let converter = &mapping.converters[column];
+        let convert = |field: FieldValue<'b>| converter.convert(&field, context);
+        let convert_metadata =
+            |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
+
+        Ok(match step.input.key.as_ref().unwrap_or(&RecordKey::None) {
+            RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
+                let message = "the key is not a JSON object, but there are several key columns";
+                return Err(RecordError::new(Reason::NoKey, message));
+            }
+            RecordKey::Scalar(node) => Some(convert((*node).into())),
+            RecordKey::Text(text) => Some(convert_metadata(FieldValue::without_schema(Value::Text(text)))),
+            RecordKey::Object(key) => {
+                let object = key.object()?;
+                mapping.member_for_key(column, object.names())?.and_then(|name| object.get(name)).map(convert)
+            }
+            RecordKey::None => None,
+        })
+    }
+
+    /// Returns the cell for the column of a soft delete, which says whether or when the row was deleted.
+    #[inline]
+    fn delete_mark_cell<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+    ) -> Result<Value<'b>, RecordError> {
+        let mapping = step.mapping;
+        let record = step.input.record;
+        let takes = mapping.table.columns()[column].takes;
+
+        Ok(match (takes, self.is_deleted(step)?) {
+            (AcceptedValueKind::Time, true) => self.timestamp(mapping, column, record).ok_or_else(|| {
+                RecordError::new(Reason::Rejected, "the record has no timestamp for the soft delete column")
+            })?,
+            (AcceptedValueKind::Time, false) => Value::Null,
+            (AcceptedValueKind::Text, is_deleted) => {
+                Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" })
+            }
+            (_, is_deleted) => Value::Bool(is_deleted),
         })
     }
 

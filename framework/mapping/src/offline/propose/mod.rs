@@ -284,12 +284,14 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         if self.naming == FieldNaming::SnakeCase {
             self.add_option("names = \"snake-case\"", "the field orderId goes to the column order_id");
         }
+
         let wanted: Vec<String> =
             fields.iter().map(|field| self.naming.column_name(&field.path.join(nested::SEPARATOR))).collect();
         // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
         let is_shared = |name: &String| wanted.iter().filter(|other| *other == name).count() > 1;
         let kept: Vec<bool> =
             wanted.iter().map(|name| !is_shared(name) && self.names.reserve(name)).collect();
+
         for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
             let (name, from) = match names::place(root, &field.path) {
                 // `create` leaves out the metadata of a flattened event unless it is mapped.
@@ -298,12 +300,13 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 None => continue,
                 from => (self.names.reserve_similar(&wanted), from),
             };
+
             let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
             let has_schema = field.values.iter().any(|node| node.schema.is_some());
             let is_type_unknown =
                 !has_schema && field.present().all(|node| self.sample.csv.is_some() && node.raw == "\"\"");
             let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
-            let epoch_unit = hints::epoch_unit(field).filter(|_| is_bare_number);
+            let epoch_unit = if is_bare_number { hints::epoch_unit(field) } else { None };
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let is_rare = from.is_some() && field.present().count() < rows.len();
             // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
@@ -321,6 +324,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             });
             left -= 1;
         }
+
         if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
             self.notes.push(
                 "the events have no schema, so decimals may arrive as base64 and times as numbers, and are \
@@ -329,6 +333,11 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     .to_owned(),
             );
         }
+        self.add_unknown_fields_option(left);
+    }
+
+    /// Proposes what happens to unknown fields, given that `left` sampled fields have no column.
+    fn add_unknown_fields_option(&mut self, left: usize) {
         // A copy has exactly the columns of its source.
         if left == 0 && !(self.keeps_new_fields && self.primary.is_empty()) {
             return self.add_option(
@@ -336,6 +345,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
             );
         }
+
         let of = ColumnType::exact_json(self.table_factory.dialect);
         let rest = self.add_extra_column(OTHER_FIELDS, of, None, false);
         self.add_option(
@@ -391,6 +401,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 ),
             }
         }
+
         if records.iter().any(|record| record.headers().iter().next().is_some()) {
             self.notes
                 .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
