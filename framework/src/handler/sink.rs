@@ -107,12 +107,14 @@ impl<D: HandlerDatabase> HandlerSink<D> {
             // The writer has this record judged again when it is the first of its transaction.
             _ => return rejection,
         };
+
         let patience = 2 * took + CONFIRMATION_WAIT;
         match D::restart_without_conflicts(tx, patience).await {
             Ok(true) => {}
             Ok(false) => return rejection,
             Err(failure) => return failure.into(),
         }
+
         let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
         match tokio::time::timeout(patience, repeated).await {
             Ok(Err(error)) => error,

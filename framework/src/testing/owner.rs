@@ -209,6 +209,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     pub(crate) async fn write(&mut self, parts: Vec<Part>) -> Result<(), ScenarioFailure> {
         let began = Instant::now();
         let mut todo = VecDeque::from([parts]);
+
         while let Some(parts) = todo.pop_front() {
             let outcome = self.run_attempt(parts.clone()).await;
             match outcome {

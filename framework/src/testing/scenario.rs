@@ -98,6 +98,7 @@ impl Scenario {
     /// Explains why the scenario matters, by saying what would be lost or duplicated if it failed.
     pub const fn reason(self) -> &'static str {
         match self {
+            // These scenarios test transactions and ownership.
             Self::RowsAndOffsetsTogether => {
                 "Rows and offsets must become visible together, or a crash loses or duplicates rows. Every \
                  record that is counted as written must be stored."
@@ -126,6 +127,8 @@ impl Scenario {
                 "Partitions share tables and connections. Concurrent writes must not overwrite each other, \
                  block forever or lose rows in a deadlock."
             }
+
+            // These scenarios test the stored offset.
             Self::OffsetGoesBack => {
                 "A failover or a restore can move the stored offset back. Continuing to write would leave \
                  an unnoticed gap."
@@ -137,6 +140,8 @@ impl Scenario {
             Self::AnotherIdentity => {
                 "A stored offset is not valid for another cluster, a recreated topic or another table."
             }
+
+            // These scenarios test failures.
             Self::ErrorClasses => {
                 "The class of a failure decides how it is handled. If a lost connection were reported as a \
                  bad record, good records would become dead letters."
@@ -145,6 +150,8 @@ impl Scenario {
                 "A bad record must be saved as a dead letter, and the other records of its batch must be \
                  written."
             }
+
+            // These scenarios test the contents of a batch.
             Self::SameKeyTwice => {
                 "Batch boundaries depend on timing, so the contents of the table must not depend on them."
             }
@@ -160,6 +167,8 @@ impl Scenario {
                 "Databases limit the parameters, bytes and rows of a statement, and a configured batch can \
                  exceed these limits."
             }
+
+            // These scenarios interrupt a transaction.
             Self::Cancelled => {
                 "A timeout or a rebalance can cancel a transaction at any await point, even in the middle \
                  of a request."

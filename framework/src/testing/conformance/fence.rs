@@ -180,12 +180,14 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(
 ) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 1).await?;
+
     for breakpoint in
         [(BeforeOrAfterCall::After, ProtocolCall::Write), (BeforeOrAfterCall::Before, ProtocolCall::Commit)]
     {
         subject.fresh(1).await?;
         let mut old = subject.claimed("a", &[0]).await?;
         old.write(vec![subject.part(&log, 0, 0, 2)]).await?;
+
         let frozen = match old.run_until(vec![subject.part(&log, 0, 2, 6)], breakpoint).await {
             Ok(running) => running,
             Err(outcome) => {
@@ -195,12 +197,14 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(
                 ));
             }
         };
+
         let mut new = subject.owner("b").await?;
         let offset = new.claim_within(0, subject.inputs.takeover_timeout).await.map_err(|finding| {
             ScenarioFailure::new("the partition of a frozen owner to be taken over", finding.seen)
         })?;
         ensure(offset == 2, "the new owner's claim to return offset 2", || offset.to_string())?;
         new.write(vec![subject.part(&log, 0, 2, 5)]).await?;
+
         old.script.resume();
         let finished = frozen.await;
         let outcome = old.finish_attempt(finished);
@@ -213,6 +217,7 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(
         ensure(settled == [Settled::Fenced], "settle to tell the frozen owner that it is fenced", || {
             format!("{settled:?}")
         })?;
+
         new.write(vec![subject.part(&log, 0, 5, 8)]).await?;
         subject.expect(&log, &oracle, "after the takeover").await?;
     }

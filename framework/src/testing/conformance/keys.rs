@@ -141,6 +141,7 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
 fn with_extreme_values(message: &TestRecord) -> Vec<TestRecord> {
     let object = message.value.as_deref().and_then(|value| serde_json::from_slice(value).ok());
     let Some(serde_json::Value::Object(object)) = object else { return Vec::new() };
+
     let long = format!("\"{}\"", "x".repeat(70_000));
     let texts = [
         "\"\"",
@@ -166,6 +167,7 @@ fn with_extreme_values(message: &TestRecord) -> Vec<TestRecord> {
         "0.1234567890123456789",
         "null",
     ];
+
     let mut made = Vec::new();
     for (name, value) in &object {
         let replacements: &[&str] = match value {
