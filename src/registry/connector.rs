@@ -148,7 +148,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
-        Ok(Box::new(StoreAdapter(S::of(sink, group, who)?, sink.dedupe.is_some())))
+        Ok(Box::new(StoreAdapter { store: S::of(sink, group, who)?, has_dedupe: sink.dedupe.is_some() }))
     }
 
     fn has_offsets_table(&self) -> bool {

@@ -57,12 +57,16 @@ pub(crate) trait AnyStore: Send + Sync {
     ) -> Result<Vec<OffsetMove>, CommandError>;
 }
 
-/// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
-pub(super) struct StoreAdapter<S>(pub(super) S, pub(super) bool);
+/// Implements [`AnyStore`] for a store.
+pub(super) struct StoreAdapter<S> {
+    pub(super) store: S,
+    /// Whether the store's sink has the `dedupe` option.
+    pub(super) has_dedupe: bool,
+}
 
 impl<S: OperableStore> StoreAdapter<S> {
     fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
-        self.1.then(|| inbox::of(&self.0)).transpose()
+        self.has_dedupe.then(|| inbox::of(&self.store)).transpose()
     }
 }
 
@@ -70,7 +74,7 @@ impl<S: OperableStore> StoreAdapter<S> {
 impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let ids = self.seen_ids()?;
-        let (mut found, cause) = self.0.preflight_with_cause().await?;
+        let (mut found, cause) = self.store.preflight_with_cause().await?;
         if let Some(ids) = ids.filter(|_| found.problems.is_empty()) {
             found.problems.extend(ids.problem().await?);
         }
@@ -78,11 +82,11 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     }
 
     async fn advice(&self) -> Result<TargetCheck, Failure> {
-        self.0.advice().await
+        self.store.advice().await
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
-        let (ids, mut done) = (self.seen_ids()?, self.0.migrate(adopt).await?);
+        let (ids, mut done) = (self.seen_ids()?, self.store.migrate(adopt).await?);
         if let Some(ids) = ids {
             done.extend(ids.migrate().await?);
         }
@@ -90,25 +94,25 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     }
 
     async fn migration_text(&self) -> Result<String, CommandError> {
-        let text = self.0.migration_text().await?;
+        let text = self.store.migration_text().await?;
         let Some(ids) = self.seen_ids()? else { return Ok(text) };
         Ok(format!("{text}\n{}", ids.migration_text().await?))
     }
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
-        self.0.status(group).await
+        self.store.status(group).await
     }
 
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
-        self.0.recorded(topics).await
+        self.store.recorded(topics).await
     }
 
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
-        self.0.controls()
+        self.store.controls()
     }
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
-        tables::of(&self.0)
+        tables::of(&self.store)
     }
 
     async fn change_dedupe(
@@ -119,11 +123,11 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         stored: StoredIdsAction,
         reason: &str,
     ) -> Result<u64, CommandError> {
-        id_paths::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
+        id_paths::change_paths(&self.store, monitor, group, dedupe, stored, reason).await
     }
 
     fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError> {
-        Ok(self.0.letters()?)
+        Ok(self.store.letters()?)
     }
 
     async fn skip(
@@ -132,15 +136,15 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         expect: i64,
         reason: &str,
     ) -> Result<OffsetMove, CommandError> {
-        self.0.skip(place, expect, reason).await
+        self.store.skip(place, expect, reason).await
     }
 
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
-        self.0.resume(place, reason).await
+        self.store.resume(place, reason).await
     }
 
     async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
-        self.0.reset(reset).await
+        self.store.reset(reset).await
     }
 
     async fn take_over(
@@ -150,6 +154,6 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         cluster_id: &str,
         reason: &str,
     ) -> Result<Vec<OffsetMove>, CommandError> {
-        self.0.take_over(group, topic, cluster_id, reason).await
+        self.store.take_over(group, topic, cluster_id, reason).await
     }
 }
