@@ -15,6 +15,7 @@
 
 pub mod store;
 
+mod error_numbers;
 mod quote;
 
 mod catalog;

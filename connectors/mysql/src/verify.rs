@@ -18,12 +18,11 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
 use crate::catalog::{self, ColumnType, Table};
+use crate::error_numbers::ER_DBACCESS_DENIED_ERROR;
 use crate::sink::{BatchChanges, Mysql};
 use crate::store::{self, Tx};
 use crate::{quote, write};
 
-/// The error number for a missing privilege on a database.
-const DENIED: u16 = 1044;
 /// The length of the prefix by which a long text is indexed.
 const PREFIX: u32 = 100;
 
@@ -268,7 +267,7 @@ async fn ask(tx: &mut Tx, query: &str, table: &Table) -> Result<Vec<Vec<String>>
 
 fn with_grant(error: sqlx::Error, database: &str) -> Failure {
     let mut failure = Failure::from(error);
-    if failure.has_cause(FailureCause::ErrorNumber(DENIED)) {
+    if failure.has_cause(FailureCause::ErrorNumber(ER_DBACCESS_DENIED_ERROR)) {
         failure.class = Class::Fatal;
         let database = quote::identifier(database);
         failure.message =

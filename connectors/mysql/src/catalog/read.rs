@@ -15,6 +15,7 @@ use super::kind::CatalogColumnType;
 use super::omissions::Omissions;
 use super::triggers::{self, SqlOperation};
 use super::{ColumnType, Table, UniqueIndex};
+use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::quote;
 use crate::store::script::{Command, Reply};
 use crate::store::{Tx, replication};
@@ -134,6 +135,7 @@ pub(crate) async fn read(
     let Some(relation) = relation(tx, &schema, &name.table, session.folds).await? else {
         return Err(missing(tx, &schema, name, section).await?.into());
     };
+
     let mut table = Table {
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
@@ -146,15 +148,18 @@ pub(crate) async fn read(
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
     table.triggers = TriggerKinds::read(tx, &table).await?;
+
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     let mut rules = NewRowRules::default();
     for row in &rows {
         add_column(&mut table, &mut rules, row, &session)?;
     }
+
     table.omissions = Omissions::of(&table);
     table.behaviour = behaviour::read(tx, &table, rules).await?;
     read_unique(tx, &mut table).await?;
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
+
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
     refuse_unreplicated(tx, &table, needs).await?;
     triggers::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
@@ -187,7 +192,7 @@ fn undefined(table: &Table, account: &str, error: sqlx::Error) -> SinkError {
 
 /// Returns whether an error is about a missing privilege.
 fn is_denied(error: &sqlx::Error) -> bool {
-    const DENIED: [u16; 2] = [1142, 1143];
+    const DENIED: [u16; 2] = [ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR];
     let number = |error: &dyn sqlx::error::DatabaseError| {
         error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>().map(|error| error.number())
     };
@@ -383,6 +388,7 @@ async fn refuse_forbidden(
         granted.push(',');
     }
     table.readable = granted.split(',').any(|found| found == "select");
+
     let mut lacking: Vec<&str> = [
         (needs.select, "select", "SELECT"),
         (needs.insert, "insert", "INSERT"),
@@ -403,6 +409,7 @@ async fn refuse_forbidden(
     if lacking.is_empty() {
         return Ok(());
     }
+
     // Writing may not need SELECT, but the first start does to check for existing rows. Report it now, to
     // save the operator a second attempt.
     if !lacking.contains(&"SELECT") && !table.readable {

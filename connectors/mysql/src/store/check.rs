@@ -14,6 +14,9 @@ use super::control_transaction::ControlTransaction;
 use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
 use super::{Mysql, classify, encryption, url};
+use crate::error_numbers::{
+    ER_COLUMNACCESS_DENIED_ERROR, ER_DBACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR,
+};
 
 /// Returns the GRANT statements that give an account the privileges of a sink on oncesink's tables.
 pub(super) fn grants(names: &OwnTableNames, account: &str) -> String {
@@ -143,7 +146,9 @@ pub(super) async fn lacking(
         match connection.execute(&*query).await {
             Ok(_) => {}
             Err(error) => match classify::number(&error) {
-                Some(1142 | 1143 | 1044) => lacking.push(*privilege),
+                Some(
+                    ER_TABLEACCESS_DENIED_ERROR | ER_COLUMNACCESS_DENIED_ERROR | ER_DBACCESS_DENIED_ERROR,
+                ) => lacking.push(*privilege),
                 // The statement was allowed, and failed for another reason such as a missing default or
                 // table.
                 Some(_) => {}

@@ -20,6 +20,7 @@ use super::control_transaction::ControlTransaction;
 use super::names::literal;
 use super::partition_lists::{CHUNK, by_partition, by_topic, list, maybe_text, place, table, text};
 use super::{Mysql, classify, frozen_sessions};
+use crate::error_numbers::{ER_LOCK_DEADLOCK, ER_LOCK_WAIT_TIMEOUT};
 
 /// The columns that are read from a locked offset row.
 const COLUMNS: &str = "o.topic, o.partition_id, o.last_offset, o.owner_epoch, o.owner_token, o.cluster_id, o.topic_id, o.sink, o.leader_epoch, o.owner, o.state";
@@ -58,7 +59,7 @@ pub(super) async fn claim_waiting(
     let absent = absent(store, &mut control, identity, wanted).await?;
     let locked = match lock_one(store, &mut control, identity, &wanted[0].place).await {
         Ok(locked) => locked,
-        Err(error) if matches!(classify::number(&error), Some(1205 | 1213)) => {
+        Err(error) if matches!(classify::number(&error), Some(ER_LOCK_WAIT_TIMEOUT | ER_LOCK_DEADLOCK)) => {
             control.rollback().await?.close().await;
             return Ok(Claim::Busy);
         }
@@ -200,6 +201,7 @@ async fn write_fences(
 ) -> Result<(), Failure> {
     let mut raised = 0;
     let blocked = format!("state = 'blocked' AND owner = {}", literal(&identity.owner));
+
     for (topic, new_fences) in by_topic(new_fences, |(want, _)| &want.place) {
         let (mut epochs, mut tokens) = (String::new(), String::new());
         for (want, fence) in &new_fences {
@@ -207,6 +209,7 @@ async fn write_fences(
             let _ = write!(tokens, " WHEN {} THEN '{}'", want.place.partition, fence.token);
         }
         let Some((first, _)) = new_fences.first() else { continue };
+
         let statement = format!(
             "UPDATE {}
              SET owner_epoch = CASE partition_id{epochs} END,
@@ -224,6 +227,7 @@ async fn write_fences(
             literal(&identity.group),
             list(new_fences.iter().map(|(want, _)| want.place.partition))
         );
+
         raised += sqlx::query(&statement)
             .persistent(false)
             .bind(&*identity.cluster_id)
@@ -234,5 +238,6 @@ async fn write_fences(
             .await?
             .rows_affected();
     }
+
     claim_rules::all_raised(new_fences.len(), raised)
 }

@@ -10,9 +10,7 @@ use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
 use super::ignored::IgnoredError;
-
-/// The error number for a write to a table that does not meet the requirements of Group Replication.
-pub(super) const REJECTED_BY_GROUP: u16 = 3098;
+use crate::error_numbers::*;
 
 /// Returns the error number if the error came from the server.
 pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
@@ -60,11 +58,17 @@ fn classify_server_error(error: &MySqlDatabaseError) -> Failure {
 fn is_invalid_statement(error: &MySqlDatabaseError) -> bool {
     match error.number() {
         // The syntax is wrong, or the parameters are missing.
-        1064 | 1149 | 1835 => true,
+        ER_PARSE_ERROR | ER_SYNTAX_ERROR | ER_MALFORMED_PACKET => true,
         // Some parameters are missing. A function reports an invalid argument with the same number.
-        1210 => error.message().to_ascii_lowercase().contains("stmt_execute"),
+        ER_WRONG_ARGUMENTS => error.message().to_ascii_lowercase().contains("stmt_execute"),
         // The server does not support the statement, or does not allow it in this transaction.
-        1193 | 1231 | 1235 | 1238 | 1295 | 1399 | 4091 => true,
+        ER_UNKNOWN_SYSTEM_VARIABLE
+        | ER_WRONG_VALUE_FOR_VAR
+        | ER_NOT_SUPPORTED_YET
+        | ER_INCORRECT_GLOBAL_LOCAL_VAR
+        | ER_UNSUPPORTED_PS
+        | ER_XAER_RMFAIL
+        | ER_XA_TEMP_TABLE => true,
         _ => false,
     }
 }
@@ -99,15 +103,39 @@ pub(crate) fn classify_error(number: u16, state: &str, text: &str) -> Failure {
 fn ends_the_session(number: u16) -> bool {
     matches!(
         number,
-        1040 | 1042 | 1043 | 1045 | 1053 | 1129 | 1130 | 1152
-            ..=1161 | 1184 | 1203 | 1524 | 1862 | 1927 | 3032 | 3118 | 3955 | 4031
+        ER_CON_COUNT_ERROR
+            | ER_BAD_HOST_ERROR
+            | ER_HANDSHAKE_ERROR
+            | ER_ACCESS_DENIED_ERROR
+            | ER_SERVER_SHUTDOWN
+            | ER_HOST_IS_BLOCKED
+            | ER_HOST_NOT_PRIVILEGED
+            | ER_ABORTING_CONNECTION
+            | ER_NET_PACKET_TOO_LARGE
+            | ER_NET_READ_ERROR_FROM_PIPE
+            | ER_NET_FCNTL_ERROR
+            | ER_NET_PACKETS_OUT_OF_ORDER
+            | ER_NET_UNCOMPRESS_ERROR
+            | ER_NET_READ_ERROR
+            | ER_NET_READ_INTERRUPTED
+            | ER_NET_ERROR_ON_WRITE
+            | ER_NET_WRITE_INTERRUPTED
+            | ER_NEW_ABORTING_CONNECTION
+            | ER_TOO_MANY_USER_CONNECTIONS
+            | ER_PLUGIN_IS_NOT_LOADED
+            | ER_MUST_CHANGE_PASSWORD_LOGIN
+            | ER_CONNECTION_KILLED
+            | ER_SERVER_OFFLINE_MODE
+            | ER_ACCOUNT_HAS_BEEN_LOCKED
+            | ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK
+            | ER_CLIENT_INTERACTION_TIMEOUT
     )
 }
 
 /// Returns whether the error was raised by SIGNAL. Its author chooses the message, which often includes the
 /// row.
 fn is_raised(number: u16, state: &str) -> bool {
-    number == 1644 || state.starts_with("45")
+    number == ER_SIGNAL_EXCEPTION || state.starts_with("45")
 }
 
 /// Returns the class of an error, and what a record may have to do with it if its cause is not known.
@@ -115,84 +143,123 @@ fn class(number: u16, state: &str, text: &str) -> (Class, Option<SuspectedCause>
     if is_raised(number, state) {
         return (Class::BadRecord, None);
     }
+
     let unexplained = |class| (class, Some(SuspectedCause::Unexplained));
     let class = match number {
         // The table has no partition for the row.
-        1526 | 1591 => return (Class::SickObject, Some(SuspectedCause::MissingObject)),
+        ER_NO_PARTITION_FOR_GIVEN_VALUE | ER_NO_PARTITION_FOR_GIVEN_VALUE_SILENT => {
+            return (Class::SickObject, Some(SuspectedCause::MissingObject));
+        }
         // The server is out of memory or locks, which may depend on the size of the batch.
-        1037 | 1038 | 1041 | 1206 => return unexplained(Class::Transient),
+        ER_OUTOFMEMORY | ER_OUT_OF_SORTMEMORY | ER_OUT_OF_RESOURCES | ER_LOCK_TABLE_FULL => {
+            return unexplained(Class::Transient);
+        }
         // A function rejects its arguments.
-        1210 => return unexplained(Class::StaleCatalog),
+        ER_WRONG_ARGUMENTS => return unexplained(Class::StaleCatalog),
+
         // After a deadlock, a snapshot conflict or an XA rollback, the transaction is gone. After an
         // exhausted limit, a shutdown or a KILL, it may be gone.
-        1213
-        | 1020
-        | 1613
-        | 1614
-        | 1402
-        | 1021
-        | 1040
-        | 1042
-        | 1043
-        | 1047
-        | 1053
-        | 1129
-        | 1152
-        | 1154..=1161
-        | 1180
-        | 1184
-        | 1203
-        | 1226
-        | 1637
-        | 1927
-        | 4031 => Class::Transient,
+        ER_LOCK_DEADLOCK
+        | ER_CHECKREAD
+        | ER_XA_RBTIMEOUT
+        | ER_XA_RBDEADLOCK
+        | ER_XA_RBROLLBACK
+        | ER_DISK_FULL
+        | ER_CON_COUNT_ERROR
+        | ER_BAD_HOST_ERROR
+        | ER_HANDSHAKE_ERROR
+        | ER_UNKNOWN_COM_ERROR
+        | ER_SERVER_SHUTDOWN
+        | ER_HOST_IS_BLOCKED
+        | ER_ABORTING_CONNECTION
+        | ER_NET_READ_ERROR_FROM_PIPE..=ER_NET_WRITE_INTERRUPTED
+        | ER_ERROR_DURING_COMMIT
+        | ER_NEW_ABORTING_CONNECTION
+        | ER_TOO_MANY_USER_CONNECTIONS
+        | ER_USER_LIMIT_REACHED
+        | ER_TOO_MANY_CONCURRENT_TRXS
+        | ER_CONNECTION_KILLED
+        | ER_CLIENT_INTERACTION_TIMEOUT => Class::Transient,
+
         // The server is read-only or offline. Another server in the URL may work, or this one later.
-        1792 | 1836 | 3032 => Class::WrongServer,
-        1290 if text.contains("read-only") || text.contains("read_only") => Class::WrongServer,
+        ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION | ER_READ_ONLY_MODE | ER_SERVER_OFFLINE_MODE => {
+            Class::WrongServer
+        }
+        ER_OPTION_PREVENTS_STATEMENT if text.contains("read-only") || text.contains("read_only") => {
+            Class::WrongServer
+        }
         // The statement timed out or was interrupted.
-        1317 | 1907 | 1969 | 3024 => Class::Timeout,
+        ER_QUERY_INTERRUPTED
+        | ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN
+        | ER_STATEMENT_TIMEOUT
+        | ER_QUERY_TIMEOUT => Class::Timeout,
+
         // A lock was not granted, a privilege is missing, or a table or tablespace has a problem.
-        1205
-        | 3572
-        | 1030
-        | 1034..=1036
-        | 1044
-        | 1114
-        | 1142
-        | 1143
-        | 1194
-        | 1195
-        | 1227
-        | 1290
-        | 1370
-        | 1467
-        | 1812
-        | 1932 => Class::SickObject,
+        ER_LOCK_WAIT_TIMEOUT
+        | ER_LOCK_NOWAIT
+        | ER_GET_ERRNO
+        | ER_NOT_KEYFILE
+        | ER_OLD_KEYFILE
+        | ER_OPEN_AS_READONLY
+        | ER_DBACCESS_DENIED_ERROR
+        | ER_RECORD_FILE_FULL
+        | ER_TABLEACCESS_DENIED_ERROR
+        | ER_COLUMNACCESS_DENIED_ERROR
+        | ER_CRASHED_ON_USAGE
+        | ER_CRASHED_ON_REPAIR
+        | ER_SPECIFIC_ACCESS_DENIED_ERROR
+        | ER_OPTION_PREVENTS_STATEMENT
+        | ER_PROCACCESS_DENIED_ERROR
+        | ER_AUTOINC_READ_FAILED
+        | ER_TABLESPACE_MISSING
+        | ER_NO_SUCH_TABLE_IN_ENGINE => Class::SickObject,
         // The server does not accept the definition of the table, whatever the rows are.
-        1173 | 3750 | REJECTED_BY_GROUP => Class::SickObject,
+        ER_REQUIRES_PRIMARY_KEY | ER_TABLE_WITHOUT_PK | ER_BEFORE_DML_VALIDATION_ERROR => Class::SickObject,
+
         // The tables or columns differ from those that the statement was written for.
-        1051 | 1054 | 1060 | 1061 | 1064 | 1066 | 1091 | 1109 | 1136 | 1146 | 1149 | 1243 | 1288 | 1305
-        | 1347 | 1356 | 1412 | 1415 | 1442 | 1471 | 1615 => Class::StaleCatalog,
+        ER_BAD_TABLE_ERROR
+        | ER_BAD_FIELD_ERROR
+        | ER_DUP_FIELDNAME
+        | ER_DUP_KEYNAME
+        | ER_PARSE_ERROR
+        | ER_NONUNIQ_TABLE
+        | ER_CANT_DROP_FIELD_OR_KEY
+        | ER_UNKNOWN_TABLE
+        | ER_WRONG_VALUE_COUNT_ON_ROW
+        | ER_NO_SUCH_TABLE
+        | ER_SYNTAX_ERROR
+        | ER_UNKNOWN_STMT_HANDLER
+        | ER_NON_UPDATABLE_TABLE
+        | ER_SP_DOES_NOT_EXIST
+        | ER_WRONG_OBJECT
+        | ER_VIEW_INVALID
+        | ER_TABLE_DEF_CHANGED
+        | ER_SP_NO_RETSET
+        | ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG
+        | ER_NON_INSERTABLE_TABLE
+        | ER_NEED_REPREPARE => Class::StaleCatalog,
+
         // The server lacks a feature or rejects the login, which retrying cannot fix.
-        1045
-        | 1049
-        | 1130
-        | 1193
-        | 1231
-        | 1235
-        | 1238
-        | 1251
-        | 1295
-        | 1397..=1401
-        | 1440
-        | 1524
-        | 1698
-        | 1820
-        | 1862
-        | 3118
-        | 3159
-        | 3955
-        | 4091 => Class::Fatal,
+        ER_ACCESS_DENIED_ERROR
+        | ER_BAD_DB_ERROR
+        | ER_HOST_NOT_PRIVILEGED
+        | ER_UNKNOWN_SYSTEM_VARIABLE
+        | ER_WRONG_VALUE_FOR_VAR
+        | ER_NOT_SUPPORTED_YET
+        | ER_INCORRECT_GLOBAL_LOCAL_VAR
+        | ER_NOT_SUPPORTED_AUTH_MODE
+        | ER_UNSUPPORTED_PS
+        | ER_XAER_NOTA..=ER_XAER_RMERR
+        | ER_XAER_DUPID
+        | ER_PLUGIN_IS_NOT_LOADED
+        | ER_ACCESS_DENIED_NO_PASSWORD_ERROR
+        | ER_MUST_CHANGE_PASSWORD
+        | ER_MUST_CHANGE_PASSWORD_LOGIN
+        | ER_ACCOUNT_HAS_BEEN_LOCKED
+        | ER_SECURE_TRANSPORT_REQUIRED
+        | ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK
+        | ER_XA_TEMP_TABLE => Class::Fatal,
+
         _ if is_data(number) => Class::BadRecord,
         _ => match state.get(..2).unwrap_or_default() {
             "08" | "40" => Class::Transient,
@@ -211,50 +278,55 @@ fn class(number: u16, state: &str, text: &str) -> (Class, Option<SuspectedCause>
 pub(crate) fn is_data(number: u16) -> bool {
     matches!(
         number,
-        1048 | 1062
-            | 1118
-            | 1153
-            | 1169
-            | 1216
-            | 1217
-            | 1242
-            | 1261..=1265
-            | 1267
-            | 1270
-            | 1271
-            | 1292
-            | 1301
-            | 1364
-            | 1365
-            | 1366
-            | 1367
-            | 1406
-            | 1411
-            | 1416
-            | 1426
-            | 1441
-            | 1451
-            | 1452
-            | 1525
-            | 1557
-            | 1586
-            | 1690
-            | 1713
-            | 1748
-            | 3055
-            | 3069..=3072
-            | 3140..=3158
-            | 3643
-            | 3699
-            | 3819
-            | 3854
-            | 3903..=3908
-            | 3988
-            | 3998
-            | 4025
-            | 4036..=4039
-            | 6136
-            | 6138
+        ER_BAD_NULL_ERROR
+            | ER_DUP_ENTRY
+            | ER_TOO_BIG_ROWSIZE
+            | ER_NET_PACKET_TOO_LARGE
+            | ER_DUP_UNIQUE
+            | ER_NO_REFERENCED_ROW
+            | ER_ROW_IS_REFERENCED
+            | ER_SUBQUERY_NO_1_ROW
+            | ER_WARN_TOO_FEW_RECORDS
+            | ER_WARN_TOO_MANY_RECORDS
+            | ER_WARN_NULL_TO_NOTNULL
+            | ER_WARN_DATA_OUT_OF_RANGE
+            | WARN_DATA_TRUNCATED
+            | ER_CANT_AGGREGATE_2COLLATIONS
+            | ER_CANT_AGGREGATE_3COLLATIONS
+            | ER_CANT_AGGREGATE_NCOLLATIONS
+            | ER_TRUNCATED_WRONG_VALUE
+            | ER_WARN_ALLOWED_PACKET_OVERFLOWED
+            | ER_NO_DEFAULT_FOR_FIELD
+            | ER_DIVISION_BY_ZERO
+            | ER_TRUNCATED_WRONG_VALUE_FOR_FIELD
+            | ER_ILLEGAL_VALUE_FOR_TYPE
+            | ER_DATA_TOO_LONG
+            | ER_WRONG_VALUE_FOR_TYPE
+            | ER_CANT_CREATE_GEOMETRY_OBJECT
+            | ER_TOO_BIG_PRECISION
+            | ER_DATETIME_FUNCTION_OVERFLOW
+            | ER_ROW_IS_REFERENCED_2
+            | ER_NO_REFERENCED_ROW_2
+            | ER_WRONG_VALUE
+            | ER_FOREIGN_DUPLICATE_KEY_OLD_UNUSED
+            | ER_DUP_ENTRY_WITH_KEY_NAME
+            | ER_DATA_OUT_OF_RANGE
+            | ER_UNDO_RECORD_TOO_BIG
+            | ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET
+            | ER_GIS_DATA_WRONG_ENDIANESS
+            | ER_INVALID_JSON_DATA..=ER_INVALID_GEOJSON_UNSPECIFIED
+            | ER_INVALID_JSON_TEXT..=ER_JSON_DOCUMENT_NULL_KEY
+            | ER_WRONG_SRID_FOR_COLUMN
+            | ER_REGEXP_TIME_OUT
+            | ER_CHECK_CONSTRAINT_VIOLATED
+            | ER_CANNOT_CONVERT_STRING
+            | ER_INVALID_JSON_VALUE_FOR_FUNC_INDEX..=ER_WRONG_MVI_VALUE
+            | ER_IMPOSSIBLE_STRING_CONVERSION
+            | ER_INVALID_CAST
+            | ER_CONSTRAINT_FAILED
+            | ER_JSON_NOT_JSON_CHR..=ER_JSON_ESCAPING
+            | ER_DATA_INCOMPATIBLE_WITH_VECTOR
+            | ER_TO_VECTOR_CONVERSION
     )
 }
 
@@ -262,14 +334,28 @@ pub(crate) fn is_data(number: u16) -> bool {
 fn reason(number: u16, state: &str) -> Reason {
     match number {
         _ if is_raised(number, state) => Reason::Trigger,
-        1406 | 1153 | 1301 | 1118 | 1713 | 3907 => Reason::TooLong,
-        1264 | 1690 | 1416 | 3904 => Reason::OutOfRange,
-        1292 | 1411 | 1441 => Reason::NotATime,
-        1048 => Reason::NullInNotNull,
-        1364 => Reason::MissingField,
-        1216 | 1217 | 1451 | 1452 | 1557 => Reason::ForeignKey,
-        1062 | 1169 | 1586 => Reason::Unique,
-        3819 | 4025 => Reason::Check,
+        ER_DATA_TOO_LONG
+        | ER_NET_PACKET_TOO_LARGE
+        | ER_WARN_ALLOWED_PACKET_OVERFLOWED
+        | ER_TOO_BIG_ROWSIZE
+        | ER_UNDO_RECORD_TOO_BIG
+        | ER_FUNCTIONAL_INDEX_DATA_IS_TOO_LONG => Reason::TooLong,
+        ER_WARN_DATA_OUT_OF_RANGE
+        | ER_DATA_OUT_OF_RANGE
+        | ER_CANT_CREATE_GEOMETRY_OBJECT
+        | ER_JSON_VALUE_OUT_OF_RANGE_FOR_FUNC_INDEX => Reason::OutOfRange,
+        ER_TRUNCATED_WRONG_VALUE | ER_WRONG_VALUE_FOR_TYPE | ER_DATETIME_FUNCTION_OVERFLOW => {
+            Reason::NotATime
+        }
+        ER_BAD_NULL_ERROR => Reason::NullInNotNull,
+        ER_NO_DEFAULT_FOR_FIELD => Reason::MissingField,
+        ER_NO_REFERENCED_ROW
+        | ER_ROW_IS_REFERENCED
+        | ER_ROW_IS_REFERENCED_2
+        | ER_NO_REFERENCED_ROW_2
+        | ER_FOREIGN_DUPLICATE_KEY_OLD_UNUSED => Reason::ForeignKey,
+        ER_DUP_ENTRY | ER_DUP_UNIQUE | ER_DUP_ENTRY_WITH_KEY_NAME => Reason::Unique,
+        ER_CHECK_CONSTRAINT_VIOLATED | ER_CONSTRAINT_FAILED => Reason::Check,
         _ => Reason::ServerData,
     }
 }
@@ -279,32 +365,59 @@ fn condition(number: u16, state: &str) -> Option<&'static str> {
     if is_raised(number, state) {
         return Some(RAISED);
     }
+
     Some(match number {
-        1062 | 1169 | 1586 => "duplicate value for a unique key",
-        1048 => "null in a NOT NULL column",
-        1364 => "no value for a column without a default",
-        1216 | 1452 => "foreign key refers to a row that does not exist",
-        1217 | 1451 | 1557 => "other rows still refer to the row",
-        1264 | 1690 | 1416 => "number out of range",
-        1265 => "the column would truncate the value",
-        1292 | 1411 => "value in an invalid format",
-        1441 => "time out of range",
-        1267 | 1270 | 1271 | 3854 | 3988 => {
+        ER_DUP_ENTRY | ER_DUP_UNIQUE | ER_DUP_ENTRY_WITH_KEY_NAME => "duplicate value for a unique key",
+        ER_BAD_NULL_ERROR => "null in a NOT NULL column",
+        ER_NO_DEFAULT_FOR_FIELD => "no value for a column without a default",
+        ER_NO_REFERENCED_ROW | ER_NO_REFERENCED_ROW_2 => "foreign key refers to a row that does not exist",
+        ER_ROW_IS_REFERENCED | ER_ROW_IS_REFERENCED_2 | ER_FOREIGN_DUPLICATE_KEY_OLD_UNUSED => {
+            "other rows still refer to the row"
+        }
+
+        ER_WARN_DATA_OUT_OF_RANGE | ER_DATA_OUT_OF_RANGE | ER_CANT_CREATE_GEOMETRY_OBJECT => {
+            "number out of range"
+        }
+        WARN_DATA_TRUNCATED => "the column would truncate the value",
+        ER_TRUNCATED_WRONG_VALUE | ER_WRONG_VALUE_FOR_TYPE => "value in an invalid format",
+        ER_DATETIME_FUNCTION_OVERFLOW => "time out of range",
+        ER_CANT_AGGREGATE_2COLLATIONS
+        | ER_CANT_AGGREGATE_3COLLATIONS
+        | ER_CANT_AGGREGATE_NCOLLATIONS
+        | ER_CANNOT_CONVERT_STRING
+        | ER_IMPOSSIBLE_STRING_CONVERSION => {
             "text that cannot be compared with the column, for example because its character set lacks a character"
         }
-        1365 => "division by zero",
-        1366 | 1367 => "invalid value for the column",
-        1406 => "value too long for the column",
-        1153 | 1301 => "the statement or a value is larger than max_allowed_packet",
-        1118 => "row too large",
-        1173 | 3750 => "the server requires a primary key in every table",
-        REJECTED_BY_GROUP => "Group Replication rejects writes to a table that the statement uses",
-        1526 | 1591 => "the table has no partition for the row, so one must be added",
-        1748 => "the row does not belong to the partitions that the statement names",
-        3140..=3158 | 4036..=4039 => "invalid JSON",
-        3819 | 4025 => "check constraint violated",
-        3903..=3908 => "a JSON document with values that an index on it rejects",
-        1064 | 1149 => "syntax error (the server's message quotes the statement, so it is not shown)",
+        ER_DIVISION_BY_ZERO => "division by zero",
+        ER_TRUNCATED_WRONG_VALUE_FOR_FIELD | ER_ILLEGAL_VALUE_FOR_TYPE => "invalid value for the column",
+        ER_DATA_TOO_LONG => "value too long for the column",
+        ER_NET_PACKET_TOO_LARGE | ER_WARN_ALLOWED_PACKET_OVERFLOWED => {
+            "the statement or a value is larger than max_allowed_packet"
+        }
+        ER_TOO_BIG_ROWSIZE => "row too large",
+
+        ER_REQUIRES_PRIMARY_KEY | ER_TABLE_WITHOUT_PK => "the server requires a primary key in every table",
+        ER_BEFORE_DML_VALIDATION_ERROR => {
+            "Group Replication rejects writes to a table that the statement uses"
+        }
+        ER_NO_PARTITION_FOR_GIVEN_VALUE | ER_NO_PARTITION_FOR_GIVEN_VALUE_SILENT => {
+            "the table has no partition for the row, so one must be added"
+        }
+        ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET => {
+            "the row does not belong to the partitions that the statement names"
+        }
+
+        ER_INVALID_JSON_TEXT..=ER_JSON_DOCUMENT_NULL_KEY | ER_JSON_NOT_JSON_CHR..=ER_JSON_ESCAPING => {
+            "invalid JSON"
+        }
+        ER_CHECK_CONSTRAINT_VIOLATED | ER_CONSTRAINT_FAILED => "check constraint violated",
+        ER_INVALID_JSON_VALUE_FOR_FUNC_INDEX..=ER_WRONG_MVI_VALUE => {
+            "a JSON document with values that an index on it rejects"
+        }
+
+        ER_PARSE_ERROR | ER_SYNTAX_ERROR => {
+            "syntax error (the server's message quotes the statement, so it is not shown)"
+        }
         _ if is_data(number) || matches!(state.get(..2), Some("21" | "22")) => "the server rejects the data",
         _ if state.starts_with("23") => "integrity constraint violated",
         _ => return None,
@@ -318,35 +431,128 @@ const RAISED: &str = "raised by a trigger or a procedure (the message may quote 
 fn is_known(number: u16) -> bool {
     matches!(
         number,
-        1020 | 1021 | 1030 | 1034..=1038 | 1040..=1049 | 1051 | 1053 | 1054 | 1060 | 1061 | 1066 | 1091 | 1109
-            | 1114 | 1129 | 1130 | 1136 | 1142 | 1143 | 1146 | 1152 | 1154..=1161 | 1180 | 1184 | 1193..=1195
-            | 1203 | 1205 | 1206 | 1213 | 1226 | 1227 | 1231 | 1235 | 1238 | 1251 | 1288 | 1290 | 1295 | 1305 | 1317 | 1347
-            | 1356 | 1370 | 1397..=1402 | 1412 | 1440 | 1442 | 1467 | 1471 | 1524 | 1613..=1615 | 1637 | 1698 | 1792
-            | 1812 | 1820 | 1836 | 1862 | 1927 | 1932 | 1969 | 3024 | 3032 | 3118 | 3159 | 3572 | 3955 | 4031 | 4091
+        ER_CHECKREAD
+            | ER_DISK_FULL
+            | ER_GET_ERRNO
+            | ER_NOT_KEYFILE
+            | ER_OLD_KEYFILE
+            | ER_OPEN_AS_READONLY
+            | ER_OUTOFMEMORY
+            | ER_OUT_OF_SORTMEMORY
+            | ER_CON_COUNT_ERROR
+            | ER_OUT_OF_RESOURCES
+            | ER_BAD_HOST_ERROR
+            | ER_HANDSHAKE_ERROR
+            | ER_DBACCESS_DENIED_ERROR
+            | ER_ACCESS_DENIED_ERROR
+            | ER_NO_DB_ERROR
+            | ER_UNKNOWN_COM_ERROR
+            | ER_BAD_NULL_ERROR
+            | ER_BAD_DB_ERROR
+            | ER_BAD_TABLE_ERROR
+            | ER_SERVER_SHUTDOWN
+            | ER_BAD_FIELD_ERROR
+            | ER_DUP_FIELDNAME
+            | ER_DUP_KEYNAME
+            | ER_NONUNIQ_TABLE
+            | ER_CANT_DROP_FIELD_OR_KEY
+            | ER_UNKNOWN_TABLE
+            | ER_RECORD_FILE_FULL
+            | ER_HOST_IS_BLOCKED
+            | ER_HOST_NOT_PRIVILEGED
+            | ER_WRONG_VALUE_COUNT_ON_ROW
+            | ER_TABLEACCESS_DENIED_ERROR
+            | ER_COLUMNACCESS_DENIED_ERROR
+            | ER_NO_SUCH_TABLE
+            | ER_ABORTING_CONNECTION
+            | ER_NET_READ_ERROR_FROM_PIPE..=ER_NET_WRITE_INTERRUPTED
+            | ER_ERROR_DURING_COMMIT
+            | ER_NEW_ABORTING_CONNECTION
+            | ER_UNKNOWN_SYSTEM_VARIABLE
+            | ER_CRASHED_ON_USAGE
+            | ER_CRASHED_ON_REPAIR
+            | ER_TOO_MANY_USER_CONNECTIONS
+            | ER_LOCK_WAIT_TIMEOUT
+            | ER_LOCK_TABLE_FULL
+            | ER_LOCK_DEADLOCK
+            | ER_USER_LIMIT_REACHED
+            | ER_SPECIFIC_ACCESS_DENIED_ERROR
+            | ER_WRONG_VALUE_FOR_VAR
+            | ER_NOT_SUPPORTED_YET
+            | ER_INCORRECT_GLOBAL_LOCAL_VAR
+            | ER_NOT_SUPPORTED_AUTH_MODE
+            | ER_NON_UPDATABLE_TABLE
+            | ER_OPTION_PREVENTS_STATEMENT
+            | ER_UNSUPPORTED_PS
+            | ER_SP_DOES_NOT_EXIST
+            | ER_QUERY_INTERRUPTED
+            | ER_WRONG_OBJECT
+            | ER_VIEW_INVALID
+            | ER_PROCACCESS_DENIED_ERROR
+            | ER_XAER_NOTA..=ER_XAER_RMERR
+            | ER_XA_RBROLLBACK
+            | ER_TABLE_DEF_CHANGED
+            | ER_XAER_DUPID
+            | ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG
+            | ER_AUTOINC_READ_FAILED
+            | ER_NON_INSERTABLE_TABLE
+            | ER_PLUGIN_IS_NOT_LOADED
+            | ER_XA_RBTIMEOUT
+            | ER_XA_RBDEADLOCK
+            | ER_NEED_REPREPARE
+            | ER_TOO_MANY_CONCURRENT_TRXS
+            | ER_ACCESS_DENIED_NO_PASSWORD_ERROR
+            | ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION
+            | ER_TABLESPACE_MISSING
+            | ER_MUST_CHANGE_PASSWORD
+            | ER_READ_ONLY_MODE
+            | ER_MUST_CHANGE_PASSWORD_LOGIN
+            | ER_CONNECTION_KILLED
+            | ER_NO_SUCH_TABLE_IN_ENGINE
+            | ER_STATEMENT_TIMEOUT
+            | ER_QUERY_TIMEOUT
+            | ER_SERVER_OFFLINE_MODE
+            | ER_ACCOUNT_HAS_BEEN_LOCKED
+            | ER_SECURE_TRANSPORT_REQUIRED
+            | ER_LOCK_NOWAIT
+            | ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK
+            | ER_CLIENT_INTERACTION_TIMEOUT
+            | ER_XA_TEMP_TABLE
     )
 }
 
 /// Returns the fix for an error whose own message does not suggest one.
 fn fix(number: u16) -> &'static str {
     match number {
-        1399 | 1400 => {
+        ER_XAER_RMFAIL | ER_XAER_OUTSIDE => {
             ". A statement must not end the sink's transaction with COMMIT, ROLLBACK or DDL, not even in a \
              procedure, and a connector must not continue after a deadlock"
         }
-        4091 => {
+        ER_XA_TEMP_TABLE => {
             ". A connector's statements run in an XA transaction, where MySQL allows no temporary tables, not \
              even in a procedure. Use a permanent table, or ask an administrator to SET GLOBAL xa_detach_on_prepare = OFF"
         }
-        REJECTED_BY_GROUP => {
+        ER_BEFORE_DML_VALIDATION_ERROR => {
             ". Each table needs InnoDB and a primary key, and a multi-primary group allows no cascading foreign \
              keys. The server's error log names the table"
         }
-        1820 | 1862 => ". Give the account a new password: ALTER USER .. IDENTIFIED BY ..",
-        3118 | 3955 => ". Unlock it: ALTER USER .. ACCOUNT UNLOCK",
-        1114 | 1021 => ". Make room on the server's disk, or raise the limit on the table's size",
-        1153 | 1301 => ". Raise max_allowed_packet of the server",
-        1142 | 1143 | 1370 | 1044 => ". GRANT the missing privilege to the account",
-        1040 | 1203 | 1226 => {
+        ER_MUST_CHANGE_PASSWORD | ER_MUST_CHANGE_PASSWORD_LOGIN => {
+            ". Give the account a new password: ALTER USER .. IDENTIFIED BY .."
+        }
+        ER_ACCOUNT_HAS_BEEN_LOCKED | ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK => {
+            ". Unlock it: ALTER USER .. ACCOUNT UNLOCK"
+        }
+        ER_RECORD_FILE_FULL | ER_DISK_FULL => {
+            ". Make room on the server's disk, or raise the limit on the table's size"
+        }
+        ER_NET_PACKET_TOO_LARGE | ER_WARN_ALLOWED_PACKET_OVERFLOWED => {
+            ". Raise max_allowed_packet of the server"
+        }
+        ER_TABLEACCESS_DENIED_ERROR
+        | ER_COLUMNACCESS_DENIED_ERROR
+        | ER_PROCACCESS_DENIED_ERROR
+        | ER_DBACCESS_DENIED_ERROR => ". GRANT the missing privilege to the account",
+        ER_CON_COUNT_ERROR | ER_TOO_MANY_USER_CONNECTIONS | ER_USER_LIMIT_REACHED => {
             ". Raise max_connections of the server or the account's limit, or run fewer writers"
         }
         _ => "",
@@ -389,6 +595,7 @@ impl ErrorLocation {
         {
             return Self::column(names);
         }
+
         if let Some((_, rest)) = text.rsplit_once(" for key ") {
             return Self::key(rest);
         }
@@ -398,6 +605,7 @@ impl ErrorLocation {
             let constraint = rest.split_once(" FOREIGN KEY").map(|(name, _)| unquoted(name));
             return Self { table: Self::dotted(table), column: None, constraint };
         }
+
         if let Some((name, rest)) =
             text.strip_prefix("CONSTRAINT ").and_then(|rest| rest.split_once(" failed for "))
         {
@@ -408,12 +616,14 @@ impl ErrorLocation {
         {
             return Self { constraint: Some(unquoted(name)), ..Self::default() };
         }
+
         if OF_INDEXES.iter().any(|begin| text.starts_with(begin))
             && let Some((_, rest)) = text.split_once(" index '")
         {
             let constraint = rest.split_once('\'').map(|(name, _)| name.to_owned());
             return Self { constraint, ..Self::default() };
         }
+
         Self::default()
     }
 

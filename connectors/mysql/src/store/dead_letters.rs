@@ -89,6 +89,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
              attempts = attempts + 1,
              status = 'new'",
     );
+
     let kept = insert
         .build()
         .persistent(false)
@@ -96,6 +97,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
         .await
         .map_err(|error| Failure::from(error).context(table))?
         .rows_affected();
+
     // The server counts 1 for each inserted row and 2 for each updated row.
     if kept < letters.len() as u64 {
         let message = format!(

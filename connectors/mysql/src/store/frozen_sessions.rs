@@ -22,6 +22,7 @@ use super::classify;
 use super::names::literal;
 use super::partition_lists::maybe_text;
 use super::session::{Session, SessionId, lock_name_prefix};
+use crate::error_numbers::{ER_KILL_DENIED_ERROR, ER_NO_SUCH_THREAD, ER_NOT_SUPPORTED_YET, ER_PARSE_ERROR};
 
 /// A transaction that blocks a claim is considered frozen once it has been seen to lock the row for this
 /// long. This applies only after the framework has decided that the claim has waited long enough.
@@ -118,7 +119,14 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
             Ok(true)
         }
         // The session has already ended or belongs to another account, or a proxy refuses this form of KILL.
-        Err(error) if matches!(classify::number(&error), Some(1094 | 1095 | 1064 | 1235)) => Ok(false),
+        Err(error)
+            if matches!(
+                classify::number(&error),
+                Some(ER_NO_SUCH_THREAD | ER_KILL_DENIED_ERROR | ER_PARSE_ERROR | ER_NOT_SUPPORTED_YET)
+            ) =>
+        {
+            Ok(false)
+        }
         Err(error) => Err(error.into()),
     }
 }

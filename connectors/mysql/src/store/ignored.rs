@@ -18,6 +18,10 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 
 use super::classify;
+use crate::error_numbers::{
+    ER_DUP_ENTRY, ER_DUP_ENTRY_WITH_KEY_NAME, ER_DUP_UNIQUE, ER_NO_PARTITION_FOR_GIVEN_VALUE,
+    ER_NO_PARTITION_FOR_GIVEN_VALUE_SILENT, ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_VIEW_CHECK_FAILED,
+};
 
 /// Makes the server keep as many warnings as it can. With the default of 64 or 1,024, duplicates could hide
 /// later warnings.
@@ -43,7 +47,7 @@ pub(crate) fn may_hide(sql: &str) -> bool {
 /// error 1227. The default then applies, and [`check_warnings`] detects lost warnings by their count.
 pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
     match connection.execute(KEEP_ALL).await {
-        Err(error) if classify::number(&error) != Some(1227) => Err(error),
+        Err(error) if classify::number(&error) != Some(ER_SPECIFIC_ACCESS_DENIED_ERROR) => Err(error),
         _ => Ok(()),
     }
 }
@@ -86,11 +90,16 @@ pub(crate) fn find_hidden(count: &[MySqlRow], warnings: &[MySqlRow]) -> Result<(
 
 fn hidden(number: u16, text: &str) -> Option<IgnoredError> {
     // A row is also lost if it fails a view's condition or if its table has no partition for it.
-    let is_lost = classify::is_data(number) || matches!(number, 1369 | 1526 | 1591);
-    if !is_lost || matches!(number, 1062 | 1169 | 1586) {
+    let is_lost = classify::is_data(number)
+        || matches!(
+            number,
+            ER_VIEW_CHECK_FAILED | ER_NO_PARTITION_FOR_GIVEN_VALUE | ER_NO_PARTITION_FOR_GIVEN_VALUE_SILENT
+        );
+    if !is_lost || matches!(number, ER_DUP_ENTRY | ER_DUP_UNIQUE | ER_DUP_ENTRY_WITH_KEY_NAME) {
         return None;
     }
-    let lacks_partition = matches!(number, 1526 | 1591);
+    let lacks_partition =
+        matches!(number, ER_NO_PARTITION_FOR_GIVEN_VALUE | ER_NO_PARTITION_FOR_GIVEN_VALUE_SILENT);
     let failure = classify::classify_error(number, "", text);
     let message = format!("IGNORE would have hidden this: {}", failure.message);
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
@@ -112,7 +121,11 @@ impl IgnoredError {
         failure.session_alive = true;
         if self.lacks_partition {
             failure.class = Class::SickObject;
-            return failure.suspecting(SuspectedCause::MissingObject, "1526", None);
+            return failure.suspecting(
+                SuspectedCause::MissingObject,
+                &ER_NO_PARTITION_FOR_GIVEN_VALUE.to_string(),
+                None,
+            );
         }
         failure.data = Some(Box::new(self.data.clone()));
         failure

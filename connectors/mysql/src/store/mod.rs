@@ -81,6 +81,7 @@ use uuid::Uuid;
 use self::control_transaction::ControlTransaction;
 use self::frozen_sessions::RowLockHolders;
 use self::sharing::MysqlDriver;
+use crate::error_numbers::{ER_CHECKREAD, ER_LOCK_DEADLOCK, ER_LOCK_WAIT_TIMEOUT};
 
 // Earlier versions documented these paths, so they must keep working.
 #[doc(hidden)]
@@ -349,8 +350,10 @@ oncesink_sql::with_shared_methods! {
         }
 
         fn is_conflict(&self, failure: &Failure) -> bool {
-            // These are a deadlock, a lock timeout, and MariaDB's error for a row that has changed.
-            [1213, 1205, 1020].into_iter().any(|number| failure.has_cause(FailureCause::ErrorNumber(number)))
+            // MariaDB reports a row that has changed since the snapshot with `ER_CHECKREAD`.
+            [ER_LOCK_DEADLOCK, ER_LOCK_WAIT_TIMEOUT, ER_CHECKREAD]
+                .into_iter()
+                .any(|number| failure.has_cause(FailureCause::ErrorNumber(number)))
         }
 
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {

@@ -18,6 +18,7 @@ use super::names::{literal, quote};
 use super::replication::ReplicationSettings;
 use super::tables::row;
 use super::{Mysql, Tx, check, classify, storage_of};
+use crate::error_numbers::ER_SPECIFIC_ACCESS_DENIED_ERROR;
 
 /// The maximum number of rows in one DELETE. MariaDB turns a list of 1,000 values into a join.
 const CHUNK: usize = 900;
@@ -179,7 +180,7 @@ async fn hidden_writers(tx: &mut Tx) -> Result<Option<String>, Failure> {
     }
     match tx.connection().execute("SELECT count(*) FROM information_schema.INNODB_TRX").await {
         Ok(_) => Ok(None),
-        Err(error) if classify::number(&error) == Some(1227) => {
+        Err(error) if classify::number(&error) == Some(ER_SPECIFIC_ACCESS_DENIED_ERROR) => {
             let account = Mysql::account(tx).await?;
             Ok(Some(format!("{SLOWER}. To avoid that, run: GRANT PROCESS ON *.* TO {account}")))
         }

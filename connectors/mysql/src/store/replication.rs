@@ -8,6 +8,10 @@ use oncesink_engine::Failure;
 use sqlx::{Executor, Row};
 
 use super::{Tx, classify};
+use crate::error_numbers::{
+    ER_BEFORE_DML_VALIDATION_ERROR, ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, ER_COLUMNACCESS_DENIED_ERROR,
+    ER_OPTION_PREVENTS_STATEMENT, ER_TABLEACCESS_DENIED_ERROR,
+};
 
 /// Each server has only some of these variables, so they cannot be selected by name.
 const VARIABLES: &str = "
@@ -69,9 +73,14 @@ pub(crate) async fn is_rejected_by_group(tx: &mut Tx, write: &str) -> Result<boo
     match tx.connection().execute(&*format!("EXPLAIN {write}")).await {
         Ok(_) => Ok(false),
         Err(error) => match classify::number(&error) {
-            Some(classify::REJECTED_BY_GROUP) => Ok(true),
+            Some(ER_BEFORE_DML_VALIDATION_ERROR) => Ok(true),
             // A missing privilege and a read-only server are reported by their own checks.
-            Some(1142 | 1143 | 1290 | 1792) => Ok(false),
+            Some(
+                ER_TABLEACCESS_DENIED_ERROR
+                | ER_COLUMNACCESS_DENIED_ERROR
+                | ER_OPTION_PREVENTS_STATEMENT
+                | ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION,
+            ) => Ok(false),
             _ => Err(error),
         },
     }

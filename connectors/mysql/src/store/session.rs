@@ -119,6 +119,7 @@ async fn initialize(
     let row = connection.fetch_one(FIRST_QUERY).await?;
     let version: String = row.try_get_unchecked(0)?;
     let is_mariadb = server::is_mariadb(&version)?;
+
     let mut has_old_names = true;
     for row in connection.fetch_all(VARIABLES).await? {
         let (name, value): (String, String) = (row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
@@ -137,6 +138,7 @@ async fn initialize(
             }
         }
     }
+
     let cipher = connection.fetch_optional(CIPHER).await?;
     let cipher: Option<String> = cipher.map(|row| row.try_get_unchecked(1)).transpose()?;
     let encryption = match cipher.filter(|cipher| !cipher.is_empty()) {
@@ -144,6 +146,7 @@ async fn initialize(
         None if options.get_socket().is_some() => "local socket".to_owned(),
         None => "not encrypted".to_owned(),
     };
+
     let server = ServerInfo {
         version,
         is_mariadb,
@@ -156,12 +159,14 @@ async fn initialize(
         time_zone: store.time_zone.clone(),
         database_zone: time_zone::database_zone(row.try_get_unchecked(3)?, row.try_get_unchecked(4)?),
     };
+
     connection
         .execute(&*session_settings::statement(&server, timeouts))
         .await
         .map_err(|error| settings_failure(Failure::from(error)))?;
     session_settings::verify(&mut connection, &server, timeouts).await?;
     time_zone::require_known(&mut connection, &server).await?;
+
     let id = named(&mut connection, &store.group).await?;
     connection.execute("ROLLBACK").await?;
     Ok((connection, (id, Arc::new(server))))

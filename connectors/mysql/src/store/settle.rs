@@ -55,6 +55,7 @@ async fn fence_and_read(
 ) -> Result<Vec<Settled>, Failure> {
     let group = literal(store.group());
     let lists = by_topic(steps, |step| &step.place);
+
     for (topic, steps) in &lists {
         let (mut epochs, mut tokens) = (String::new(), String::new());
         for step in steps {
@@ -74,6 +75,7 @@ async fn fence_and_read(
         );
         control.sql().execute(&*raise).await?;
     }
+
     let mut found = HashMap::new();
     for (topic, steps) in &lists {
         let query = format!(
@@ -90,6 +92,7 @@ async fn fence_and_read(
             Ok((fence, offset))
         })?);
     }
+
     // A row with our old fence did not have it during the update, but has it now. Only a restore can cause
     // that.
     if steps.iter().any(|step| found.get(&step.place).is_some_and(|(fence, _)| *fence == step.fence)) {

@@ -17,9 +17,10 @@ use sqlx::{Connection, Executor, MySqlConnection, Row};
 use super::server::ServerInfo;
 use super::session::{self, Session, SessionId};
 use super::{Mysql, url};
+use crate::error_numbers::{ER_CON_COUNT_ERROR, ER_TOO_MANY_USER_CONNECTIONS, ER_USER_LIMIT_REACHED};
 
-/// ER_CON_COUNT_ERROR, ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED.
-const SERVER_IS_FULL: [u16; 3] = [1040, 1203, 1226];
+/// The errors with which the server refuses a connection because of a limit.
+const SERVER_IS_FULL: [u16; 3] = [ER_CON_COUNT_ERROR, ER_TOO_MANY_USER_CONNECTIONS, ER_USER_LIMIT_REACHED];
 
 /// Reads the limits of the server and the account, and the numbers of their connections.
 const LIMITS: &str = "

@@ -19,11 +19,7 @@ use super::control_transaction::ControlTransaction;
 use super::names::literal;
 use super::row_size::RowSizeRules;
 use super::tables::{DIALECT, filled, row};
-
-// These are error numbers of the server.
-const ROW_TOO_LARGE: u16 = 1118;
-const ACCESS_DENIED: u16 = 1142;
-const NO_SUCH_TABLE: u16 = 1146;
+use crate::error_numbers::{ER_NO_SUCH_TABLE, ER_TABLEACCESS_DENIED_ERROR, ER_TOO_BIG_ROWSIZE};
 
 #[async_trait]
 impl SqlTransaction for ControlTransaction {
@@ -146,7 +142,7 @@ impl SqlTransaction for ControlTransaction {
     }
 
     fn advice(failure: &Failure) -> Option<&'static str> {
-        failure.has_cause(FailureCause::ErrorNumber(ROW_TOO_LARGE)).then_some(FEWER_COLUMNS)
+        failure.has_cause(FailureCause::ErrorNumber(ER_TOO_BIG_ROWSIZE)).then_some(FEWER_COLUMNS)
     }
 }
 
@@ -169,7 +165,12 @@ impl ControlTransaction {
             match self.sql().fetch_one(&*format!("SHOW CREATE TABLE {}", alteration.quoted)).await {
                 Ok(row) => sql = row.try_get_unchecked::<String, _>(1)? + ";",
                 // An earlier statement creates the table, or the account may not see all of its columns.
-                Err(error) if matches!(classify::number(&error), Some(NO_SUCH_TABLE | ACCESS_DENIED)) => {
+                Err(error)
+                    if matches!(
+                        classify::number(&error),
+                        Some(ER_NO_SUCH_TABLE | ER_TABLEACCESS_DENIED_ERROR)
+                    ) =>
+                {
                     return Ok(None);
                 }
                 Err(error) => return Err(error.into()),

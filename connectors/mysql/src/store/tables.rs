@@ -25,6 +25,7 @@ use super::control_transaction::ControlTransaction;
 use super::names::{self, literal, quote};
 use super::tx::Tx;
 use super::{Mysql, check, inbox, url};
+use crate::error_numbers::{ER_DBACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 
 pub(super) const DIALECT: Dialect = Dialect {
     quote,
@@ -44,7 +45,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     },
     may_not_create: |failure| {
         // Access to the table, or to its database, is denied.
-        [1142, 1044]
+        [ER_TABLEACCESS_DENIED_ERROR, ER_DBACCESS_DENIED_ERROR]
             .into_iter()
             .any(|number| failure.has_cause(oncesink_engine::internal::FailureCause::ErrorNumber(number)))
     },

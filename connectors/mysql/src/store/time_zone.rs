@@ -9,11 +9,9 @@ use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
 use sqlx::{Executor, MySqlConnection};
 
 use super::{ServerInfo, Tx, classify};
+use crate::error_numbers::ER_UNKNOWN_TIME_ZONE;
 
 const SET_UTC: &str = "SET time_zone = '+00:00'";
-
-/// The error number for a time zone that the server does not know.
-const UNKNOWN_TIME_ZONE: u16 = 1298;
 
 impl ServerInfo {
     /// Returns the configured zone, unless it is UTC.
@@ -52,7 +50,7 @@ pub(super) async fn require_known(
     let Some(zone) = server.local_zone() else { return Ok(()) };
     match connection.execute(&*format!("{}{SET_UTC}", server.set_time_zone())).await {
         Ok(_) => Ok(()),
-        Err(error) if classify::number(&error) == Some(UNKNOWN_TIME_ZONE) => Err(Failure::fatal(format!(
+        Err(error) if classify::number(&error) == Some(ER_UNKNOWN_TIME_ZONE) => Err(Failure::fatal(format!(
             "the server does not know the time zone {}. Load its time zone tables with mysql_tzinfo_to_sql, or \
              set session_time_zone to an offset such as \"+02:00\"",
             zone.name()

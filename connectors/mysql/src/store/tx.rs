@@ -27,6 +27,12 @@ use super::server::ServerInfo;
 use super::session::{Session, SessionId};
 use super::sql::{SqlExecutor, is_recoverable};
 use super::{Timeouts, classify, session_settings};
+use crate::error_numbers::{
+    ER_CHECK_NOT_IMPLEMENTED, ER_FEATURE_DISABLED, ER_LOCK_DEADLOCK, ER_NOT_SUPPORTED_YET, ER_PARSE_ERROR,
+    ER_SP_DOES_NOT_EXIST, ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_UNKNOWN_COM_ERROR, ER_UNKNOWN_ERROR,
+    ER_WARNING_NOT_COMPLETE_ROLLBACK, ER_XA_RBDEADLOCK, ER_XA_RBROLLBACK, ER_XA_RBTIMEOUT, ER_XAER_INVAL,
+    ER_XAER_NOTA, ER_XAER_OUTSIDE, ER_XAER_RMFAIL,
+};
 
 /// An open MySQL or MariaDB transaction that covers both rows and offsets. It owns its connection. Dropping
 /// it closes the connection, and the server rolls it back.
@@ -173,7 +179,17 @@ pub(super) fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sq
 /// Returns whether an error means that XA is unavailable: it is unknown, unsupported, disabled or not
 /// permitted.
 fn refuses_xa(number: u16) -> bool {
-    matches!(number, 1064 | 1047 | 1105 | 1178 | 1227 | 1235 | 1289 | 1398)
+    matches!(
+        number,
+        ER_PARSE_ERROR
+            | ER_UNKNOWN_COM_ERROR
+            | ER_UNKNOWN_ERROR
+            | ER_CHECK_NOT_IMPLEMENTED
+            | ER_SPECIFIC_ACCESS_DENIED_ERROR
+            | ER_NOT_SUPPORTED_YET
+            | ER_FEATURE_DISABLED
+            | ER_XAER_INVAL
+    )
 }
 
 #[async_trait]
@@ -251,13 +267,13 @@ async fn check_statements(tx: &mut Tx) -> Result<(), Failure> {
 /// deadlock.
 fn broken(error: sqlx::Error) -> Failure {
     let found = match classify::number(&error) {
-        Some(1402 | 1613 | 1614) => {
+        Some(ER_XA_RBROLLBACK | ER_XA_RBTIMEOUT | ER_XA_RBDEADLOCK) => {
             "the connector swallowed a deadlock and continued; the server has rolled the transaction back"
         }
-        Some(1397 | 1399 | 1400) => {
+        Some(ER_XAER_NOTA | ER_XAER_RMFAIL | ER_XAER_OUTSIDE) => {
             "the connector ended the transaction by itself, or swallowed a deadlock and continued"
         }
-        Some(1305) => {
+        Some(ER_SP_DOES_NOT_EXIST) => {
             "the connector ended the transaction by itself (COMMIT, ROLLBACK, or a statement that commits, \
              as DDL does), or swallowed a deadlock and continued. Anything it committed that way remains; \
              compare the target with the stored offsets"
@@ -297,7 +313,10 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 /// Returns whether an error proves that this COMMIT committed nothing. That holds for a deadlock, an XA
 /// rollback, and a missing savepoint, whose release precedes COMMIT.
 fn is_rollback(number: u16) -> bool {
-    matches!(number, 1213 | 1305 | 1402 | 1613 | 1614)
+    matches!(
+        number,
+        ER_LOCK_DEADLOCK | ER_SP_DOES_NOT_EXIST | ER_XA_RBROLLBACK | ER_XA_RBTIMEOUT | ER_XA_RBDEADLOCK
+    )
 }
 
 /// Rolls back, and sets the flag if the server could not undo everything. The session is returned only if it
@@ -333,7 +352,9 @@ const ROLLBACK_WARNINGS: &str = "SHOW WARNINGS; SHOW SESSION STATUS LIKE 'Com_cr
 fn is_incomplete_rollback(warnings: &[MySqlRow]) -> bool {
     // A warning has the columns level, code and message. A status row has a name and a value.
     let second = |row: &MySqlRow| row.try_get_unchecked::<String, _>(1).unwrap_or_default();
-    let warned = warnings.iter().any(|row| row.len() == 3 && second(row) == "1196");
+    let warned = warnings
+        .iter()
+        .any(|row| row.len() == 3 && second(row) == ER_WARNING_NOT_COMPLETE_ROLLBACK.to_string());
     warned && !warnings.iter().any(|row| row.len() == 2 && second(row) != "0")
 }
 

@@ -191,10 +191,12 @@ impl ParsedUrl {
             ))
         };
         let if_true = |mode| boolean(name, value).map(|is_true| is_true.then_some(mode));
+
         match (&*normalize(name), &*normalize(value)) {
             ("awsiam", _) => self.iam.is_enabled = boolean(name, value)?,
             ("awsregion", _) => self.iam.region = Some(value.to_owned()),
             ("awsrole", _) => self.iam.role = Some(value.to_owned()),
+
             ("sslmode", mode) => self.mode = Some(TlsMode::parse(name, mode)?),
             ("ssl" | "tls" | "sslaccept", mode) => self.imply(Some(TlsMode::parse(name, mode)?)),
             ("usessl", _) => self.imply(if_true(TlsMode::Required)?.or(Some(TlsMode::Disabled))),
@@ -208,6 +210,7 @@ impl ParsedUrl {
             }
             ("sslcert", _) => self.pass("ssl-cert", value),
             ("sslkey", _) => self.pass("ssl-key", value),
+
             ("socket" | "unixsocket" | "socketpath", _) => self.pass("socket", value),
             ("sslcapath", _) => return unsupported("put the certificates into one file for ssl-ca"),
             ("sslcrl" | "sslcrlpath", _) => {
@@ -216,11 +219,13 @@ impl ParsedUrl {
             ("tlsversion" | "tlsversions" | "enabledtlsprotocols" | "sslcipher" | "tlsciphersuites", _) => {
                 return unsupported("restrict the TLS versions and ciphers on the server");
             }
+
             ("connecttimeout", _) => {
                 // The drivers for Java and Node.js count milliseconds.
                 let unit = Duration::from_millis(if name == "connectTimeout" { 1 } else { 1000 });
                 self.connect_timeout = Some(url_parameters::timeout(name, value, unit)?);
             }
+
             // These values agree with our defaults.
             ("charset" | "characterencoding", "utf8" | "utf8mb4") => {}
             ("timezone", _) => self.time_zone = Some(parse_zone(name, value)?),
@@ -228,6 +233,7 @@ impl ParsedUrl {
                 self.jdbc_zone = Some((name.to_owned(), value.to_owned()))
             }
             ("forceconnectiontimezonetosession", _) => self.forces_jdbc_zone = boolean(name, value)?,
+
             (normalized, _) if UNUSED.contains(&normalized) => self.unused.push(name.to_owned()),
             _ => return Ok(false),
         }

@@ -39,6 +39,7 @@ pub(crate) fn encode(
         }
         _ => return Err(ConversionError::new(Reason::WrongType, "a value that is not JSON")),
     };
+
     match kind {
         ColumnType::Signed(bits) => number::signed(number::within(raw, *bits)?, out),
         ColumnType::Unsigned(bits) => number::unsigned(number::natural(raw, *bits)?, out),
@@ -47,9 +48,11 @@ pub(crate) fn encode(
         ColumnType::Decimal { bounds, unsigned } => number::decimal(raw, *bounds, *unsigned, out)?,
         ColumnType::Float { bounds, unsigned } => number::float(raw, *bounds, *unsigned, out)?,
         ColumnType::Double { bounds, unsigned } => number::double(raw, *bounds, *unsigned, out)?,
+
         ColumnType::Text(text) => text::text(text, raw, form.reading, out)?,
         ColumnType::Json { native } => document::document(raw, *native, out)?,
         ColumnType::Binary(_) | ColumnType::Bytes(_) => text::bytes(kind, &value::bytes(raw, form)?, out)?,
+
         ColumnType::Date => time::date(value::date(raw, form)?, out)?,
         ColumnType::Time(digits) => time::time(raw, *digits, form, out)?,
         ColumnType::Datetime(digits) => time::datetime(value::wall(raw, *digits, form)?, *digits, out)?,
@@ -57,6 +60,7 @@ pub(crate) fn encode(
             time::timestamp(value::instant(raw, *digits, form)?, *digits, *until_2106, zone.as_ref(), out)?;
         }
         ColumnType::Year => number::signed(number::year(raw)?, out),
+
         ColumnType::Enum(labels) => label::one(raw, labels, out)?,
         ColumnType::Set(labels) => label::several(raw, labels, out)?,
         ColumnType::Uuid => network::uuid(raw, out)?,

@@ -15,6 +15,7 @@ pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>
             TextColumnLimits { limit: column.characters, null_character: true }.append_text(text, out)?;
             text::check(column, text.as_bytes()).ok()?;
         }
+
         (TypedValue::Int(whole), ColumnType::Signed(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
             number::signed(whole, out)
         }
@@ -34,12 +35,14 @@ pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>
         (TypedValue::Double(number), ColumnType::Double { bounds: None, unsigned: false }) => {
             out.extend_from_slice(&number.to_be_bytes())
         }
+
         (TypedValue::Bool(truth), ColumnType::Boolean { unsigned: false }) => {
             number::signed(truth.into(), out)
         }
         (TypedValue::Bytes(bytes), ColumnType::Binary(_) | ColumnType::Bytes(_)) => {
             text::bytes(kind, bytes, out).ok()?
         }
+
         (TypedValue::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
         (TypedValue::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, *digits, out),
         (TypedValue::Wall(micros), ColumnType::Datetime(digits)) => {
@@ -48,6 +51,7 @@ pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>
         (TypedValue::Instant(micros), ColumnType::Timestamp { digits, until_2106, zone }) => {
             time::timestamp(cut(micros, *digits), *digits, *until_2106, zone.as_ref(), out).ok()?
         }
+
         _ => return None,
     }
     Some(())

@@ -134,6 +134,7 @@ fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> 
         let [new, old] = [new, &name].map(|value| branch(table, column, value));
         format!("{name} = IF({}, {new}, {old})", conditions.join(" AND "))
     };
+
     let guard = own_row_guard(work);
     let is_changed = |column: &usize| work.mode == Mode::Upsert && !work.key.contains(column);
     let mut changed: Vec<usize> = columns.iter().copied().filter(is_changed).collect();
@@ -144,6 +145,7 @@ fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> 
         let any = work.key.first().copied().or_else(stored).unwrap_or_default();
         return assign(any, &format!("{}.{}", table.sql(), name(table, any)), Vec::from_iter(guard));
     }
+
     let version = merge.version_among(columns);
     changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
     let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();

@@ -7,12 +7,10 @@ use oncesink_sql::plan::{RecordPosition, Table as _};
 use sqlx::Row;
 
 use super::insert;
+use crate::error_numbers::{ER_DATA_OUT_OF_RANGE, ER_DUP_ENTRY};
 use crate::sink::Step;
 use crate::store::script::Replies;
 use crate::store::{Tx, classify, ignored};
-
-const DUPLICATE_KEY: u16 = 1062;
-const OVERFLOW: u16 = 1690;
 
 /// What the reply to a statement must show.
 pub(super) enum Check<'p> {
@@ -69,8 +67,10 @@ fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
     let conflict =
         error.as_database_error().and_then(|error| insert::describe_conflict(step.work, error.message()));
     let mut failure = Failure::from(error);
-    if let Some(conflict) = conflict.filter(|_| failure.has_cause(FailureCause::ErrorNumber(OVERFLOW))) {
-        failure = classify::classify_error(DUPLICATE_KEY, "23000", &conflict);
+    if let Some(conflict) =
+        conflict.filter(|_| failure.has_cause(FailureCause::ErrorNumber(ER_DATA_OUT_OF_RANGE)))
+    {
+        failure = classify::classify_error(ER_DUP_ENTRY, "23000", &conflict);
     }
     if let Some(data) = &mut failure.data
         && step.operation != Operation::Custom

@@ -13,6 +13,7 @@ use sqlx::Executor;
 use super::preflight::IndexedOperations;
 use super::script::Script;
 use crate::custom_sql;
+use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::sink::{BatchChanges, Step};
 use crate::store::{Tx, ignored};
 
@@ -102,9 +103,7 @@ async fn fall_back(tx: &mut Tx, step: &Step<'_>, failure: Failure) -> Result<(),
 }
 
 fn lacks_privilege(failure: &Failure) -> bool {
-    const TABLE_ACCESS_DENIED: u16 = 1142;
-    const COLUMN_ACCESS_DENIED: u16 = 1143;
-    [TABLE_ACCESS_DENIED, COLUMN_ACCESS_DENIED]
+    [ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR]
         .into_iter()
         .any(|number| failure.has_cause(FailureCause::ErrorNumber(number)))
 }

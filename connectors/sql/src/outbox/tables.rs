@@ -1,5 +1,6 @@
 //! The names, creation and required privileges of a relay's tables.
 
+use oncesink_engine::internal::FailureCause;
 use oncesink_engine::relay::{OUTBOX, OutboxTableConfig};
 use oncesink_engine::{Failure, Statements};
 
@@ -7,6 +8,9 @@ use super::{OutboxStore, dialect, setup_failure};
 use crate::bookkeeping;
 use crate::offsets::OwnTableNames;
 use crate::offsets::optional_table::OptionalTable;
+
+/// The error number of MySQL and MariaDB for a column that has neither a value nor a default.
+const ER_NO_DEFAULT_FOR_FIELD: u16 = 1364;
 
 pub(super) const RELAYS: &str = "oncesink_relays";
 const DEAD_EVENTS: &str = "oncesink_dead_events";
@@ -72,7 +76,7 @@ impl RelayTableNames {
                     format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))
                 }
                 // MySQL allowed the INSERT, and then rejected it because some columns have no default.
-                _ if failure.has_cause(oncesink_engine::internal::FailureCause::ErrorNumber(1364)) => {
+                _ if failure.has_cause(FailureCause::ErrorNumber(ER_NO_DEFAULT_FOR_FIELD)) => {
                     continue;
                 }
                 _ => return Err(failure),

@@ -10,9 +10,8 @@ use oncesink_engine::{Class, Failure};
 use sqlx::Executor;
 
 use super::SqlExecutor;
+use crate::error_numbers::ER_LOCK_WAIT_TIMEOUT;
 use crate::store::tx::{ROLLBACK_COUNT, rollback_count};
-
-const LOCK_WAIT_TIMEOUT: u16 = 1205;
 
 /// A statement that sets the savepoint with this name, or rolls back to it.
 #[derive(Debug, PartialEq, Eq)]
@@ -67,7 +66,7 @@ impl Savepoints {
 /// A conflict or an outage says nothing about the record, so no decision may be based on it.
 pub(in crate::store) fn is_recoverable(failure: &Failure) -> bool {
     !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer)
-        && !failure.has_cause(FailureCause::ErrorNumber(LOCK_WAIT_TIMEOUT))
+        && !failure.has_cause(FailureCause::ErrorNumber(ER_LOCK_WAIT_TIMEOUT))
 }
 
 impl SqlExecutor {
