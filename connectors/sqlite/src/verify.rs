@@ -50,6 +50,7 @@ impl VerifiableDatabase for Sqlite {
             sqlx::query_as(RULES).bind(&table.name).fetch_one(tx.sql()).await?;
         let types: Vec<(String, String)> =
             sqlx::query_as(TYPES).bind(&table.name).fetch_all(tx.sql()).await?;
+
         let mut rules = TableRules::default();
         rules.checks = definition::checks(&definition::items(&statement, &SQLITE));
         // A check that names its table cannot be evaluated on another one.
@@ -63,6 +64,7 @@ impl VerifiableDatabase for Sqlite {
             .unique
             .iter()
             .for_each(|index| rules.add_unique_index(&table.columns, index.columns.iter().map(Some)));
+
         for (index, column) in table.columns.iter().enumerate() {
             // The declared type decides the affinity. ANY has none only in a STRICT table.
             let declared = types.iter().find(|(name, _)| *name == column.name).map_or("", |(_, of)| of);

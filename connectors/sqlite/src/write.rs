@@ -149,6 +149,7 @@ impl StepWriter<'_> {
         let TableChanges { table, mode, key, changes, .. } = self.step.work;
         let merge = changes.merge();
         let update = |rows| statement::update(table, key, merge, columns, rows);
+
         match self.step.operation {
             // The transaction has locked the whole file.
             Operation::Lock => {}

@@ -50,12 +50,14 @@ pub(crate) async fn check_identity(
     if !needs.changes() || !table.may_be_published {
         return Ok(());
     }
+
     let without = sqlx::query(TABLES_WITHOUT_IDENTITY)
         .persistent(!tx.is_pooled())
         .bind(table.oid)
         .bind(key)
         .fetch_all(tx.sql())
         .await?;
+
     let mut fixes = Vec::new();
     for row in without {
         let (oid, name): (Oid, String) = (row.try_get("oid")?, row.try_get("name")?);
@@ -74,6 +76,7 @@ pub(crate) async fn check_identity(
         };
         fixes.push(format!("ALTER TABLE {name} REPLICA IDENTITY {identity}"));
     }
+
     if fixes.is_empty() {
         return Ok(());
     }

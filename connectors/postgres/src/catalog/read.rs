@@ -414,6 +414,7 @@ fn add_column(
     };
     let not_null = row.try_get::<bool, _>("not_null")? && !filled_by_trigger;
     let name: String = row.try_get("name")?;
+
     if row.try_get("loose")? {
         table.nondeterministic.push(name.clone());
     }
@@ -424,6 +425,7 @@ fn add_column(
     table.overriding |= identity == "a";
     table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);
+
     table.columns.push(Column {
         name,
         type_name: row.try_get("type_name")?,

@@ -106,6 +106,7 @@ fn classify(error: ServerError<'_>) -> Failure {
     let lacks_partition = state == "23514" && error.routine == Some("ExecFindPartition");
     // A violated policy has the state of a missing privilege. Its message names only the table and the policy.
     let lacks_policy = state == "42501" && error.routine == Some("ExecWithCheckOptions");
+
     let ends_transaction = (state == "2D000").then_some(ENDS_TRANSACTION);
     let own_text = lacks_partition
         .then_some(NO_PARTITION)
@@ -122,6 +123,7 @@ fn classify(error: ServerError<'_>) -> Failure {
         None if lacks_policy => format!("{}, so the role needs a policy that allows the row", error.message),
         None => error.message.to_owned(),
     };
+
     let mut failure = Failure::new(if lacks_partition { Class::SickObject } else { class(state) }, message);
     failure.sql_state = Some(state.to_owned());
     failure.session_alive = error.session_alive;
@@ -129,12 +131,14 @@ fn classify(error: ServerError<'_>) -> Failure {
         let ErrorLocation { table, column } = location;
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
     }
+
     let suspicion = if lacks_partition || lacks_policy {
         Some(SuspectedCause::MissingObject)
     } else {
         suspicion(state, raised, error.context).filter(|_| failure.session_alive)
     };
     let Some(suspicion) = suspicion else { return failure };
+
     // Messages about exhausted resources and about the state of an object name settings and objects only.
     let may_quote =
         own_text.is_none() && !lacks_policy && !state.starts_with("53") && !state.starts_with("55");

@@ -32,12 +32,14 @@ pub(super) async fn connect_failure(error: ConnectError, options: &PgConnectOpti
     if let Some(refusal) = refusal {
         return Failure::fatal(refusal);
     }
+
     let unreachable = matches!(&error, sqlx::Error::Io(_));
     if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
         && let Some(cause) = encryption::cause(&error, options).await
     {
         return Failure::fatal(cause);
     }
+
     // The server uses one SQLSTATE for several reasons, which only its own message tells apart.
     let server_message =
         error.as_database_error().map(|error| error.message().to_owned()).unwrap_or_default();

@@ -69,6 +69,7 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
              status = 'new'",
         names.dead_letters
     );
+
     let texts = |of: fn(&DeadLetter<'_>) -> &'static str| letters.iter().map(of).collect::<Vec<_>>();
     let table = names.shown(bookkeeping::DEAD_LETTERS);
     let kept = sqlx::query(&statement)
@@ -90,6 +91,7 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
         .await
         .map_err(|error| blame_connector(error.into()).context(&table))?
         .rows_affected();
+
     if kept != letters.len() as u64 {
         let message = format!(
             "{table}: stored only {kept} of {} dead letters; check whether a trigger or a rule on it drops \

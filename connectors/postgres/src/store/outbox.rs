@@ -179,12 +179,14 @@ fn column(row: &PgRow) -> Result<OutboxColumn, sqlx::Error> {
         "bytea" => (format!("encode({quoted}, 'hex')"), quoted.clone()),
         _ => (format!("{quoted}::text"), format!("convert_to({quoted}::text, 'UTF8')")),
     };
+
     // A cast to a type with a length limit would cut a long value. The assignment rejects it instead.
     let cast: &str = row.try_get("unlimited_type")?;
     let (from_text, from_bytes) = match kind {
         "bytea" => ("decode(@value@, 'hex')".to_owned(), "@value@".to_owned()),
         _ => (format!("@value@::{cast}"), format!("convert_from(@value@, 'UTF8')::{cast}")),
     };
+
     let problem = match (kind, sequence.zip(skips)) {
         ("oid", _) => {
             Some("only points to a large object: store the value itself, as text or bytea".to_owned())
@@ -195,6 +197,7 @@ fn column(row: &PgRow) -> Result<OutboxColumn, sqlx::Error> {
         )),
         _ => None,
     };
+
     let age = format!(
         "CASE WHEN isfinite({quoted}) THEN (EXTRACT(EPOCH FROM clock_timestamp() - {quoted}) * 1000)::bigint END"
     );

@@ -46,6 +46,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
          FROM moved WHERE owner_epoch >= 0 ORDER BY partition_id",
         tx.names().offsets
     );
+
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let moved = sqlx::query(&statement)
         .persistent(!tx.is_pooled())
@@ -60,6 +61,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         .bind(steps.iter().map(|step| step.end.timestamp.and_then(storable)).collect::<Vec<_>>())
         .fetch_all(tx.sql())
         .await?;
+
     let mut matched = by_partition(&moved, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }

@@ -39,6 +39,7 @@ async fn fence_and_read(
 ) -> Result<Vec<Settled>, Failure> {
     let names = control.names();
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
+
     let lock = format!(
         "SELECT o.topic, o.partition_id, o.owner_epoch, o.owner_token, o.last_offset
          FROM {} AS o
@@ -61,6 +62,7 @@ async fn fence_and_read(
         let offset: i64 = row.try_get(4)?;
         Ok((row.try_get(0)?, row.try_get(1)?, (fence, offset)))
     })?;
+
     let raise = format!(
         "UPDATE {} AS o
          SET owner_epoch = w.epoch + 1, owner_token = $6, updated_at = CURRENT_TIMESTAMP
@@ -82,6 +84,7 @@ async fn fence_and_read(
         .execute(control.sql())
         .await
         .map_err(|error| Failure::from(error).context("settle"))?;
+
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }
 

@@ -178,6 +178,7 @@ impl ParsedUrl {
             self.options.push(format!("-c {setting}={value}"));
             return Ok(true);
         }
+
         let libpq_name = if name == "channelBinding" { "channel_binding" } else { name };
         if let Some(setting) = UNSUPPORTED.iter().find(|setting| setting.name == libpq_name) {
             if setting.is_harmless(value) {
@@ -188,6 +189,7 @@ impl ParsedUrl {
                 setting.alternative
             ));
         }
+
         match (name, value) {
             ("host" | "hostaddr" | "port", _) if value.contains(',') => {
                 return Err(format!(
@@ -208,9 +210,13 @@ impl ParsedUrl {
                             url, and convert the key with: openssl pkcs8 -topk8 -nodes -in KEY"
                     .to_owned());
             }
+
+            // These parameters configure the login with AWS IAM.
             ("aws_iam", _) => self.iam.is_enabled = boolean(name, value)?,
             ("aws_region", _) => self.iam.region = Some(value.to_owned()),
             ("aws_role", _) => self.iam.role = Some(value.to_owned()),
+
+            // These parameters imply a TLS mode.
             ("sslrootcert", "system") => self.implied_modes.push(("sslrootcert=system", &ENCRYPTED[2..])),
             // A direct handshake only saves a round trip.
             ("sslnegotiation", "direct") => self.implied_modes.push(("sslnegotiation=direct", &ENCRYPTED)),
@@ -222,6 +228,8 @@ impl ParsedUrl {
             }
             ("ssl", _) => self.implied_modes.push(("ssl=false", &["disable"])),
             ("sslmode", "no-verify") => return self.add(name, "require"),
+
+            // These parameters configure the connection and its session.
             ("connect_timeout" | "connectTimeout", _) => {
                 self.connect_timeout = Some(url_parameters::timeout(name, value, Duration::from_secs(1))?);
             }
@@ -233,6 +241,7 @@ impl ParsedUrl {
                 let escaped = value.replace('\\', "\\\\").replace(' ', "\\ ");
                 self.options.push(format!("-c search_path={escaped}"));
             }
+
             _ if DRIVER.contains(&name) => self.for_driver.push((name.to_owned(), value.to_owned())),
             _ if UNUSED.contains(&name) => self.unused.push(name.to_owned()),
             _ => return Ok(false),

@@ -65,6 +65,7 @@ fn scalar(
         ScalarType::Real => out.extend_from_slice(&value::real(&value::number(raw)?)?.to_be_bytes()),
         ScalarType::Double => out.extend_from_slice(&value::double(&value::number(raw)?)?.to_be_bytes()),
         ScalarType::Numeric(bounds) => numeric::encode(value::decimal(&value::number(raw)?)?, bounds, out)?,
+
         ScalarType::Text | ScalarType::Citext => {
             TextColumnLimits::default().append(raw, form.reading, out)?
         }
@@ -74,9 +75,11 @@ fn scalar(
         ScalarType::OneByte => one_byte(&value::text(raw)?, out)?,
         ScalarType::Name => name(&value::text(raw)?, out)?,
         ScalarType::Label => out.extend_from_slice(storable(&value::text(raw)?)?.as_bytes()),
+
         ScalarType::Bytea => out.extend_from_slice(&value::bytes(raw, form)?),
         ScalarType::Boolean => out.push(u8::from(value::boolean(raw)?)),
         ScalarType::Uuid => out.extend_from_slice(&value::uuid(raw)?),
+
         ScalarType::TimestampTz(digits) => {
             out.extend_from_slice(&since_2000(value::instant(raw, digits, form)?)?.to_be_bytes())
         }
@@ -94,18 +97,22 @@ fn scalar(
             out.extend_from_slice(&(-east).to_be_bytes());
         }
         ScalarType::Interval(bounds) => interval::encode(&value::text(raw)?, bounds, out)?,
+
         ScalarType::Inet => network::inet(&value::text(raw)?, out)?,
         ScalarType::Cidr => network::cidr(&value::text(raw)?, out)?,
         ScalarType::MacAddr => network::mac::<6>(&value::text(raw)?, out)?,
         ScalarType::MacAddr8 => network::mac::<8>(&value::text(raw)?, out)?,
+
         ScalarType::Bit(length) => bits::exactly(&value::text(raw)?, length, out)?,
         ScalarType::Varbit(limit) => bits::at_most(&value::text(raw)?, limit, out)?,
+
         ScalarType::Json => out.extend_from_slice(raw.as_bytes()),
         ScalarType::Jsonb => {
             json::check(raw)?;
             out.push(1);
             out.extend_from_slice(raw.as_bytes());
         }
+
         ScalarType::Parsed(parsed) => parsed::encode(parsed, raw, form, out)?,
     }
     Ok(())

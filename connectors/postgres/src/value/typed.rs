@@ -17,6 +17,7 @@ pub(crate) fn encode(kind: &ScalarType, value: TypedValue<'_>, out: &mut Vec<u8>
             TextColumnLimits { limit, ..TextColumnLimits::default() }.append_text(text, out)?;
         }
         (TypedValue::Text(text), ScalarType::Uuid) => out.extend_from_slice(&value::uuid_of(text)?),
+
         (TypedValue::Int(number), ScalarType::BigInt) => out.extend_from_slice(&number.to_be_bytes()),
         (TypedValue::Int(number), ScalarType::Integer) => {
             out.extend_from_slice(&i32::try_from(number).ok()?.to_be_bytes())
@@ -32,8 +33,10 @@ pub(crate) fn encode(kind: &ScalarType, value: TypedValue<'_>, out: &mut Vec<u8>
         }
         (TypedValue::Float(number), ScalarType::Real) => out.extend_from_slice(&number.to_be_bytes()),
         (TypedValue::Double(number), ScalarType::Double) => out.extend_from_slice(&number.to_be_bytes()),
+
         (TypedValue::Bool(truth), ScalarType::Boolean) => out.push(truth.into()),
         (TypedValue::Bytes(bytes), ScalarType::Bytea) => out.extend_from_slice(bytes),
+
         (TypedValue::Day(days), ScalarType::Date) => {
             out.extend_from_slice(&days_since_2000(days).ok()?.to_be_bytes())
         }
@@ -44,6 +47,7 @@ pub(crate) fn encode(kind: &ScalarType, value: TypedValue<'_>, out: &mut Vec<u8>
         | (TypedValue::Instant(micros), ScalarType::TimestampTz(digits)) => {
             out.extend_from_slice(&since_2000(value::cut(micros, *digits)).ok()?.to_be_bytes());
         }
+
         _ => return None,
     }
     Some(())

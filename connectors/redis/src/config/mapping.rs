@@ -81,18 +81,78 @@ impl ValueList {
         self.columns.insert(name.to_owned(), options.into());
         Ok(self.kinds.len() - 1)
     }
+
+    /// Adds the value, the amount or the score, and returns its index. It is 0 if the command has none.
+    fn add_operand(&mut self, options: &OperationOptions) -> Result<usize, String> {
+        match (options.command, &options.score) {
+            (Command::Set, _) => {
+                let whole = if options.is_debezium() || options.rows.is_some() { "row" } else { "value" };
+                self.add("value", options.value.as_ref().unwrap_or(&json!(whole)), ValueKind::Any, whole)
+            }
+            (Command::Incrby | Command::Hincrby | Command::Zincrby, _) => {
+                self.add("amount", options.amount.as_ref().unwrap_or(&json!(1)), ValueKind::Number, "")
+            }
+            // Taking the value as bytes means that it is not parsed. An empty array would otherwise stand for
+            // no records at all, and its key would not be deleted.
+            (Command::Del, _) if options.format.is_none() && options.rows.is_none() => {
+                self.add("value", &json!({ "from": "value", "optional": true }), ValueKind::Bytes, "")
+            }
+            (_, Some(score)) => self.add("score", score, ValueKind::Number, ""),
+            _ => Ok(0),
+        }
+    }
+
+    /// Adds the entries of `fields`, and returns the name and the index of each.
+    fn add_fields(&mut self, options: &OperationOptions) -> Result<Vec<(String, usize)>, String> {
+        if options.fields.len() > FIELDS_MAX {
+            return Err(format!("fields can have at most {FIELDS_MAX} entries"));
+        }
+
+        let mut fields = Vec::new();
+        for (name, source) in &options.fields {
+            let own_field = Path::Value(vec![name.clone()]).to_string().replacen("value", "row", 1);
+            fields.push((
+                name.clone(),
+                self.add(&format!("fields.{name}"), source, ValueKind::Any, &own_field)?,
+            ));
+        }
+        Ok(fields)
+    }
+
+    /// Adds a number if its option is set, and returns its index.
+    fn add_optional_number(&mut self, name: &str, source: Option<&Value>) -> Result<Option<usize>, String> {
+        source.map(|source| self.add(name, source, ValueKind::Number, "")).transpose()
+    }
+
+    /// Adds `expire_at` as a time if it is set, and returns its index.
+    fn add_expire_at(&mut self, options: &OperationOptions) -> Result<Option<usize>, String> {
+        let index = self.add_optional_number("expire_at", options.expire_at.as_ref())?;
+        if let Some(Value::Object(source)) = self.columns.get_mut("expire_at")
+            && !matches!(source.entry("as").or_insert("time".into()).as_str(), Some("time" | "time-array"))
+        {
+            return Err(
+                "expire_at is always read as a time; remove as, and give the unit of a number with the \
+                 option times, as in times = \"epoch-s\""
+                    .to_owned(),
+            );
+        }
+        Ok(index)
+    }
 }
 
 impl OperationMapping {
     pub(super) fn new(options: &OperationOptions, topic: Option<&str>) -> Result<Self, String> {
-        let (command, is_debezium) = (options.command, options.is_debezium());
+        let command = options.command;
+        let is_debezium = options.is_debezium();
         let deletes = match options.delete {
             Some(delete) => delete == DeleteOption::Tombstone,
             None => is_debezium && !command.accumulates() && command != Command::Skip,
         };
+
         let mut values = ValueList::default();
         // A table mapping needs at least one key column, even if the key is constant.
         values.add("key", &json!(0), ValueKind::Any, "")?;
+
         let mut template = |option: &str, text: &Option<String>| {
             let register = |path: &str, conversion: Option<&str>| {
                 if deletes && !is_known_for_deletes(path, is_debezium) {
@@ -121,48 +181,13 @@ impl OperationMapping {
                 "key: the prefix {RESERVED_PREFIX:?} is reserved for oncesink; choose another"
             ));
         }
+
         let identity: Vec<String> = values.kinds.iter().map(|(name, _)| name.clone()).collect();
-        let operand = match (command, &options.score) {
-            (Command::Set, _) => {
-                let whole = if is_debezium || options.rows.is_some() { "row" } else { "value" };
-                values.add("value", options.value.as_ref().unwrap_or(&json!(whole)), ValueKind::Any, whole)?
-            }
-            (Command::Incrby | Command::Hincrby | Command::Zincrby, _) => {
-                values.add("amount", options.amount.as_ref().unwrap_or(&json!(1)), ValueKind::Number, "")?
-            }
-            // Taking the value as bytes means that it is not parsed. An empty array would otherwise stand for
-            // no records at all, and its key would not be deleted.
-            (Command::Del, _) if options.format.is_none() && options.rows.is_none() => {
-                values.add("value", &json!({ "from": "value", "optional": true }), ValueKind::Bytes, "")?
-            }
-            (_, Some(score)) => values.add("score", score, ValueKind::Number, "")?,
-            _ => 0,
-        };
-        if options.fields.len() > FIELDS_MAX {
-            return Err(format!("fields can have at most {FIELDS_MAX} entries"));
-        }
-        let mut fields = Vec::new();
-        for (name, source) in &options.fields {
-            let own_field = Path::Value(vec![name.clone()]).to_string().replacen("value", "row", 1);
-            fields.push((
-                name.clone(),
-                values.add(&format!("fields.{name}"), source, ValueKind::Any, &own_field)?,
-            ));
-        }
-        let mut expiry = |name, source: &Option<Value>| {
-            source.as_ref().map(|source| values.add(name, source, ValueKind::Number, "")).transpose()
-        };
-        let (expire_seconds, expire_at) =
-            (expiry("expire_seconds", &options.expire_seconds)?, expiry("expire_at", &options.expire_at)?);
-        if let Some(Value::Object(source)) = values.columns.get_mut("expire_at")
-            && !matches!(source.entry("as").or_insert("time".into()).as_str(), Some("time" | "time-array"))
-        {
-            return Err(
-                "expire_at is always read as a time; remove as, and give the unit of a number with the \
-                 option times, as in times = \"epoch-s\""
-                    .to_owned(),
-            );
-        }
+        let operand = values.add_operand(options)?;
+        let fields = values.add_fields(options)?;
+        let expire_seconds = values.add_optional_number("expire_seconds", options.expire_seconds.as_ref())?;
+        let expire_at = values.add_expire_at(options)?;
+
         let name = format!("{} {}", command.name(), options.key.as_deref().unwrap_or_default());
         let section = table_mapping(options, deletes, identity, values.columns);
         Ok(Self {
@@ -239,6 +264,7 @@ fn table_mapping(
         "ignore_key_fields": options.ignore_key_fields,
         "mode": "skip",
     });
+
     if options.command != Command::Skip {
         mapping["columns"] = columns.into();
         mapping["by_name"] = false.into();
@@ -256,6 +282,7 @@ fn table_mapping(
             None => options.is_debezium().then_some("apply").into(),
         };
     }
+
     if let Value::Object(options) = &mut mapping {
         options.retain(|_, value| !value.is_null());
     }

@@ -171,8 +171,10 @@ impl OperationOptions {
     /// Checks that the command has the options that it needs, and no others.
     fn check(&self) -> Result<(), String> {
         use Command::{Del, Hincrby, Hset, Incrby, Set, Skip, Xadd, Zadd, Zincrby};
-        let (command, name) = (self.command, self.command.name());
+        let command = self.command;
+        let name = command.name();
         let is = |commands: &[Command]| commands.contains(&command);
+
         // Each line has an option, whether it is set, whether it applies, and an example if it is required.
         let options = [
             ("key", self.key.is_some(), command != Skip, Some("views:${value.page}")),
@@ -205,6 +207,16 @@ impl OperationOptions {
                 _ => {}
             }
         }
+
+        self.check_conflicts()
+    }
+
+    /// Checks that the values of the options fit the command and each other.
+    fn check_conflicts(&self) -> Result<(), String> {
+        use Command::{Hincrby, Incrby, Zincrby};
+        let command = self.command;
+
+        // Each entry has whether there is a conflict, and its message.
         let conflicts = [
             (
                 command.accumulates() && self.delete == Some(DeleteOption::Tombstone),
@@ -212,7 +224,7 @@ impl OperationOptions {
                  skip tombstones",
             ),
             (
-                self.is_debezium() && is(&[Incrby, Hincrby, Zincrby]),
+                self.is_debezium() && matches!(command, Incrby | Hincrby | Zincrby),
                 "a change event may be published twice, so an increment could count it twice; use set, hset \
                  or zadd with format = \"debezium\"",
             ),
@@ -239,6 +251,10 @@ impl OperationOptions {
                  \"name\"]",
             ),
         ];
-        conflicts.into_iter().try_for_each(|(is, message)| if is { Err(message.to_owned()) } else { Ok(()) })
+
+        match conflicts.into_iter().find(|(is_conflict, _)| *is_conflict) {
+            Some((_, message)) => Err(message.to_owned()),
+            None => Ok(()),
+        }
     }
 }

@@ -38,6 +38,7 @@ impl Template {
         let mut topic_text: Option<String> = None;
         while let Some((before, from)) = rest.split_once("${") {
             let (inside, after) = from.split_once('}').ok_or("\"${\" has no closing \"}\"")?;
+
             // `rest` is shorter than `text` once the first placeholder has been read.
             if before.is_empty() && rest.len() < text.len() {
                 return Err(format!(
@@ -57,6 +58,7 @@ impl Template {
             }
             template.append(before);
             rest = after;
+
             let mut words = inside.split('|').map(str::trim);
             let path = words.next().unwrap_or_default();
             if path == "topic" || path.starts_with("topic[") {
@@ -66,6 +68,7 @@ impl Template {
                 topic_text = Some(name.unwrap_or_default());
                 continue;
             }
+
             let (escapes, conversions): (Vec<_>, Vec<_>) = words.partition(|word| *word == "escape");
             if conversions.len() > 1 {
                 return Err(format!("${{{inside}}} has more than one conversion; remove one"));
@@ -78,6 +81,7 @@ impl Template {
                 separator: None,
             });
         }
+
         template.append(rest);
         Ok(template)
     }

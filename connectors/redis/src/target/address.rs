@@ -73,6 +73,7 @@ impl Address {
         if url.fragment().is_some() || (urls.len() > 1 && !has_sentinels) {
             return Err(invalid("it has a # or several hosts"));
         }
+
         let default_port = if has_sentinels { DEFAULT_SENTINEL_PORT } else { DEFAULT_PORT };
         let endpoints = urls.iter().map(|url| {
             let host =
@@ -83,6 +84,7 @@ impl Address {
             })
         });
         let endpoints = endpoints.collect::<Result<_, String>>()?;
+
         let mut parameters: HashMap<String, String> = url.query_pairs().into_owned().collect();
         let (mut path, mut sentinel) = (url.path().trim_start_matches('/'), None);
         if has_sentinels {
@@ -96,10 +98,12 @@ impl Address {
             let login = Login { user: parameters.remove("sentinel_user"), password };
             sentinel = Some(SentinelOptions { primary_name: decoded(name), login });
         }
+
         let database = match path {
             "" => 0,
             number => number.parse().map_err(|_| invalid("its path is not the number of a database"))?,
         };
+
         let tls = tls_files(scheme, &mut parameters)?;
         let rewrites_aof = parameters.remove("rewrite_aof").map_or(Ok(false), |value| value.parse());
         let rewrites_aof = rewrites_aof.map_err(|_| "the parameter rewrite_aof must be true or false")?;
@@ -109,6 +113,7 @@ impl Address {
                  sentinel_password for sentinels",
             ));
         }
+
         let login = Login {
             user: Some(decoded(url.username())).filter(|user| !user.is_empty()),
             password: url.password().map(|password| percent_decode_str(password).collect()),

@@ -54,11 +54,13 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     check.entries = Some(target.own.entries.clone());
     check.user = Some(address.login.user.clone().unwrap_or_else(|| "default".to_owned()));
     check.encryption = Some(if address.tls.is_some() { "TLS" } else { "not encrypted" }.to_owned());
+
     check.problems = info.problems();
     if !check.problems.is_empty() {
         return Ok(());
     }
     info.require_ready()?;
+
     let default_user_may_write = match address.login.user.as_deref() {
         None | Some("default") => Some(true),
         Some(_) => default_user_may_write(target, &mut connection).await?,
@@ -74,6 +76,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
         expiring: expiring_operations(&target.mappings),
     };
     risks.explain(check);
+
     if let Some(sentinels) = target.client.sentinels.get() {
         check.notes.push(format!(
             "the sentinels name the primary {server}; a failover can lose the latest batches together with their \
@@ -85,6 +88,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
         let problem = "url has rewrite_aof=true, but the user may not run BGREWRITEAOF; grant +bgrewriteaof";
         check.problems.push(problem.to_owned());
     }
+
     check_permissions(target, &mut connection, check).await?;
     if check.problems.is_empty() {
         target.client.damage.require_intact(&mut connection, &info).await?;

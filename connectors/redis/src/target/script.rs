@@ -76,6 +76,7 @@ impl<'o> ScriptCall<'o> {
         if !operations.iter().any(|operation| matches!(operation.change, Change::Increment(_))) {
             return operations.to_vec();
         }
+
         let mut slots: HashMap<&[u8], usize> = HashMap::with_capacity(operations.len());
         let mut states: Vec<CounterState<'o>> = Vec::with_capacity(operations.len());
         let mut slot_of = |operation: &&'o Operation| {
@@ -96,6 +97,7 @@ impl<'o> ScriptCall<'o> {
             slot
         };
         let slots: Vec<usize> = operations.iter().map(&mut slot_of).collect();
+
         let mut others = Vec::new();
         for (operation, slot) in operations.iter().zip(slots) {
             let state = &mut states[slot];
@@ -113,6 +115,7 @@ impl<'o> ScriptCall<'o> {
                 }
             }
         }
+
         states.iter().filter_map(|state| state.expiring).for_each(|operation| self.add_expiry(operation));
         others
     }

@@ -69,6 +69,7 @@ async fn apply_within<S: SqlStore>(
     let adopting = prepare_adoption(transaction, migrations, adopt, &applied, &mut done).await?;
     // An adoption starts from scratch, whatever versions were recorded before.
     let applied = if adopting.is_some() { Vec::new() } else { applied };
+
     let existed = exists(transaction, &names.table).await?;
     let mut lost = Vec::new();
     for table in bookkeeping::expected_tables(&names.table, &applied) {
@@ -76,6 +77,7 @@ async fn apply_within<S: SqlStore>(
             lost.push(table);
         }
     }
+
     if applied.is_empty() {
         transaction.script(&names.fill(migrations.bookkeeping)).await?;
     }
@@ -86,11 +88,13 @@ async fn apply_within<S: SqlStore>(
             record_version(transaction, *version).await?;
         }
     }
+
     let newest = bookkeeping::newest(migrations);
     if !applied.contains(&newest) {
         done.push(bookkeeping::applied_line(&names.display(), newest, &applied, existed));
     }
     done.extend(bookkeeping::recreated_lines(&names.table, &lost, |table| names.shown(table)));
+
     if let Some((meaning, old)) = adopting {
         let rows = copy_adopted_rows(store, transaction, &old, meaning).await?;
         done.push(format!("copied {rows} rows for group {} ({meaning})", store.group()));

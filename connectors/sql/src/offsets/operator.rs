@@ -360,6 +360,7 @@ async fn move_rows<S: SqlStore>(
     targets: &[(i32, i64)],
 ) -> Result<(), Failure> {
     insert_rows(store, transaction, reset.cluster_id, reset.topic, targets).await?;
+
     for targets in targets.chunks(CHUNK) {
         let mut offsets = String::new();
         for (partition, to) in targets {
@@ -367,6 +368,7 @@ async fn move_rows<S: SqlStore>(
         }
         let partitions: Vec<i32> = targets.iter().map(|(partition, _)| *partition).collect();
         end_bad_record_pauses(store, transaction, &reset.topic.name, &partitions).await?;
+
         let statement = format!(
             "UPDATE @offsets@
              SET last_offset = CASE partition_id{offsets} END,
@@ -381,6 +383,7 @@ async fn move_rows<S: SqlStore>(
              WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})",
             list(&partitions)
         );
+
         let values = [
             store.group().into(),
             (&*reset.topic.name).into(),

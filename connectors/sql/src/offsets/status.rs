@@ -36,8 +36,10 @@ pub(super) async fn status_within<S: SqlStore>(
          ORDER BY consumer_group, topic, partition_id",
         if group.is_some() { "WHERE consumer_group = $1" } else { "" }
     );
+
     let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let rows = transaction.fetch(&statement, &values).await?;
+
     rows.iter()
         .map(|row| {
             let stored = StatusRow {

@@ -168,6 +168,7 @@ pub(super) async fn insert_rows<S: SqlStore>(
     if rows.is_empty() {
         return Ok(());
     }
+
     let pauses = pause::pauses(store, transaction).await?;
     for (reason, rows) in pause::by_pause(&pauses, &topic.name, rows) {
         let values = [
@@ -179,6 +180,7 @@ pub(super) async fn insert_rows<S: SqlStore>(
             QueryParameter::Text(reason),
         ];
         let state = if reason.is_some() { "'paused', @now@" } else { "NULL, NULL" };
+
         for rows in rows.chunks(CHUNK) {
             let rows: Vec<String> = rows
                 .iter()

@@ -45,7 +45,10 @@ impl OutboxTable {
         tables: &RelayTableNames,
         described: &OutboxDescription,
     ) -> Result<Self, String> {
-        let (named, quote, all) = (&keys.columns, dialect::<S>().quote, described.columns.as_slice());
+        let named = &keys.columns;
+        let quote = dialect::<S>().quote;
+        let all = described.columns.as_slice();
+
         let mut resolver = ColumnResolver { all, relay: &keys.relay, used: Vec::new(), problems: Vec::new() };
         let aggregate_type = resolver.column("aggregate_type", &named.aggregate_type, &["aggregatetype"]);
         let aggregate_id = resolver.column("aggregate_id", &named.aggregate_id, &["aggregateid", "key"]);
@@ -59,6 +62,8 @@ impl OutboxTable {
         let (Some(id), Some((position, index)), []) = (id, position, resolver.problems.as_slice()) else {
             return Err(format!("{} {}", tables.shown(), resolver.problems.join(". It also ")));
         };
+
+        // These expressions select the fields of an event.
         let text =
             |column: Option<&OutboxColumn>| column.map_or("NULL".to_owned(), |column| column.text.clone());
         let bytes =
@@ -73,6 +78,8 @@ impl OutboxTable {
             bytes(payload),
             bytes(headers),
         ];
+
+        // These expressions convert a dead event back to the columns of the outbox.
         let texts = [(Some(id), "event_id"), (aggregate_type, "aggregate_type"), (event_type, "event_type")]
             .map(|(column, dead)| column.map(|column| (column, column.from_text.replace("@value@", dead))));
         let binaries = [(aggregate_id, "aggregate_id"), (payload, "payload"), (headers, "headers")]
@@ -85,6 +92,7 @@ impl OutboxTable {
                 from_dead.push((name, value));
             }
         }
+
         Ok(Self {
             from_dead,
             name: tables.outbox.clone(),

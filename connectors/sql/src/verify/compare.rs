@@ -158,11 +158,31 @@ impl<'c, T: Table> TableComparison<'c, T> {
         let of_group = of_key | self.anywhere;
         let ambiguity = group.is_ambiguous().then_some(Restraint::Ambiguous);
         self.pair_differing(&mut group, of_group, ambiguity);
+
+        self.tally_missing(&group, of_group, ambiguity);
+        if group.stored.is_empty() {
+            for (notes, values) in &group.absent {
+                let finding =
+                    Finding::expected(MismatchKind::Matching, 1, (&notes.doubts, values), notes.record);
+                self.tally.add(&finding, notes.doubts.existence.within(self.certain));
+            }
+        }
+
+        // The rows that no record touches belong to whoever creates them.
+        if self.model.destination.only_updates && group.keys == 0 {
+            return;
+        }
+        self.tally_extra(&mut group, of_group, ambiguity);
+    }
+
+    /// Counts the expected rows that have not been paired with a stored row.
+    fn tally_missing(&mut self, group: &Group, of_group: Doubts, ambiguity: Option<Restraint>) {
         for ((doubts, values), copies) in group.expected.iter().filter(|(_, copies)| copies.unmatched > 0) {
             if doubts.existence.has(Cause::NotOurs) {
                 self.rejected_rows += copies.unmatched;
                 continue;
             }
+
             let finding =
                 Finding::expected(MismatchKind::Missing, copies.unmatched, (doubts, values), copies.record);
             match doubts.is_optional {
@@ -171,7 +191,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
                     doubts.existence.within(self.certain),
                 ),
                 false => {
-                    let copies = self.stored_copies(&group, doubts, values);
+                    let copies = self.stored_copies(group, doubts, values);
                     self.tally.add(
                         &Finding { copies, restraint: ambiguity, ..finding },
                         doubts.existence | of_group,
@@ -179,20 +199,17 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 }
             }
         }
-        for (notes, values) in group.absent.iter().filter(|_| group.stored.is_empty()) {
-            let finding = Finding::expected(MismatchKind::Matching, 1, (&notes.doubts, values), notes.record);
-            self.tally.add(&finding, notes.doubts.existence.within(self.certain));
-        }
-        // The rows that no record touches belong to whoever creates them.
-        if self.model.destination.only_updates && group.keys == 0 {
-            return;
-        }
+    }
+
+    /// Counts the stored rows that have not been paired with an expected row.
+    fn tally_extra(&mut self, group: &mut Group, of_group: Doubts, ambiguity: Option<Restraint>) {
         let mut unwritten = group
             .stored
             .values()
             .flat_map(|copies| &copies.labels)
             .map(|labels| &labels[self.layout.unwritten_labels.clone()]);
         let has_distinct_copies = unwritten.next().is_some_and(|first| unwritten.any(|other| other != first));
+
         for (found, mut copies) in
             std::mem::take(&mut group.stored).into_iter().filter(|(_, copies)| copies.unmatched > 0)
         {
@@ -211,11 +228,11 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 copies: Vec::new(),
                 restraint: match has_distinct_copies && original.is_some() {
                     true => Some(Restraint::Ambiguous),
-                    false => ambiguity.or_else(|| self.restraint_on_delete(&group, &found)),
+                    false => ambiguity.or_else(|| self.restraint_on_delete(group, &found)),
                 },
             };
             let skipped = Doubts::when(group.keys == 0 && group.expected.is_empty(), self.of_skipped_rows);
-            self.tally.add(&finding, self.doubts_about_extra(&group, &found) | of_group | skipped);
+            self.tally.add(&finding, self.doubts_about_extra(group, &found) | of_group | skipped);
         }
     }
 
@@ -293,6 +310,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 && (is_same_row || self.doubts_about_extra(group, found).is_empty())
         });
         let left = Vec::from_iter(left.map(|(found, _)| found.clone()));
+
         for ((doubts, values), expected) in &mut group.expected {
             while expected.unmatched > 0 && !doubts.existence.has(Cause::NotOurs) {
                 let candidates = left.iter().filter(|found| group.stored[*found].unmatched > 0);

@@ -75,53 +75,19 @@ pub(super) fn layout<D: VerifiableDatabase>(
     model: &TableModel<D::Table>,
     plans_repair: bool,
 ) -> ComparisonLayout {
-    let (table, destination) = (model.table(), &model.destination);
+    let table = model.table();
     let real = table.columns();
     let written = Vec::from_iter((0..real.len()).filter(|column| model.is_compared(*column)));
-    let is_exact = |column: &usize| {
-        written.contains(column)
-            && !(model.seen.omitted[*column] && model.rules.generated_defaults.contains(column))
-    };
     let position = |name: &String| real.iter().position(|column| column.name == *name);
     let primary: Vec<usize> = table.primary_key().iter().filter_map(position).collect();
-    let record = match destination.record_columns {
-        [topic, Some(partition), Some(offset)] => topic.into_iter().chain([partition, offset]).collect(),
-        _ => Vec::new(),
+    let (identity, first) = choose_identity(model, &written, &primary);
+
+    let column = |index: &usize| ComparedColumn {
+        index: *index,
+        name: real[*index].name.clone(),
+        rule: match_rule(model, *index),
     };
-    let is_usable = |columns: &[usize]| !columns.is_empty() && columns.iter().all(is_exact);
-    let required =
-        model.rules.unique_indexes.iter().filter(|index| index.iter().all(|column| real[*column].not_null));
-    let (identity, first) = if model.is_keyed() {
-        (Identity::Key, model.key.clone())
-    } else if let Some(unique) = [&primary].into_iter().chain(required).find(|index| is_usable(index)) {
-        (Identity::Unique, unique.clone())
-    } else if is_usable(&record) {
-        (Identity::Record, record)
-    } else {
-        // Moving a field to its own column can change how the remaining fields are printed.
-        let may_be_reprinted = |column: &usize| {
-            written.len() > 1
-                && destination.collecting.get(column).is_some_and(|column| column.has_merge_option)
-        };
-        (
-            Identity::Content,
-            written.iter().copied().filter(|column| is_exact(column) && !may_be_reprinted(column)).collect(),
-        )
-    };
-    let rule = |column: usize| match table.class(column) {
-        _ if destination.collecting.contains_key(&column) => {
-            ColumnMatchRule::CollectedFields { is_merged: destination.collecting[&column].is_merged }
-        }
-        Some(Class::Json) if !destination.collecting.is_empty() => ColumnMatchRule::Json,
-        _ if !destination.sums.contains(&column) => ColumnMatchRule::Exact,
-        Some(Class::Float) => {
-            ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
-        }
-        _ => ColumnMatchRule::ExactSum,
-    };
-    let column =
-        |index: &usize| ComparedColumn { index: *index, name: real[*index].name.clone(), rule: rule(*index) };
-    let has_unique_key = primary.is_empty() && identity == Identity::Key && !destination.replaces;
+    let has_unique_key = primary.is_empty() && identity == Identity::Key && !model.destination.replaces;
     let unique = if has_unique_key { first.clone() } else { primary };
     let mut labels = Vec::from_iter(unique.iter().filter(|index| !written.contains(index)).map(column));
     let mut unwritten_labels = labels.len()..labels.len();
@@ -135,6 +101,7 @@ pub(super) fn layout<D: VerifiableDatabase>(
         };
         labels.extend((0..real.len()).filter(is_left).map(|index| column(&index)));
     }
+
     ComparisonLayout {
         columns: first
             .iter()
@@ -147,6 +114,63 @@ pub(super) fn layout<D: VerifiableDatabase>(
         labels,
         address: if plans_repair && unique.is_empty() { D::ROW_ADDRESS } else { &[] },
         unique,
+    }
+}
+
+/// Returns what identifies a row in the comparison, and the columns of that identity.
+fn choose_identity<T: Table>(
+    model: &TableModel<T>,
+    written: &[usize],
+    primary: &[usize],
+) -> (Identity, Vec<usize>) {
+    let destination = &model.destination;
+    let real = model.table().columns();
+    let is_exact = |column: &usize| {
+        written.contains(column)
+            && !(model.seen.omitted[*column] && model.rules.generated_defaults.contains(column))
+    };
+    let record = match destination.record_columns {
+        [topic, Some(partition), Some(offset)] => topic.into_iter().chain([partition, offset]).collect(),
+        _ => Vec::new(),
+    };
+    let is_usable = |columns: &[usize]| !columns.is_empty() && columns.iter().all(is_exact);
+    let required =
+        model.rules.unique_indexes.iter().filter(|index| index.iter().all(|column| real[*column].not_null));
+    let mut candidates = std::iter::once(primary).chain(required.map(Vec::as_slice));
+
+    if model.is_keyed() {
+        (Identity::Key, model.key.clone())
+    } else if let Some(unique) = candidates.find(|index| is_usable(index)) {
+        (Identity::Unique, unique.to_vec())
+    } else if is_usable(&record) {
+        (Identity::Record, record)
+    } else {
+        // Moving a field to its own column can change how the remaining fields are printed.
+        let may_be_reprinted = |column: &usize| {
+            written.len() > 1
+                && destination.collecting.get(column).is_some_and(|column| column.has_merge_option)
+        };
+        (
+            Identity::Content,
+            written.iter().copied().filter(|column| is_exact(column) && !may_be_reprinted(column)).collect(),
+        )
+    }
+}
+
+/// Returns how the expected value of a column is compared with the stored one.
+fn match_rule<T: Table>(model: &TableModel<T>, column: usize) -> ColumnMatchRule {
+    let table = model.table();
+    let destination = &model.destination;
+    match table.class(column) {
+        _ if destination.collecting.contains_key(&column) => {
+            ColumnMatchRule::CollectedFields { is_merged: destination.collecting[&column].is_merged }
+        }
+        Some(Class::Json) if !destination.collecting.is_empty() => ColumnMatchRule::Json,
+        _ if !destination.sums.contains(&column) => ColumnMatchRule::Exact,
+        Some(Class::Float) => {
+            ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
+        }
+        _ => ColumnMatchRule::ExactSum,
     }
 }
 
@@ -184,6 +208,7 @@ pub(super) fn sorted_rows<D: VerifiableDatabase>(
     // Only the database knows which keys are equal, unless they are integers.
     let is_ranked = layout.identity == Identity::Key && !identity.iter().all(is_integer);
     let native = if is_ranked || identity.iter().all(is_integer) { identity } else { &[] };
+
     let select = |table: &D::Table, notes: &str, violation: &str, is_real: bool| {
         let values = layout.columns.iter().chain(&layout.labels).map(|column| D::text(table, column.index));
         let address = layout
@@ -201,12 +226,14 @@ pub(super) fn sorted_rows<D: VerifiableDatabase>(
             table.sql()
         )
     };
+
     let violation = match model.rules.checks.join(" AND ") {
         checks if checks.is_empty() => "NULL".to_owned(),
         checks => format!("CASE WHEN NOT ({checks}) THEN 1 END"),
     };
     let expected = select(scratch, &D::text(scratch, model.table().columns().len()), &violation, false);
     let stored = select(model.table(), "NULL", "NULL", true);
+
     let names = |letter: char, count: usize| Vec::from_iter((0..count).map(|nth| format!("{letter}{nth}")));
     let keys = names('k', native.len()).join(", ");
     let (rank, order) = if is_ranked {
@@ -218,6 +245,7 @@ pub(super) fn sorted_rows<D: VerifiableDatabase>(
     } else {
         ("NULL".to_owned(), format!("ORDER BY {keys}"))
     };
+
     let mut list = vec![rank, "notes".to_owned(), "violation".to_owned()];
     list.extend(names('c', layout.columns.len() + layout.labels.len() + layout.address.len()));
     format!("SELECT {} FROM ({expected} UNION ALL {stored}) AS u {order}", list.join(", "))

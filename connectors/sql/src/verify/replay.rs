@@ -206,6 +206,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                     .map_err(|_| Failure::fatal("a record has no event ID"))?
             }
         };
+
         let known =
             if ids.is_empty() { Default::default() } else { inbox::of(self.store)?.look(tx, &ids).await? };
         let (mut unrecorded, mut unrecorded_copies, without_id) = (HashSet::new(), 0, written.len());
@@ -219,10 +220,12 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             unrecorded.extend(is_first.then_some(copies[0].offset));
             unrecorded_copies += copies.len() as u64 - u64::from(is_first);
         }
+
         written.extend(&unrecorded);
         self.records.duplicates += (ids.len() + without_id - written.len()) as u64;
         self.sources.partitions[source].has_duplicates |= written.len() < part.len();
         leave_out(part, |offset| !written.contains(&offset));
+
         if self.sources.partitions.iter().all(|partition| partition.gaps.after(None).is_empty()) {
             unrecorded.clear();
         }

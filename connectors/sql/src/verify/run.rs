@@ -62,6 +62,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let mut tx = D::snapshot(store).await?;
         let topics = Topics::parse(&section.topics).map_err(Failure::fatal)?;
         let histories = history::read::<D::Store>(&mut tx, &section.group).await?;
+
         let stored = histories.keys().map(|place| &place.topic).filter(|topic| topics.select(topic));
         let known_topics = BTreeSet::from_iter(stored.chain(topics.names()).map(ToString::to_string));
         let mut names = known_topics.clone();
@@ -70,6 +71,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         if !store.is_replica() {
             link_cascades::<D::Store, _>(&mut tx, &mut tables).await?;
         }
+
         let mut sources = Sources::default();
         for name in &names {
             let is_compared = tables.iter().any(|table| table.destination.topics.contains(name));
@@ -81,8 +83,10 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         }
         sources.update(histories);
         sources.check_starts(section, &history::start_policies::<D::Store>(&mut tx, &section.group).await?);
+
         let writers = OtherWriters::read::<D::Store>(&mut tx, &section.group, &sources).await?;
         store.rollback(tx).await;
+
         let owners = match store.tables() {
             Some(tables) => tables.owners(&[]).await?,
             None => TableOwners::default(),
@@ -95,6 +99,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             table.initial =
                 Doubts::when(had_rows, Cause::EarlierRows) | Doubts::when(had_log, Cause::OtherLog);
         }
+
         Ok(Self {
             store,
             request,
@@ -206,6 +211,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let mut causes = Vec::from_iter(self.tables.iter().map(|model| {
             model.all_causes(&self.sources, &writers.causes(model, section, &self.sources, &self.owners))
         }));
+
         self.plan = RepairPlan {
             earlier_repairs: count_repairs::<D::Store>(tx, &section.group).await?,
             ..RepairPlan::default()
@@ -215,6 +221,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             unread: self.sources.unread,
             ..self.records
         };
+
         let mut tables = Vec::new();
         let mut gaps = self.uncovered_topics(tx).await?;
         for index in 0..self.tables.len() {
@@ -239,10 +246,12 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             }
         }
         tables.sort_by(|one, other| one.table.cmp(&other.table));
+
         let stopped = self.sources.partitions.iter().filter(|partition| partition.history.is_stopped);
         let stopped = Vec::from_iter(stopped.map(|partition| partition.place.to_string()));
         gaps.extend(self.gaps(&stopped));
         gaps.extend(writers.expired_before_start(section, &self.sources));
+
         Ok(SinkReport {
             stopped_partitions: stopped,
             ..SinkReport::new(&section.name, records, tables, gaps)

@@ -178,6 +178,7 @@ impl<'t> Tally<'t> {
             || (extra.clone().all(|(class, _)| class.is_limited)
                 && !self.limited.has(Cause::SkippedOffsets)
                 && self.causes.rows_max(self.limited) == Some(count));
+
         self.enforce_limits();
         self.planner.iter_mut().for_each(|planner| planner.leave_edited_rows(self.layout, is_accounted_for));
         let count = |kind| self.differences.get(&kind).map_or(0, |rows| rows.count);
@@ -187,6 +188,7 @@ impl<'t> Tally<'t> {
             different: count(MismatchKind::Different),
             unverified: self.unverified.values().map(|rows| rows.count).sum(),
         };
+
         let mut gaps = Vec::new();
         for (cause, reach) in &self.causes.0 {
             let classes = self.unverified.iter().filter(|(class, _)| class.cause == Some(*cause));
@@ -203,6 +205,7 @@ impl<'t> Tally<'t> {
                 gaps.push(VerificationGap { rows, ..VerificationGap::new(cause.code(), message) });
             }
         }
+
         Totals {
             counts,
             examples: self.differences.into_values().flat_map(|rows| rows.examples).collect(),
@@ -244,6 +247,7 @@ fn example(
                 .zip(finding.found.or(expected).into_iter().flatten()),
         ),
     };
+
     let values = |values: Option<&RowValues>| {
         let all = layout.columns.iter().zip(values.filter(|_| shows_values)?).enumerate();
         Some(named(
@@ -253,6 +257,7 @@ fn example(
     };
     let position =
         |record: RecordId| format!("{}@{}", sources.partitions[record.source].place, record.offset);
+
     MismatchExample {
         kind: finding.kind,
         rows: finding.count,

@@ -46,6 +46,7 @@ impl OtherWriters {
         let name = model.table().display();
         let destination = &model.destination;
         let mut causes = Causes::default();
+
         let partitions = sources.of_topics(&destination.topics);
         let was_taken_over = partitions.iter().any(|partition| partition.history.was_taken_over);
         let initial = self.writers.initial_rows(&name, &self.group, owners).filter(|_| !was_taken_over);
@@ -75,6 +76,7 @@ impl OtherWriters {
             }
             None => {}
         }
+
         let mut writers =
             self.writers.others(&name, &self.group, |topic| self.topics.contains(topic), owners);
         writers.retain(|writer| writer.has_read && !writer.is_predecessor);
@@ -91,6 +93,7 @@ impl OtherWriters {
             let scope = if may_change_rows { Scope::AllRows } else { Scope::AnyKey };
             causes.add(Cause::SharedTable, scope, evidence, None, &message);
         }
+
         causes
     }
 

@@ -200,10 +200,12 @@ fn add_column(
 ) -> Result<(), sqlx::Error> {
     const HIDDEN: i64 = 1;
     const GENERATED: [i64; 2] = [2, 3];
+
     let hidden: i64 = row.try_get("hidden")?;
     if hidden == HIDDEN {
         return Ok(());
     }
+
     let declared: String = row.try_get("type")?;
     let kind = ColumnType::from_declared(&declared, strict);
     let generated = GENERATED.contains(&hidden);
@@ -212,12 +214,14 @@ fn add_column(
         Some(kind) => kind.takes(),
         None => AcceptedValueKind::Unsupported,
     };
+
     let in_key = row.try_get::<i64, _>("pk")? > 0;
     // Treat the rowid as NOT NULL, because SQLite would replace a NULL with a generated number.
     let not_null = row.try_get("not_null")? || (in_key && (rowid || key_not_null));
     let filled: Option<String> = row.try_get("filled")?;
     let filled = filled.filter(|default| !default.eq_ignore_ascii_case("NULL"));
     let name: String = row.try_get("name")?;
+
     table.kinds.push(kind);
     table.columns.push(Column {
         name,

@@ -147,6 +147,7 @@ async fn write_fences(
          WHERE o.consumer_group = ?1 AND o.topic = w.topic AND o.partition_id = w.partition_id",
         control.names().offsets
     );
+
     let rows = list(new_fences.iter().map(|(want, fence)| {
         json!([
             &*want.place.topic,
@@ -157,6 +158,7 @@ async fn write_fences(
             &*want.topic.target,
         ])
     }));
+
     let done = sqlx::query(&statement)
         .bind(&*identity.group)
         .bind(rows)

@@ -209,6 +209,7 @@ fn name(code: i32) -> String {
             _ => return format!("SQLITE_{code}"),
         },
     };
+
     match code {
         // Include the extended code of an I/O error, so that users can look it up.
         code if primary(code) == native::SQLITE_IOERR && code != native::SQLITE_IOERR => {

@@ -37,6 +37,7 @@ pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) 
              attempts = d.attempts + 1,
              status = 'new'"
     );
+
     for letter in letters {
         let kept = sqlx::query(&statement)
             .bind(group)

@@ -186,8 +186,45 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
             oncesink_engine::command_hints::command("migrate")
         )));
     }
-    let options = SqliteConnectOptions::new()
-        .filename(path)
+
+    let options = connect_options(opening);
+    let began = Instant::now();
+    // Read the id before opening the file. If the file is replaced in between, the check then fails safely
+    // instead of accepting the wrong file.
+    let found = FileId::at(path);
+    let connection = loop {
+        match options.connect().await.map_err(Failure::from) {
+            Ok(connection) => break connection,
+            Err(failure) if is_busy(&failure) && began.elapsed() < opening.timeout => {
+                tokio::time::sleep(MODE_PAUSE).await;
+            }
+            Err(failure) => return Err(open_failure(failure, path)),
+        }
+    };
+
+    let gate = Arc::new(SessionCallbackFlags::default());
+    let number = NUMBER.fetch_add(1, Ordering::Relaxed);
+    let file = found.or_else(|| FileId::at(path));
+    let mut session = Session {
+        ending: InterruptOnDrop(Arc::clone(&gate)),
+        number,
+        path: path.to_owned(),
+        file,
+        is_replica: opening.is_replica,
+        connection,
+    };
+
+    if !opening.read_only {
+        enable_wal(&mut session.connection, opening).await?;
+    }
+    configure_handle(&mut session.connection, gate, opening.is_replica).await?;
+    Ok(session)
+}
+
+/// Returns the options with which the driver opens the file.
+fn connect_options(opening: &SessionOptions<'_>) -> SqliteConnectOptions {
+    SqliteConnectOptions::new()
+        .filename(opening.path)
         .create_if_missing(opening.create)
         .read_only(opening.read_only)
         .busy_timeout(opening.lock)
@@ -202,47 +239,29 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
         .pragma("trusted_schema", "OFF")
         .pragma("cache_size", CACHE)
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)
-        .disable_statement_logging();
-    let began = Instant::now();
-    // Read the id before opening the file. If the file is replaced in between, the check then fails safely
-    // instead of accepting the wrong file.
-    let found = FileId::at(path);
-    let connection = loop {
-        match options.connect().await.map_err(Failure::from) {
-            Ok(connection) => break connection,
-            Err(failure) if is_busy(&failure) && began.elapsed() < opening.timeout => {
-                tokio::time::sleep(MODE_PAUSE).await;
-            }
-            Err(failure) => return Err(open_failure(failure, path)),
-        }
-    };
-    let gate = Arc::new(SessionCallbackFlags::default());
-    let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let file = found.or_else(|| FileId::at(path));
-    let mut session = Session {
-        ending: InterruptOnDrop(Arc::clone(&gate)),
-        number,
-        path: path.to_owned(),
-        file,
-        is_replica: opening.is_replica,
-        connection,
-    };
-    if !opening.read_only {
-        enable_wal(&mut session.connection, opening).await?;
-    }
-    let mut locked = LockedConnection::lock(&mut session.connection).await?;
+        .disable_statement_logging()
+}
+
+/// Applies the settings that need SQLite's own handle, including the callbacks that obey `gate`.
+async fn configure_handle(
+    connection: &mut SqliteConnection,
+    gate: Arc<SessionCallbackFlags>,
+    is_replica: bool,
+) -> Result<(), Failure> {
+    let mut locked = LockedConnection::lock(connection).await?;
     locked.refuse_attach();
     locked.add_merge_function()?;
+
     let commits = Arc::clone(&gate);
     locked.handle().set_commit_hook(move || commits.open.load(Ordering::SeqCst));
     locked
         .handle()
         .set_progress_handler(PROGRESS_HANDLER_STEPS, move || !gate.abandoned.load(Ordering::SeqCst));
-    if opening.is_replica {
+
+    if is_replica {
         locked.disable_triggers()?;
     }
-    drop(locked);
-    Ok(session)
+    Ok(())
 }
 
 /// Enables write-ahead logging, in which readers never make a COMMIT fail with SQLITE_BUSY. The mode is

@@ -21,6 +21,7 @@ use super::{NOW, Sqlite, is_busy};
 pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
     let mut control = store.begin_control().await.map_err(|failure| failure.context("settle"))?;
     let names = control.names();
+
     let find = format!(
         "SELECT o.topic, o.partition_id, o.owner_epoch, o.owner_token, o.last_offset
          FROM {PLACES}
@@ -39,6 +40,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
         let offset: i64 = row.try_get(4)?;
         Ok((fence, offset))
     })?;
+
     let raise = format!(
         "UPDATE {} AS o
          SET owner_epoch = w.epoch + 1, owner_token = ?3, updated_at = {NOW}
@@ -61,6 +63,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
         .execute(control.sql())
         .await
         .map_err(|error| Failure::from(error).context("settle"))?;
+
     control.commit().await?.close().await;
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }

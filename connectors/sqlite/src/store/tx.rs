@@ -129,6 +129,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
          RETURNING topic, partition_id",
         tx.names.offsets
     );
+
     let wanted = list(steps.iter().map(|step| {
         json!([
             &*step.place.topic,
@@ -141,6 +142,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
             step.end.timestamp,
         ])
     }));
+
     let moved =
         sqlx::query(&statement).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(|error| {
             let mut failure = Failure::from(error).context("advance");
@@ -150,6 +152,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
             }
             failure
         })?;
+
     let mut matched = by_partition(&moved, |_| Ok(()))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }

@@ -18,6 +18,7 @@ pub(super) fn from_object(
 ) -> Result<String, ConversionError> {
     let part = |name| member(object, name).ok_or_else(misfit);
     let has_only = |names: &[&str]| object.keys().all(|name| names.contains(&name.as_str()));
+
     Ok(match shape {
         GeometricShape::Point if has_only(&["x", "y", "wkb", "srid", "extensions"]) => {
             format!("({},{})", number(part("x")?)?, number(part("y")?)?)

@@ -89,6 +89,7 @@ impl HistoryBuilder {
         let from = old_offset.filter(|_| kind != EventKind::Adopted);
         // A partition that a reset removed starts at its beginning when it is created again.
         let to = new_offset.unwrap_or(0);
+
         let first_partition = TopicPartition::new(place.topic.clone(), 0);
         let Some(history) = self.histories.get_mut(&place) else {
             // The topic was created again with fewer partitions.
@@ -99,6 +100,7 @@ impl HistoryBuilder {
             }
             return;
         };
+
         if !matches!(kind, EventKind::Skipped | EventKind::Expired | EventKind::Moved) {
             history.revision += 1;
         }

@@ -197,12 +197,14 @@ impl<'c> RecordCheck<'c> {
         let (place, records) = (part.topic_partition(), Vec::from_iter(part.records()));
         let produced =
             schemas.answer(&records, || sink.produced_rows(&place.topic, tables, &records)).await??;
+
         for (record, produced) in records.iter().zip(produced) {
             let (offset, letter) = (record.offset(), letters.get(&record.offset()));
             let corrected = letter.filter(|letter| letter.status != DISCARDED && letter.differs_from(record));
             if corrected.is_some_and(|letter| letter.status != REPLAYED) {
                 self.obstacles.add(DEAD_LETTERS, Obstacle::PendingCorrection, 1, place, offset);
             }
+
             for (index, table) in tables.iter().enumerate() {
                 let stored = rows.remove(&(place.partition, offset, index)).unwrap_or(0);
                 if let Ok(produced) = &produced {

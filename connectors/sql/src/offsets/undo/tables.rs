@@ -41,12 +41,14 @@ async fn refuse_cascades<S: SqlStore>(
 ) -> Result<(), CommandError> {
     let Some(query) = S::Transaction::CASCADING_KEYS else { return Ok(()) };
     let quote = |name: String| verbatim(&(S::Transaction::DIALECT.quote)(&name));
+
     let mut keys = BTreeMap::<_, (Vec<String>, Vec<String>)>::new();
     for row in session.fetch(query, &[parent.name.as_str().into()]).await? {
         let (columns, referenced) = keys.entry((row.text(0)?, row.text(1)?, row.text(2)?)).or_default();
         columns.push(quote(row.text(3)?));
         referenced.push(quote(row.text(4)?));
     }
+
     for ((schema, table, _), (columns, referenced)) in keys {
         let child = verbatim(&S::Transaction::DIALECT.qualified(&schema, &table));
         let name = if S::Transaction::DIALECT.one_schema { table } else { format!("{schema}.{table}") };
@@ -62,6 +64,7 @@ async fn refuse_cascades<S: SqlStore>(
             is_affected = format!("{is_affected} AND ({is_written_again}) IS NOT TRUE");
             values = if values.is_empty() { topic } else { values };
         }
+
         let count = session.count(&child, &is_affected, &values).await;
         let count = count.map_err(|failure| {
             failure.context(&format!("reading {name}, which refers to {}", parent.name))

@@ -59,11 +59,14 @@ pub(crate) fn apply_records<T: Table>(
     let changes = records.iter().flat_map(|(_, found)| &found.changes);
     let keys = Vec::from_iter(changes.map(|change| tables[change.table].storage_key(&change.row)));
     storage.load(keys.iter().flatten())?;
-    let (mut keys, mut appended) = (keys.into_iter(), Vec::from_iter(tables.iter().map(|_| Vec::new())));
+
+    let mut keys = keys.into_iter();
+    let mut appended = Vec::from_iter(tables.iter().map(|_| Vec::new()));
     let skips = tables.iter().any(|table| table.skips_bad_records);
     for ((record, mut fate), found) in records {
         let keys = keys.by_ref().take(found.changes.len());
         let id = RecordId { source: source.index, offset: record.offset() };
+
         if skips && (found.rejection.is_some() || found.has_unknown_fields) {
             keys.for_each(drop);
             counts.bad += 1;
@@ -73,12 +76,13 @@ pub(crate) fn apply_records<T: Table>(
             }
             continue;
         }
+
         if let Some(code) = found.rejection {
             let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
-            let place = format!("{}@{} ({code})", source.place, record.offset());
+            let description = format!("{}@{} ({code})", source.place, record.offset());
             for (nth, table) in tables.iter_mut().enumerate() {
                 if found.is_incomplete || found.changes.iter().any(|change| change.table == nth) {
-                    table.note_rejected(cause, &place, found.is_incomplete);
+                    table.note_rejected(cause, &description, found.is_incomplete);
                 }
             }
         }
@@ -89,6 +93,7 @@ pub(crate) fn apply_records<T: Table>(
         {
             found.changes.iter().for_each(|change| tables[change.table].note_untraced_rejections());
         }
+
         let origin = Origin {
             id,
             timestamp: record.timestamp().unwrap_or(0),
@@ -97,7 +102,8 @@ pub(crate) fn apply_records<T: Table>(
         };
         let mut is_bad = false;
         for (change, key) in found.changes.into_iter().zip(keys) {
-            let (table, appended) = (&mut *tables[change.table], &mut appended[change.table]);
+            let table = &mut *tables[change.table];
+            let appended = &mut appended[change.table];
             table.seen.has_several_values |= found.has_several_values;
             table.seen.has_unrelated_keys |= !change.stays_in_partition && key.is_some();
             let needs_effect = matches!(change.action, ChangeAction::Insert | ChangeAction::Update);
@@ -106,6 +112,16 @@ pub(crate) fn apply_records<T: Table>(
         counts.bad += u64::from(is_bad);
         counts.replayed += u64::from(!is_bad && found.rejection.is_none());
     }
+
+    store_appended(tables, storage, appended)
+}
+
+/// Stores the rows that were appended to each table as its next list.
+fn store_appended<T: Table>(
+    tables: &mut [&mut TableModel<T>],
+    storage: &mut Storage,
+    appended: Vec<Vec<AppendedRow>>,
+) -> Result<(), Failure> {
     for (table, rows) in tables.iter_mut().zip(appended).filter(|(_, rows)| !rows.is_empty()) {
         let mut key = EntryKind::Appended.prefix(table.index);
         key.extend(table.seen.appended_lists.to_be_bytes());
@@ -163,9 +179,11 @@ impl<T: Table> TableModel<T> {
         if origin.fate.is_late && !self.claimed_indexes.is_empty() {
             self.note_untraced_conflicts(Evidence::Possible);
         }
+
         if let Some(key) = key {
             return self.apply_to_key(storage, &change, key, origin);
         }
+
         match (change.action, uncertain) {
             (ChangeAction::Insert | ChangeAction::InsertIgnore, _) => {
                 if !self.claim(storage, &change.row, origin.id.source)? {
@@ -194,6 +212,7 @@ impl<T: Table> TableModel<T> {
             (_, Some(cause)) => self.note(cause, Scope::AnyKey, Evidence::Untraceable, Some(0)),
             (_, None) => self.note_untraced_conflicts(Evidence::Untraceable),
         }
+
         self.recent.iter_mut().for_each(|recent| recent.is_unbounded = true);
         Ok(true)
     }
@@ -212,10 +231,12 @@ impl<T: Table> TableModel<T> {
             action => action,
         };
         let creates = matches!(action, ChangeAction::Insert | ChangeAction::InsertIgnore);
+
         // The comparison evaluates the check constraints only for the last version of a row.
         if !self.rules.checks.is_empty() && state.history.changes > 1 && !creates {
             state.forget(Cause::SkippedRecords.into());
         }
+
         let mut has_effect = true;
         match action {
             ChangeAction::Unknown => {}
@@ -235,10 +256,12 @@ impl<T: Table> TableModel<T> {
         if action == ChangeAction::Insert && !has_effect && !self.skips_bad_records {
             state.forget(Cause::UniqueIndex.into());
         }
+
         if action != ChangeAction::Delete {
             state.has_unknown_fields |= origin.has_unknown_fields;
             self.add_parents(&change.row, &mut state.parents);
         }
+
         state.forget(fate.uncertain.map_or(Doubts::NONE, Doubts::from));
         state.forget(Doubts::when(fate.was_rejected_later && !creates, Cause::Reset));
         // An update that found no row the first time may have found one when it was read again.
@@ -246,6 +269,7 @@ impl<T: Table> TableModel<T> {
             fate.is_late || (fate.was_read_again && action == ChangeAction::UpdateIfExists && !has_effect);
         let is_order_relevant = fate.is_forced || has_version || creates || self.skips_bad_records;
         state.lasting |= Doubts::when(is_late && is_order_relevant, Cause::LateRecords);
+
         if self.recent.is_some() {
             self.note_recent(&key, change);
         }

@@ -210,6 +210,7 @@ impl<T: Table> TableModel<T> {
             let scope = if history.was_truncated { Scope::AnyKey } else { Scope::OtherRows };
             causes.add(Cause::OtherLog, scope, Untraceable, self.rows_of(history.replaced), &message);
         }
+
         if partition.has_unknown_start {
             let message = format!(
                 "the offsets at which the sink started to read {} are not recorded, so it may never have read \
@@ -218,6 +219,7 @@ impl<T: Table> TableModel<T> {
             );
             causes.add(Cause::UnknownStart, Scope::AllRows, Possible, None, &message);
         }
+
         for letters in
             history.deleted_letters.iter().filter(|letters| letters.range.to > partition.gaps.expired_until)
         {
@@ -227,6 +229,7 @@ impl<T: Table> TableModel<T> {
             let (cause, rows) = (Cause::DeletedDeadLetters, self.rows_of(factor * letters.count));
             causes.add(cause, scope, Certain, rows, message(cause));
         }
+
         // The keys of late records are not known if Kafka has removed them, or if their letters were deleted.
         let has_unknown_late_records = history.replays.iter().any(|replay| {
             (replay.is_forced || !self.destination.versions.is_empty())

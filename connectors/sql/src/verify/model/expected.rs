@@ -194,10 +194,8 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
     fn add_key(&self, mut state: KeyState, rows: &mut Vec<ExpectedRow>) -> Result<(), Failure> {
         let model = self.model;
         state.settle();
-        // A record that only creates rows cannot have removed one.
-        let existence = Some(state.existence).filter(|_| model.destination.only_creates && state.exists);
-        state.forget(self.later_gaps(&state));
-        state.existence = existence.unwrap_or(state.existence);
+        self.forget_after_gaps(&mut state);
+
         let is_optional = state.reveal_mark();
         let is_absent = !state.exists && state.members.is_empty();
         if !is_absent {
@@ -209,15 +207,8 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             );
             self.insert_totals(&mut state);
         }
-        // A check constraint may have rejected the last record because of a value that is not known.
-        let is_unknown =
-            |column: &usize| !model.key.contains(column) && !state.cells[*column].doubts.is_empty();
-        if !model.rules.checks.is_empty()
-            && !model.destination.only_creates
-            && self.compared.iter().any(is_unknown)
-        {
-            state.forget(Cause::SkippedRecords.into());
-        }
+        self.forget_if_check_may_fail(&mut state);
+
         let has_hidden_values = state.has_unknown_fields
             || self.unwritten.iter().any(|column| !state.cells[*column].doubts.is_empty());
         let may_move = state.history.has_several_sources || state.timestamp < self.unsettled_until;
@@ -236,12 +227,14 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
                 newer_row: Doubts::when(!model.destination.versions.is_empty(), state.newer_row),
             },
         };
+
         if is_absent {
             if model.is_keyed() && (self.lists_absent_keys || notes.doubts != RowDoubts::default()) {
                 rows.push(ExpectedRow { row: state.row, notes });
             }
             return Ok(());
         }
+
         let is_creator_known = state.unknown_past.is_empty() && !state.history.has_several_sources;
         for row in state.members.into_iter().chain(state.exists.then_some(state.row)) {
             notes.doubts.cells =
@@ -259,6 +252,32 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             notes.begins_key = false;
         }
         Ok(())
+    }
+
+    /// Marks the state of a key as uncertain if later records may be missing from the log.
+    fn forget_after_gaps(&self, state: &mut KeyState) {
+        // A record that only creates rows cannot have removed one.
+        let still_exists = self.model.destination.only_creates && state.exists;
+        let existence = state.existence;
+        let gaps = self.later_gaps(state);
+        state.forget(gaps);
+        if still_exists {
+            state.existence = existence;
+        }
+    }
+
+    /// Marks the state of a key as uncertain if a check constraint may have rejected the last record, because
+    /// of a value that is not known.
+    fn forget_if_check_may_fail(&self, state: &mut KeyState) {
+        let model = self.model;
+        let is_unknown =
+            |column: &usize| !model.key.contains(column) && !state.cells[*column].doubts.is_empty();
+        if !model.rules.checks.is_empty()
+            && !model.destination.only_creates
+            && self.compared.iter().any(is_unknown)
+        {
+            state.forget(Cause::SkippedRecords.into());
+        }
     }
 
     fn cell_doubts(&self, row: &EncodedRow, of_column: impl Fn(usize) -> Doubts) -> Vec<(usize, Doubts)> {

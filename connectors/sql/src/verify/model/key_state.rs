@@ -162,10 +162,12 @@ impl KeyState {
         history.was_created |= only_creates || action == ChangeAction::Upsert;
         history.was_updated |= !only_creates;
         history.is_conditional |= action == ChangeAction::UpdateIfExists;
+
         if change.clears_version {
             self.forget(self.newer_row);
             (self.newer_row, self.version) = (Doubts::NONE, None);
         }
+
         // These doubts remain about the written columns, because the change may have had no effect.
         let mut remaining = Doubts::NONE;
         match action {
@@ -192,6 +194,7 @@ impl KeyState {
         if action != ChangeAction::UpdateIfExists {
             self.existence = Doubts::NONE;
         }
+
         if self.is_newer_than(change) {
             // In another order of the partitions, the change would have set these columns.
             for (cell, _) in
@@ -211,10 +214,12 @@ impl KeyState {
         // An insert may have yielded to an imported row, which then has other values.
         let may_be_ignored = change.action == ChangeAction::InsertIgnore
             || (change.action == ChangeAction::Insert && rules.skips_conflicts);
+
         let is_newer = change.version > self.version;
         if is_newer {
             self.version.clone_from(&change.version);
         }
+
         let before = std::mem::replace(&mut self.row, EncodedRow::with_capacity(change.row.bytes()));
         for (column, (old, new)) in before.cells().zip(change.row.cells()).enumerate() {
             let (mut cell, old) = (self.cells[column], if existed { old } else { EncodedCell::Omitted });

@@ -85,45 +85,19 @@ impl<T: Table> TableModel<T> {
         mut rules: TableRules,
         sink: &SinkSection,
     ) -> Self {
-        let (columns, skips_bad_records) =
-            (destination.table.columns(), sink.on_bad_record == OnBadRecord::Skip);
+        let columns = destination.table.columns();
+        let skips_bad_records = sink.on_bad_record == OnBadRecord::Skip;
+
         // An expression can fail for a record, and so can a value that the database parses.
         rules.has_other_constraints |= !destination.computed.is_empty()
             || (0..columns.len()).any(|column| destination.table.detail(column).is_parsed);
         if !skips_bad_records || rules.has_other_constraints {
             rules.checks.clear();
         }
-        let mut indexes = rules.unique_indexes.clone();
-        indexes.iter_mut().for_each(|index| index.sort_unstable());
-        // Records are less likely to have a value for a column that the database can fill.
-        indexes.sort_by_key(|index| index.iter().any(|column| !columns[*column].required));
-        let drops_conflicts = skips_bad_records || destination.uses_other_unique_indexes;
-        let unique = indexes.iter().find(|index| drops_conflicts && destination.can_be_key(index));
-        let key = destination.keys.first().or(unique).cloned().unwrap_or_default();
-        indexes.retain(|index| drops_conflicts && *index != key);
-        let all = indexes.len();
-        indexes.retain(|index| destination.only_creates && destination.can_be_key(index));
-        rules.has_other_unique_indexes =
-            drops_conflicts && (rules.has_other_unique_indexes || indexes.len() < all);
-        let is_fixed = |column: &usize| key.contains(column) || columns[*column].insert_only;
-        let starts_empty = |column: &usize| {
-            destination.collecting.contains_key(column)
-                && rules
-                    .definitions
-                    .get(*column)
-                    .is_some_and(|definition| definition.replace('\\', "").contains("'{}'"))
-        };
-        let column_rules = key_state::ColumnRules {
-            fixed: (0..columns.len()).filter(is_fixed).collect(),
-            skips_conflicts: skips_bad_records,
-            automatic: rules.set_on_update.clone(),
-            with_default: rules
-                .constant_defaults
-                .union(&rules.generated_defaults)
-                .copied()
-                .filter(|column| !starts_empty(column))
-                .collect(),
-        };
+
+        let (key, claimed_indexes) = Self::choose_key(&destination, &mut rules, skips_bad_records);
+        let column_rules = Self::rules_for_columns(&destination, &rules, &key, skips_bad_records);
+
         let none = vec![false; columns.len()];
         let mut model = Self {
             index,
@@ -132,7 +106,7 @@ impl<T: Table> TableModel<T> {
             objects: Vec::new(),
             column_rules,
             key,
-            claimed_indexes: indexes,
+            claimed_indexes,
             skips_bad_records,
             references: Vec::new(),
             causes: Causes::default(),
@@ -143,6 +117,61 @@ impl<T: Table> TableModel<T> {
         };
         model.add_causes_of_the_definition();
         model
+    }
+
+    /// Returns the key of the table and the other unique indexes whose conflicts are modelled. Notes in
+    /// `rules` whether further indexes can cause conflicts.
+    fn choose_key(
+        destination: &DestinationTable<T>,
+        rules: &mut TableRules,
+        skips_bad_records: bool,
+    ) -> (Vec<usize>, Vec<Vec<usize>>) {
+        let columns = destination.table.columns();
+        let mut indexes = rules.unique_indexes.clone();
+        indexes.iter_mut().for_each(|index| index.sort_unstable());
+        // Records are less likely to have a value for a column that the database can fill.
+        indexes.sort_by_key(|index| index.iter().any(|column| !columns[*column].required));
+
+        let drops_conflicts = skips_bad_records || destination.uses_other_unique_indexes;
+        let unique = indexes.iter().find(|index| drops_conflicts && destination.can_be_key(index));
+        let key = destination.keys.first().or(unique).cloned().unwrap_or_default();
+
+        indexes.retain(|index| drops_conflicts && *index != key);
+        let all = indexes.len();
+        indexes.retain(|index| destination.only_creates && destination.can_be_key(index));
+        rules.has_other_unique_indexes =
+            drops_conflicts && (rules.has_other_unique_indexes || indexes.len() < all);
+        (key, indexes)
+    }
+
+    /// Returns which columns keep their first value, and which ones the database fills.
+    fn rules_for_columns(
+        destination: &DestinationTable<T>,
+        rules: &TableRules,
+        key: &[usize],
+        skips_bad_records: bool,
+    ) -> key_state::ColumnRules {
+        let columns = destination.table.columns();
+        let is_fixed = |column: &usize| key.contains(column) || columns[*column].insert_only;
+        let starts_empty = |column: &usize| {
+            destination.collecting.contains_key(column)
+                && rules
+                    .definitions
+                    .get(*column)
+                    .is_some_and(|definition| definition.replace('\\', "").contains("'{}'"))
+        };
+
+        key_state::ColumnRules {
+            fixed: (0..columns.len()).filter(is_fixed).collect(),
+            skips_conflicts: skips_bad_records,
+            automatic: rules.set_on_update.clone(),
+            with_default: rules
+                .constant_defaults
+                .union(&rules.generated_defaults)
+                .copied()
+                .filter(|column| !starts_empty(column))
+                .collect(),
+        }
     }
 
     pub(super) fn table(&self) -> &T {

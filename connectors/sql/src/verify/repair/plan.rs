@@ -187,6 +187,7 @@ impl TablePlanner {
         if let Some(restraint) = finding.restraint {
             return Err(restraint);
         }
+
         let mut correction = Correction {
             action: Action::Delete,
             id: 0,
@@ -198,6 +199,7 @@ impl TablePlanner {
             predictable: Vec::new(),
             copies: finding.copies.clone(),
         };
+
         match finding.expected {
             // A record that was not replayed may have the same content as one that was.
             None if layout.identity == Identity::Content && self.lacks_records => {
@@ -220,6 +222,7 @@ impl TablePlanner {
                 }
             }
         }
+
         let mut hasher = DefaultHasher::new();
         (&self.name, correction.identity(layout), correction.action == Action::Delete).hash(&mut hasher);
         Ok(Correction { id: hasher.finish(), ..correction })

@@ -98,6 +98,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if !self.lock_offsets(tx, plan).await? {
             return Ok(None);
         }
+
         let builder = StatementBuilder::<D>::new(&self.tables[plan.table], &plan.layout);
         let table = builder.model.table().display();
         let Some(overwritten) = overwritten(tx, &builder, corrections).await? else {
@@ -107,12 +108,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if !referenced.is_empty() {
             self.plan.obstacles.insert(cascade_warning(&table));
         }
+
         let corrections = corrections.iter().enumerate().filter(|(nth, _)| !referenced.contains(nth));
         let (ids, statements): (Vec<_>, Vec<_>) = corrections
             .filter_map(|(nth, correction)| {
                 Some((correction.id, builder.statement(correction, overwritten.get(&nth))?))
             })
             .unzip();
+
         let mut rows = 0;
         for script in scripts(statements.iter().map(|statement| statement.forward.clone())) {
             rows += D::execute(tx, &script).await?;
@@ -121,6 +124,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             let message = "the row has changed since the comparison, or a trigger or a policy has ignored the statement";
             return Err(Failure::new(Class::BadRecord, message));
         }
+
         if rows > 0 {
             let event = Event::Repaired { rows, table, explanation: progress.reason.to_owned() };
             write_event_with_rows(self.store, tx, &PauseScope::Sink.stored(), &event).await?;
@@ -147,6 +151,7 @@ async fn overwritten<D: VerifiableDatabase>(
     if builder.layout.identity != Identity::Key {
         return Ok(None);
     }
+
     // Only the database can compare the key of a record with that of a stored row.
     let mut scratch = ScratchTable::<D>::create(tx, model, &model.key).await?;
     let rows = recent
@@ -157,6 +162,7 @@ async fn overwritten<D: VerifiableDatabase>(
     if !scratch.insert(tx, &rows).await? {
         return Ok(None);
     }
+
     let (notes, table) = (D::text(&scratch.table, model.table().columns().len()), scratch.table.sql());
     let query =
         |(nth, correction)| format!("SELECT {nth}, {notes} FROM {table} WHERE {}", builder.key(correction));
@@ -168,6 +174,7 @@ async fn overwritten<D: VerifiableDatabase>(
         .await?;
     }
     scratch.remove(tx).await?;
+
     for (nth, columns) in found {
         overwritten.entry(nth).or_default().extend(columns?);
     }
