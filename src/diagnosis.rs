@@ -278,6 +278,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         alternatives: Vec::new(),
         is_wanted: true,
     };
+
     let pause = facts.pauses.and_then(|pauses| pauses.reason(&PauseScope::Partition(facts.place.clone())));
     if facts.is_row_deleted {
         let reason = "its row was deleted from the offsets table, but the rows that it wrote are still in \
@@ -290,9 +291,11 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         diagnose_process(facts, &mut diagnosis);
     }
+
     if let Some((row, ends)) = facts.row.zip(ends) {
         diagnose_log(facts, row, ends, &mut diagnosis);
     }
+
     // A member that has the partition runs with a newer configuration than ours.
     let has_member = facts.group.is_some_and(|group| group.owner(facts.place).is_some());
     match facts.configured {
@@ -350,6 +353,7 @@ fn needs_operator(
     let start_over = || Some(facts.reset_topic("To start over", "earliest"));
     let is_beyond = ends.is_some_and(|ends| row.offset > ends.high_watermark);
     let is_expired = ends.is_some_and(|ends| row.offset < ends.log_start);
+
     match (kind, diagnosis.topic_now) {
         (Some(HaltKind::Paused), _) => {
             diagnosis.set(PartitionState::Paused, reason, Some(facts.end_pause(reason)))
@@ -403,11 +407,12 @@ fn needs_operator(
 fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnosis) {
     let stored = facts.row.and_then(StatusRow::stored_state);
     // The reason of a row that waits for its claim is the operator's explanation, and not a problem.
-    let reason = facts
-        .row
-        .and_then(|row| row.state_reason.as_deref())
-        .filter(|_| stored != Some(StoredState::Waiting));
+    let reason = match stored {
+        Some(StoredState::Waiting) => None,
+        _ => facts.row.and_then(|row| row.state_reason.as_deref()),
+    };
     let run = || Some(SuggestedCommand::new("To start a process", command_hints::command("run")));
+
     match (facts.group, stored) {
         (Some(group), _) if group.members.is_empty() => {
             diagnosis.set(PartitionState::NoProcess, reason, run())
@@ -429,6 +434,8 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
         }
         // A static member stays in its group after it has shut down.
         (_, Some(StoredState::Ended)) => diagnosis.set(PartitionState::NoProcess, reason, run()),
+
+        // No member of the consumer group is known to have the partition.
         (None, _) => {
             diagnosis.set(
                 PartitionState::Unknown,
@@ -440,6 +447,8 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             let reason = "it is not assigned to any member of the consumer group";
             diagnosis.set(PartitionState::NoProcess, Some(reason), None);
         }
+
+        // A member has the partition.
         (Some(_), Some(StoredState::Running)) => match facts.stalled_for {
             Some(duration) => {
                 let reason = format!(

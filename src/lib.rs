@@ -157,6 +157,7 @@ impl Command {
         if let CliCommand::Demo(demo) = &command {
             return demo::run(demo, ResultPrinter { json });
         }
+
         // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
         // commands, it applies only to the result.
         logging::start(json && matches!(command, CliCommand::Run { .. } | CliCommand::Monitor(_)))?;
@@ -168,6 +169,8 @@ impl Command {
         }
         oncesink::internal::command_hints::name_config(&path);
         let environment = self.environment.unwrap_or_else(Environment::process);
+
+        // These commands need no configuration file, or read it in their own way.
         match &command {
             CliCommand::Import(import) => {
                 return commands::import::run(import, &path, &self.registry, ResultPrinter { json });
@@ -195,6 +198,7 @@ impl Command {
             }
             _ => {}
         }
+
         // The configuration file is read only once, because it may be a pipe.
         let files = read_config(self.config_text, &path, &command)?;
         let config = Config::parse_files(&files, &environment, &known, !command.needs_connector())?;
@@ -204,15 +208,16 @@ impl Command {
             config.sinks.len() == 1,
         );
         if let CliCommand::Config { .. } = command {
-            let mut resolved = ResolvedConfig::parse_files(&files, &environment, &known)?;
-            for sink in &config.sinks {
-                if let Some(remark) = self.registry.connector(sink)?.left_open(sink, &environment) {
-                    let [top, database] = sink.keys_in_file();
-                    resolved.remark(&[top, &sink.name, database, "url"], &remark);
-                }
-            }
-            return commands::config::run(&resolved, ResultPrinter { json });
+            return print_config(
+                &self.registry,
+                &config,
+                &files,
+                &environment,
+                &known,
+                ResultPrinter { json },
+            );
         }
+
         // `run --until-end` may run next to a regular sink that already listens on the default port.
         let any_port = matches!(command, CliCommand::Run { until_end: true })
             && ResolvedConfig::parse_files(&files, &environment, &known)?.is_default(&["http", "listen"]);
@@ -246,6 +251,25 @@ fn read_config(
         }
         failed
     })
+}
+
+/// Prints the resolved configuration, with the remarks of each connector about its URL.
+fn print_config(
+    registry: &ConnectorRegistry,
+    config: &Config,
+    files: &ConfigFiles,
+    environment: &Environment,
+    known: &SupportedKindsAndProperties<'_>,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
+    let mut resolved = ResolvedConfig::parse_files(files, environment, known)?;
+    for sink in &config.sinks {
+        if let Some(remark) = registry.connector(sink)?.left_open(sink, environment) {
+            let [top, database] = sink.keys_in_file();
+            resolved.remark(&[top, &sink.name, database, "url"], &remark);
+        }
+    }
+    commands::config::run(&resolved, output)
 }
 
 async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) -> Result<Exit, CliError> {

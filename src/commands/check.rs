@@ -115,6 +115,7 @@ pub(crate) async fn check_all(
         promoted: PromotedFields::new(promoted),
         ..CheckReport::default()
     };
+
     for sink in &context.config.sinks {
         if let Some(relay) = sink.relay() {
             let found = super::relay::check(context, sink, relay, &mut findings.servers).await?;
@@ -122,56 +123,71 @@ pub(crate) async fn check_all(
             findings.promises.extend(found.promises);
             continue;
         }
-        let before = findings.checks.len();
-        let (monitor, topics) = match cluster::monitor(&context.config.kafka) {
-            Ok(monitor) => {
-                let topics = cluster::topics(&monitor, sink).await;
-                (Ok(monitor), topics)
-            }
-            Err(failed) => (Err(failed.message), Ok(Vec::new())),
-        };
-        let (brokers, ids) = check_kafka(context, sink, monitor, &topics).await;
-        let promised = brokers.ok.then_some(ids);
-        findings.checks.push(brokers);
-        // If the patterns could not be expanded, the explicitly named topics can still be checked.
-        let mut topics = topics.unwrap_or_else(|_| {
-            let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
-            named.map(|topic| topic.as_str().into()).collect()
-        });
-        // With a pattern, the startup check decides which topics `run` would read, so it has to come first.
-        let mut startup = None;
-        if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
-            startup = Some(check_startup(context, sink).await?);
-        }
-        let mut left_out = Vec::new();
-        if let Some(Ok(checked)) = &startup {
-            left_out.extend(checked.left_out.keys().cloned());
-            topics.retain(|topic| !checked.left_out.contains_key(topic));
-            findings.checks.extend(checked.left_out.iter().map(|(topic, reason)| {
-                let says = format!("matches a pattern and is not read until this is fixed: {reason}");
-                CheckFinding::warning("target", format!("topic {topic}"), says)
-            }));
-        }
-        let promise = check_target(context, sink, &topics, &left_out, promised, &mut findings).await?;
-        if findings.checks.iter().skip(before).all(|finding| finding.ok) {
-            let startup = match startup {
-                Some(startup) => startup,
-                None => check_startup(context, sink).await?,
-            };
-            if let Ok(checked) = &startup
-                && let Some(conflict) = group_conflict::find(context, &checked.monitor, sink).await
-            {
-                findings.checks.push(CheckFinding::new("group", &sink.name, Err(conflict)));
-            }
-            report_startup(sink, startup, &mut findings);
-        }
-        if findings.checks.iter().skip(before).all(|finding| finding.ok) {
-            findings.promises.extend(promise);
-        }
+        check_sink(context, sink, &mut findings).await?;
     }
+
     findings.checks.extend(findings.servers.findings());
     findings.checks.extend(findings.promoted.findings());
     Ok(findings)
+}
+
+/// Checks the topics, the target and the start of a sink that is not a relay.
+async fn check_sink(
+    context: &CommandContext,
+    sink: &SinkSection,
+    findings: &mut CheckReport,
+) -> Result<(), CliError> {
+    let before = findings.checks.len();
+    let (monitor, topics) = match cluster::monitor(&context.config.kafka) {
+        Ok(monitor) => {
+            let topics = cluster::topics(&monitor, sink).await;
+            (Ok(monitor), topics)
+        }
+        Err(failed) => (Err(failed.message), Ok(Vec::new())),
+    };
+    let (brokers, ids) = check_kafka(context, sink, monitor, &topics).await;
+    let promised = brokers.ok.then_some(ids);
+    findings.checks.push(brokers);
+
+    // If the patterns could not be expanded, the explicitly named topics can still be checked.
+    let mut topics = topics.unwrap_or_else(|_| {
+        let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
+        named.map(|topic| topic.as_str().into()).collect()
+    });
+
+    // With a pattern, the startup check decides which topics `run` would read, so it has to come first.
+    let mut startup = None;
+    if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
+        startup = Some(check_startup(context, sink).await?);
+    }
+    let mut left_out = Vec::new();
+    if let Some(Ok(checked)) = &startup {
+        left_out.extend(checked.left_out.keys().cloned());
+        topics.retain(|topic| !checked.left_out.contains_key(topic));
+        findings.checks.extend(checked.left_out.iter().map(|(topic, reason)| {
+            let says = format!("matches a pattern and is not read until this is fixed: {reason}");
+            CheckFinding::warning("target", format!("topic {topic}"), says)
+        }));
+    }
+
+    let promise = check_target(context, sink, &topics, &left_out, promised, findings).await?;
+    if findings.checks.iter().skip(before).all(|finding| finding.ok) {
+        let startup = match startup {
+            Some(startup) => startup,
+            None => check_startup(context, sink).await?,
+        };
+        if let Ok(checked) = &startup
+            && let Some(conflict) = group_conflict::find(context, &checked.monitor, sink).await
+        {
+            findings.checks.push(CheckFinding::new("group", &sink.name, Err(conflict)));
+        }
+        report_startup(sink, startup, findings);
+    }
+
+    if findings.checks.iter().skip(before).all(|finding| finding.ok) {
+        findings.promises.extend(promise);
+    }
+    Ok(())
 }
 
 /// Checks each URL of the schema registry. One reachable URL is enough for a sink to run.
@@ -244,6 +260,7 @@ async fn check_kafka(
             return (CheckFinding::new("kafka", section.brokers(), Err(error)), TopicIdSupport::Untold);
         }
     };
+
     let mut ids = TopicIdSupport::Told;
     let verdict = async {
         let topics = topics.as_ref().map_err(|error| monitor.explain(error, section.brokers()))?;
@@ -254,7 +271,10 @@ async fn check_kafka(
             counted(cluster.brokers, "broker"),
             if section.is_encrypted() { "TLS" } else { "not encrypted" }
         )];
-        parts.extend(cluster.id.is_empty().then(|| "no cluster ID".to_owned()));
+        if cluster.id.is_empty() {
+            parts.push("no cluster ID".to_owned());
+        }
+
         let facts = monitor.topics(topics).await.map_err(|error| error.to_string())?;
         let stored = stored_offsets(context, sink).await.unwrap_or_default();
         for facts in facts {
@@ -275,19 +295,15 @@ async fn check_kafka(
                 TopicState::Unknown => return Err(obstacles::absent(&monitor, &name).await),
                 TopicState::Error(reason) => return Err(format!("topic {name}: {reason}")),
             };
-            let places = cluster::partitions(&name, count);
-            let ends = monitor.ends(&places).await.map_err(|error| error.to_string())?;
-            let mut records = 0;
-            for (place, ends) in places.iter().zip(ends) {
-                let ends = ends.map_err(|reason| format!("{place}: {reason}"))?;
-                records += ends.high_watermark - ends.log_start;
-            }
-            let (partitions, records) = (counted(count, "partition"), counted(records, "record"));
+            let records = counted(count_offsets(&monitor, &name, count).await?, "record");
+            let partitions = counted(count, "partition");
             parts.push(format!("topic {name}: {partitions}, up to {records}"));
         }
+
         if let Some(refusal) = obstacles::group(&monitor, section, sink).await {
             return Err(refusal);
         }
+
         let patterns = sink.topics.iter().filter(|topic| topic.starts_with('^'));
         for pattern in patterns.filter_map(|text| Topics::parse([text]).ok()?.patterns().first().cloned()) {
             if !topics.iter().any(|topic| pattern.matches(topic)) {
@@ -296,8 +312,21 @@ async fn check_kafka(
         }
         Ok(parts.join("; "))
     };
+
     let verdict = verdict.await;
     (CheckFinding::new("kafka", section.brokers(), verdict), ids)
+}
+
+/// Returns the number of offsets in all partitions of a topic, which is an upper limit for its records.
+async fn count_offsets(monitor: &Monitor, topic: &str, partition_count: i32) -> Result<i64, String> {
+    let partitions = cluster::partitions(topic, partition_count);
+    let ends = monitor.ends(&partitions).await.map_err(|error| error.to_string())?;
+    let mut offsets = 0;
+    for (partition, ends) in partitions.iter().zip(ends) {
+        let ends = ends.map_err(|reason| format!("{partition}: {reason}"))?;
+        offsets += ends.high_watermark - ends.log_start;
+    }
+    Ok(offsets)
 }
 
 /// Describes the partitions that wait for an operator. They do not prevent a start, so this is a warning.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::without_advice;
-use oncesink::plan::FieldPathMatch;
+use oncesink::plan::{Account, FieldPathMatch};
 use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
 use super::check::{CheckFinding, SAMPLED};
@@ -96,55 +96,42 @@ pub(super) async fn mapping(
         };
     find_rare_paths(context, sink, topic, &mut previewed.account.places).await;
     let outlook = previewed.outlook?;
+
     let schemas = Vec::from_iter(schemas_used(sink, &records));
-    let place = format!("{topic} -> {}", previewed.target);
+    let subject = format!("{topic} -> {}", previewed.target);
     let bad: Vec<&BadRecord> =
         previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
     let sampled = previewed.becomes.len();
-    let takeover = sink.start_group.as_ref().map(|_| previewed.account.takeover_warnings.clone());
-    let takeover = takeover.unwrap_or_default();
+    let takeover =
+        if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };
     let has_warnings = !takeover.is_empty() || !previewed.account.misread.is_empty();
     let records = match sampled {
         0 => {
             let said = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
-            return Some(CheckFinding::new("mapping", place, Ok(said.join("; "))).warning_if(has_warnings));
+            return Some(CheckFinding::new("mapping", subject, Ok(said.join("; "))).warning_if(has_warnings));
         }
         some => counted(some, "record"),
     };
+
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
     let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
-    let there = previewed.account.places.iter().filter(|met| met.found > 0);
-    let there: Vec<String> = there.map(ToString::to_string).collect();
     let said = match bad.first() {
         None => {
-            let has_columns = context.registry.sink_entry(sink).is_none_or(|entry| entry.has_columns);
-            let used = match &previewed.account.unknown_fields_column {
-                _ if !has_columns => "are used".to_owned(),
-                Some(column) => format!("have a column or are kept in {column}"),
-                None => "have a column".to_owned(),
-            };
-            let mut said = vec![format!("{records} sampled"), format!("{known} of {fields} fields {used}")];
-            if !there.is_empty() {
-                said.push(there.join(", "));
-            }
-            said.push(outlook.way);
-            said.join("; ")
+            let usage = describe_fields(context, sink, &previewed.account, known, fields);
+            [format!("{records} sampled"), usage, outlook.way].join("; ")
         }
         Some(first) => {
-            let (count, first) = (bad.len(), describe_cause(first));
+            let count = bad.len();
+            let first = describe_cause(first);
             format!(
                 "{records} sampled, {count} of them bad ({} shows them); first {first}",
                 command_hints::command("preview")
             )
         }
     };
-    let stopping =
-        bad.iter().find(|bad| stops_partition(sink, bad) && sample.continues_with(&bad.place, bad.offset));
-    let stops = stopping.map(|BadRecord { place, offset, .. }| {
-        let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
-        format!("{place} cannot continue, because its next record is bad ({preview} shows it)")
-    });
+    let stops = describe_stop(sink, sample, &bad);
     let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
+
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
@@ -153,17 +140,57 @@ pub(super) async fn mapping(
         || bad.len() == sampled
         || previewed.account.places.iter().any(FieldPathMatch::is_missing);
     let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
-    let may_be_rare =
-        |path: &FieldPathMatch| path.is_missing() && !path.column.is_empty() && path.option.is_none();
-    let if_rare = previewed.account.places.iter().any(may_be_rare);
-    let if_rare = if_rare.then(|| "if a field is only rare, set optional = true for its column".to_owned());
+
+    let if_rare = advice_for_rare_fields(&previewed.account.places);
     let further = if_rare.into_iter().chain(stops).chain(at_the_end).collect();
     let said =
         [takeover, remarks, schemas, vec![said], further, statements, after_statements].concat().join("; ");
     Some(
-        CheckFinding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
+        CheckFinding::new("mapping", subject, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(is_doubtful || has_warnings),
     )
+}
+
+/// Describes how many of the sampled fields are used, and which of the configured field paths were found.
+fn describe_fields(
+    context: &CommandContext,
+    sink: &SinkSection,
+    account: &Account,
+    known: usize,
+    fields: usize,
+) -> String {
+    let has_columns = context.registry.sink_entry(sink).is_none_or(|entry| entry.has_columns);
+    let used = match &account.unknown_fields_column {
+        _ if !has_columns => "are used".to_owned(),
+        Some(column) => format!("have a column or are kept in {column}"),
+        None => "have a column".to_owned(),
+    };
+    let mut parts = vec![format!("{known} of {fields} fields {used}")];
+
+    let found = account.places.iter().filter(|path| path.found > 0);
+    let found: Vec<String> = found.map(ToString::to_string).collect();
+    if !found.is_empty() {
+        parts.push(found.join(", "));
+    }
+    parts.join("; ")
+}
+
+/// Describes the first partition that cannot continue, because its next record is bad.
+fn describe_stop(sink: &SinkSection, sample: &TopicSample, bad: &[&BadRecord]) -> Option<String> {
+    let BadRecord { place: partition, offset, .. } =
+        bad.iter().find(|bad| stops_partition(sink, bad) && sample.continues_with(&bad.place, bad.offset))?;
+    let preview = command_hints::command(format_args!("preview {} {partition}@{offset}", sink.name));
+    Some(format!("{partition} cannot continue, because its next record is bad ({preview} shows it)"))
+}
+
+/// Suggests `optional` if no sampled record has the field path of a column.
+fn advice_for_rare_fields(paths: &[FieldPathMatch]) -> Option<String> {
+    let may_be_rare =
+        |path: &FieldPathMatch| path.is_missing() && !path.column.is_empty() && path.option.is_none();
+    paths
+        .iter()
+        .any(may_be_rare)
+        .then(|| "if a field is only rare, set optional = true for its column".to_owned())
 }
 
 /// Looks in a larger sample for the field paths that the next records lack. A path that is found there is rare,

@@ -42,6 +42,7 @@ pub(crate) async fn run(context: &CommandContext, events: &EventsArgs) -> Result
         partition_selector::parse_selectors(&events.places, &context.config)
             .map(|(sink, places)| (vec![sink], places))?
     };
+
     // One more event shows whether the list is cut off.
     let limit = events.limit as usize;
     let (mut lines, mut without_events) = (Vec::new(), Vec::new());
@@ -57,17 +58,20 @@ pub(crate) async fn run(context: &CommandContext, events: &EventsArgs) -> Result
         let found = controls.events(&filter, limit + 1).await.map_err(|failure| sink_error(sink, failure))?;
         lines.extend(found.into_iter().rev().map(|event| SinkEvent { sink: &sink.name, event }));
     }
+
     if without_events.len() == sinks.len()
         && let Some(failed) = without_events.pop()
     {
         return Err(failed);
     }
     without_events.iter().for_each(|failed| tracing::warn!("{failed}"));
+
     if sinks.len() > 1 {
         // Within one table, the ids give the order.
         lines.sort_by_key(|line| line.event.at_ms);
     }
     let omitted = lines.drain(..lines.len().saturating_sub(limit)).count();
+
     let mut text = if lines.is_empty() { "no events".to_owned() } else { table(&lines) };
     if omitted > 0 {
         text += "There are earlier events. To see them, raise --limit";

@@ -1,9 +1,9 @@
 //! `migrate`: creates or upgrades oncesink's internal tables in each configured database, or prints the SQL
 //! for an administrator.
 
-use oncesink::config::SinkSection;
+use oncesink::config::{RelaySection, SinkSection};
 use oncesink::store::operator_rules::{CommandError, OffsetMeaning};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{CommandContext, operator_name, sink_error, store_result};
 use crate::arguments::{LastOffsetMeaning, MigrateArgs};
@@ -18,9 +18,10 @@ pub(crate) async fn run(context: &CommandContext, migrate: &MigrateArgs) -> Resu
         LastOffsetMeaning::Next => OffsetMeaning::Next,
         LastOffsetMeaning::Processed => OffsetMeaning::Processed,
     });
+
     let mut lines = Vec::new();
     let mut results = Vec::new();
-    let mut without = 0;
+    let mut unsupported = 0;
     for sink in &sinks {
         let group = migrate.group.as_deref().unwrap_or(&sink.group);
         let store = context
@@ -49,37 +50,54 @@ pub(crate) async fn run(context: &CommandContext, migrate: &MigrateArgs) -> Resu
             Err(CommandError::Unsupported(why)) => {
                 lines.push(format!("-- {database}: {why}"));
                 results.push(json!({ "database": database, "unsupported": why }));
-                without += 1;
+                unsupported += 1;
             }
             made => results.push(store_result(sink, made)?),
         }
     }
+
     for (sink, relay) in context.config.sinks.iter().filter_map(|sink| Some((sink, sink.relay()?))) {
-        let database = sink.target.shown();
-        if migrate.print {
-            let text = super::relay::migration_text(context, sink, relay).await?;
-            lines.push(format!("-- {database}\n{text}"));
-            results.push(json!({ "database": database, "relay": sink.name, "sql": text }));
-        } else {
-            let done = super::relay::migrate(context, sink, relay)
-                .await
-                .map_err(|failed| super::with_completed_steps(&lines, failed))?;
-            lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));
-            lines.extend(done.iter().cloned());
-            results.push(json!({ "database": database, "relay": sink.name, "done": done }));
+        results.push(migrate_relay(context, sink, relay, migrate.print, &mut lines).await?);
+    }
+
+    if migrate.print {
+        for sink in &context.config.sinks {
+            if let Some(text) = super::tables::migration_text(context, sink).await {
+                results.push(json!({ "database": sink.target.shown(), "sink": sink.name, "sql": text }));
+                lines.push(text);
+            }
         }
     }
-    for sink in context.config.sinks.iter().filter(|_| migrate.print) {
-        if let Some(text) = super::tables::migration_text(context, sink).await {
-            results.push(json!({ "database": sink.target.shown(), "sink": sink.name, "sql": text }));
-            lines.push(text);
-        }
-    }
-    if without == results.len() {
+
+    if unsupported == results.len() {
         return Err(CliError::refused(lines.join("\n")));
     }
     context.output.print(&results, &lines.join("\n"))?;
     Ok(Exit::Done)
+}
+
+/// Creates the tables of a relay, or only prints their SQL. Adds to the text in `lines`, and returns the
+/// result for `--json`.
+async fn migrate_relay(
+    context: &CommandContext,
+    sink: &SinkSection,
+    relay: &RelaySection,
+    only_prints: bool,
+    lines: &mut Vec<String>,
+) -> Result<Value, CliError> {
+    let database = sink.target.shown();
+    if only_prints {
+        let text = super::relay::migration_text(context, sink, relay).await?;
+        lines.push(format!("-- {database}\n{text}"));
+        return Ok(json!({ "database": database, "relay": sink.name, "sql": text }));
+    }
+
+    let done = super::relay::migrate(context, sink, relay)
+        .await
+        .map_err(|failed| super::with_completed_steps(lines, failed))?;
+    lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));
+    lines.extend(done.iter().cloned());
+    Ok(json!({ "database": database, "relay": sink.name, "done": done }))
 }
 
 fn nothing_to_do(database: &str) -> String {

@@ -4,6 +4,7 @@
 //! or log a value.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::kafka::Monitor;
 use oncesink::internal::offline::DecodedRecord;
 use oncesink::plan::Preview;
 use oncesink::{BadRecord, Record, TopicPartition};
@@ -97,6 +98,7 @@ pub(crate) async fn run(
         given => given,
     };
     let record = record.map(parse_record).transpose()?;
+
     let mut sinks = match name {
         Some(name) => vec![partition_selector::sink(Some(name), &context.config)?],
         None => context.config.sinks.iter().collect(),
@@ -104,15 +106,15 @@ pub(crate) async fn run(
     if arguments.ddl {
         return super::tables::preview(context, sinks).await;
     }
-    if let Some((place, _)) = &record {
-        sinks.retain(|sink| sink.relay().is_none() && partition_selector::reads(sink, &place.topic));
+    if let Some((partition, _)) = &record {
+        sinks.retain(|sink| sink.relay().is_none() && partition_selector::reads(sink, &partition.topic));
         if sinks.is_empty() {
             let who = name.map_or("no sink reads".to_owned(), |name| format!("sink {name} does not read"));
-            return Err(CliError::refused(format!("{who} topic {:?}", &*place.topic)));
+            return Err(CliError::refused(format!("{who} topic {:?}", &*partition.topic)));
         }
     }
-    let kafka = &context.config.kafka;
-    let monitor = cluster::monitor(kafka)?;
+
+    let monitor = cluster::monitor(&context.config.kafka)?;
     let limit = arguments.limit.map_or(if record.is_some() { 1 } else { DEFAULT_LIMIT }, usize::from);
     let mut shown = PreviewReport::default();
     for sink in sinks {
@@ -120,33 +122,46 @@ pub(crate) async fn run(
             shown.relays.push(super::relay::preview(context, sink, relay, limit).await?);
             continue;
         }
-        if let Some((place, offset)) = &record {
-            let parts = sample::records_at(context, &monitor, sink, place, *offset, limit).await?;
-            shown
-                .records
-                .extend(show_all(context, sink, &place.topic, &sample::round_robin(&parts, limit)).await?);
+        if let Some((partition, offset)) = &record {
+            let parts = sample::records_at(context, &monitor, sink, partition, *offset, limit).await?;
+            shown.records.extend(
+                show_all(context, sink, &partition.topic, &sample::round_robin(&parts, limit)).await?,
+            );
             continue;
         }
-        let topics =
-            cluster::topics(&monitor, sink).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
-        for topic in &topics {
-            let sample =
-                TopicSample::read(context, &monitor, sink, topic, limit, false).await?.unwrap_or_default();
-            let records = sample.records(limit);
-            if records.is_empty() {
-                shown.empty.push(topic.to_string());
-                continue;
-            }
-            if !sample.has_waiting() {
-                shown.caught_up.push(topic.to_string());
-            }
-            shown.records.extend(show_all(context, sink, topic, &records).await?);
-        }
+        preview_topics(context, &monitor, sink, limit, &mut shown).await?;
     }
+
     let mut texts = vec![text(&shown)];
     texts.extend(shown.relays.iter().map(ToString::to_string));
     context.output.print(&shown, texts.join("\n").trim_start())?;
     Ok(Exit::Done)
+}
+
+/// Adds a sample of at most `limit` records from each topic of a sink to the report.
+async fn preview_topics(
+    context: &CommandContext,
+    monitor: &Monitor,
+    sink: &SinkSection,
+    limit: usize,
+    shown: &mut PreviewReport,
+) -> Result<(), CliError> {
+    let kafka = &context.config.kafka;
+    let topics = cluster::topics(monitor, sink).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+    for topic in &topics {
+        let sample =
+            TopicSample::read(context, monitor, sink, topic, limit, false).await?.unwrap_or_default();
+        let records = sample.records(limit);
+        if records.is_empty() {
+            shown.empty.push(topic.to_string());
+            continue;
+        }
+        if !sample.has_waiting() {
+            shown.caught_up.push(topic.to_string());
+        }
+        shown.records.extend(show_all(context, sink, topic, &records).await?);
+    }
+    Ok(())
 }
 
 /// Parses `TOPIC/PARTITION@OFFSET`.
@@ -198,6 +213,7 @@ fn show(
         Preview::Row(cells) => RecordOutcome::Row(json(cells)),
         Preview::Delete(cells) => RecordOutcome::Delete(json(cells)),
     };
+
     let (target, becomes) = match becomes.map(<[_; 1]>::try_from) {
         Ok(Ok([(target, preview)])) => (target, one(preview)),
         Ok(Err(none)) if none.is_empty() => (target.to_owned(), RecordOutcome::Skipped),
@@ -214,6 +230,7 @@ fn show(
             RecordOutcome::Bad { reason: bad.code(), column: bad.column, message: bad.message },
         ),
     };
+
     RecordPreview {
         sink: sink.to_owned(),
         topic: record.topic().to_owned(),

@@ -148,6 +148,7 @@ fn check_arguments(
             sink.name
         )));
     }
+
     if reset.delete_rows
         && matches!(reset.to, Some(ResetPosition::Stored | ResetPosition::Policy(StartPolicy::Latest)))
     {
@@ -158,6 +159,7 @@ fn check_arguments(
     if reset.expect.is_some() && !matches!(places, [PartitionSelector { partition: Some(_), .. }]) {
         return Err(CliError::configuration("--expect needs one partition: TOPIC/PARTITION"));
     }
+
     for place in places {
         if !partition_selector::reads(sink, &place.topic) {
             let topics = sink.topics.join(", ");
@@ -317,6 +319,7 @@ async fn refuse_duplicates(
     if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&rows)) {
         return super::relay::refuse_reset(context, sink).await;
     }
+
     // The option that allows a start on a table with rows applies only to partitions without a stored offset.
     let trusts_operator = matches!(target, ResetPosition::Offset(_)) || sink.into_rows;
     for planned in resets {
@@ -325,6 +328,7 @@ async fn refuse_duplicates(
         if again == 0 || !holds_rows(context, sink, topic).await? {
             continue;
         }
+
         let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
         let (rows, first) = match sink.target.cluster() {
             Some(_) => ("records", ""),
@@ -342,6 +346,7 @@ async fn refuse_duplicates(
         };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+
         return Err(CliError::refused(format!(
             "sink {}: resetting {} would write up to {} a second time, and {table} \
              already contains {rows}; nothing was changed. To continue from the stored offsets, for \

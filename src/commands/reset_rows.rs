@@ -129,6 +129,7 @@ impl<'p> PlannedDeletion<'p> {
         let topic = &*reset.topic.name;
         let kafka = &TopicRangeReader::new(&SinkSettings::for_store(&context.config.kafka, self.sink))?;
         let failed = |error| kafka.failure(&error);
+
         // The records show what Kafka has now. The settings can only add what it is about to remove.
         let is_compacted = kafka.monitor().is_compacted(topic).await.map_err(failed)?;
         let expiring = retention_warning(kafka.monitor(), topic, &planned, ends).await.map_err(failed)?;
@@ -137,6 +138,7 @@ impl<'p> PlannedDeletion<'p> {
                 prompt.warn(warnings.iter().chain(&expiring));
             }
         };
+
         let deletion = RowDeletion {
             sink: &*self.traced.0,
             tables: &self.traced.1,
@@ -147,6 +149,7 @@ impl<'p> PlannedDeletion<'p> {
             warn: &warn,
         };
         let mut outcome = self.deleter.reset(self.sink, reset, planned, deletion).await?;
+
         let rows = counted(outcome.deleted.iter().map(|(_, count)| count).sum::<u64>(), "row");
         let reason = match is_compacted {
             Some(false) => {

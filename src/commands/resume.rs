@@ -200,6 +200,7 @@ impl ResumePlan {
             if scopes.iter().any(|other| other != scope && other.covers(scope)) {
                 continue;
             }
+
             let (resumable, hopeless) = (plan.partitions.len(), plan.not_resumed.len());
             let rows = Vec::from_iter(rows.iter().filter(|row| scope.contains(&row.place)));
             rows.iter().for_each(|row| plan.add(sink, row, expired.get(&row.place)));
@@ -209,6 +210,7 @@ impl ResumePlan {
                 plan.partitions.len() == resumable && expired.keys().any(|place| scope.contains(place));
             let ends_pause = !is_all_expired && pauses.set(scope, None) && !is_one_row;
             plan.pauses.extend(ends_pause.then(|| scope.clone()));
+
             if ends_pause || plan.partitions.len() > resumable {
                 continue;
             }
@@ -228,6 +230,7 @@ impl ResumePlan {
                 }
             }));
         }
+
         // Naming every topic of a sink is the same as naming the sink.
         let is_named = |topic: &std::sync::Arc<str>| scopes.contains(&PauseScope::Topic(topic.clone()));
         let names_all = Topics::parse(&sink.topics)

@@ -53,6 +53,7 @@ impl TopicSample {
             true => start_offsets(monitor, kafka, sink, &logs).await?,
             false => stored.clone(),
         };
+
         let from = |start: &dyn Fn(&TopicPartition, &PartitionBounds) -> i64| -> Vec<(TopicPartition, PartitionBounds)> {
             let rest = |(place, ends): &(TopicPartition, PartitionBounds)| {
                 (place.clone(), PartitionBounds { log_start: start(place, ends).max(ends.log_start), ..*ends })
@@ -62,6 +63,7 @@ impl TopicSample {
         let waiting = from(&|place, ends| starts.get(place).copied().unwrap_or(ends.log_start));
         let mut next = monitor.first_records(&sink.group, &waiting, limit).await.map_err(failed)?;
         next.retain(|part| part.records().next().is_some());
+
         let mut newest = Vec::new();
         let mut gaps = Vec::new();
         if with_newest || next.is_empty() {
@@ -83,6 +85,7 @@ impl TopicSample {
                 }
             }
         }
+
         Ok(Some(Self { next, newest, gaps, started: stored.into_keys().collect() }))
     }
 

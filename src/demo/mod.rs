@@ -60,9 +60,11 @@ fn run_comparison(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliErr
     let (demo_table, name) = (load.demo_table, load.demo_table.name);
     let schedule = KillSchedule::new(load.values.len() as i64, demo.kills);
     let batch = (schedule.orders / BATCHES_MIN).clamp(1, BATCH_MAX);
+
     let files = DemoFiles::prepare(&load)?;
     let cluster = orders::produce(&load)?;
     files.configure(&file::configuration(cluster.brokers(), batch, demo_table, &load.section))?;
+
     if !output.json {
         let words = format!(
             "Source: embedded Kafka broker, topic {name}, {PARTITIONS} partitions, {} {name}\n\
@@ -71,6 +73,7 @@ fn run_comparison(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliErr
         );
         output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
     }
+
     migrate(&files)?;
     let once = DemoConsumerRunner::once(&files, demo_table);
     let naive = DemoConsumerRunner::naive(&files, demo_table, cluster.brokers(), batch);
@@ -81,12 +84,14 @@ fn run_comparison(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliErr
         board.draw(&schedule, !output.json, || first.is_finished() && second.is_finished());
         (joined(first.join()), joined(second.join()))
     });
+
     let outcome = DemoResult {
         orders: schedule.orders,
         once: once?,
         naive: naive?,
         ..count_rows(&schedule, demo_table)?
     };
+
     // scripts/demo builds an executable that is not on the PATH, and sets DEMO_COMMAND to the command to
     // suggest.
     let command = std::env::var("DEMO_COMMAND").unwrap_or_else(|_| "oncesink demo".to_owned());

@@ -70,6 +70,7 @@ impl DemoWorkload {
             json_file::read(path, "--records")?.into_iter().flat_map(elements).collect();
         let all = entries.len();
         entries.truncate(count);
+
         let part = part(&entries);
         let records: Vec<Record<'_>> = part.records().collect();
         let request = ProposalRequest {
@@ -80,6 +81,7 @@ impl DemoWorkload {
         };
         let TableProposal { sql, keys, format, .. } = DRY.propose(&request, &records).map_err(wrong)?;
         let section = format!("\n[sinks.{}.table]\n{keys}", RECORDS.name);
+
         let rows = single_row_values(&entries, &records, &sql, &section)?;
         let values = take_while_fitting(rows.iter().copied().cycle().take(count));
         if values.len() < RECORDS_MIN {
@@ -88,6 +90,7 @@ impl DemoWorkload {
                 "its records are too large for the embedded broker; use records smaller than {size} kB"
             )));
         }
+
         let [all, used, sent] =
             [all, rows.len().min(values.len()), values.len()].map(|number| grouped(number as i64));
         let repeated = if used == sent { String::new() } else { format!(", repeated to make {sent}") };
@@ -102,6 +105,7 @@ impl DemoWorkload {
                 entries.len() - rows.len()
             ));
         }
+
         Ok(Self {
             demo_table: RECORDS,
             values,

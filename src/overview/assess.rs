@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncesink::internal::kafka::NextRecord;
+use oncesink::internal::kafka::{GroupMembers, NextRecord};
 use oncesink::internal::store::StoredState;
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
@@ -18,7 +18,9 @@ use super::snapshot::{
     OutboxStatus, PartitionStatus, Severity, SinkStatus, StatusSnapshot,
 };
 use crate::diagnosis::pauses::TopicOrSinkPause;
-use crate::diagnosis::{PartitionFacts, PartitionState, diagnose, is_transaction_overdue};
+use crate::diagnosis::{
+    PartitionDiagnosis, PartitionFacts, PartitionState, diagnose, is_transaction_overdue,
+};
 use crate::start_positions::PredictedStart;
 
 const EVENTS_SHOWN: usize = 10;
@@ -212,43 +214,22 @@ fn sink(
         stored.is_only_sink || name.is_none(),
     );
     let topics = stored.section.as_ref().and_then(|section| Topics::parse(&section.topics).ok());
-    let assess = |(place, row, start): (TopicPartition, Option<&StatusRow>, Option<i64>)| {
+
+    let assess = |(partition, row, start): (TopicPartition, Option<&StatusRow>, Option<i64>)| {
         let facts = PartitionFacts {
             row,
             start,
             wide_pauses: &pauses,
             configured: topics.as_ref(),
-            ..PartitionFacts::new(&place)
+            ..PartitionFacts::new(&partition)
         };
-        partition(stored, cluster, clock, &facts, used_by)
+        partition_status(stored, cluster, clock, &facts, used_by)
     };
     let mut partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
     partitions.sort_by_key(|partition| Reverse(partition.level));
-    let outbox = stored.section.as_ref().and_then(|section| {
-        let backlog = stored.outbox.as_ref()?.as_ref().ok()?;
-        Some(OutboxStatus {
-            table: section.relay()?.outbox.table.clone(),
-            waiting_events: backlog.events,
-            oldest_event_seconds: backlog
-                .age_ms
-                .map(|age| age.max(0) / 1000)
-                .or((backlog.events == 0).then_some(0)),
-            dead_events: backlog.dead,
-        })
-    });
-    let mut flow = LagAndThroughput::default();
-    if stored.kind == GroupKind::Relay {
-        // The lag of its ledger says nothing about the events that are waiting.
-        flow.lag_records = outbox.as_ref().map(|outbox| outbox.waiting_events);
-        flow.lag_seconds = outbox.as_ref().and_then(|outbox| Some(outbox.oldest_event_seconds? as f64));
-    } else {
-        flow.lag_records =
-            partitions.iter().filter_map(|partition| partition.lag_records).reduce(i64::saturating_add);
-        flow.lag_is_partial =
-            flow.lag_records.is_some() && partitions.iter().any(|partition| partition.lag_records.is_none());
-        flow.lag_seconds =
-            oldest(partitions.iter().map(|partition| (partition.lag_records, partition.lag_seconds)));
-    }
+
+    let outbox = outbox_status(stored);
+    let flow = lag_of_sink(stored.kind, outbox.as_ref(), &partitions);
     let worst = partitions.iter().map(|partition| (Reverse(partition.level), partition.state)).min();
     let (Reverse(level), state) = worst.unwrap_or((Reverse(Severity::Warning), PartitionState::Unknown));
     let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
@@ -265,6 +246,43 @@ fn sink(
         pauses,
         partitions,
     }
+}
+
+/// Returns the state of a relay's outbox, if it was read.
+fn outbox_status(stored: &StoredGroupState) -> Option<OutboxStatus> {
+    let section = stored.section.as_ref()?;
+    let backlog = stored.outbox.as_ref()?.as_ref().ok()?;
+    Some(OutboxStatus {
+        table: section.relay()?.outbox.table.clone(),
+        waiting_events: backlog.events,
+        oldest_event_seconds: backlog
+            .age_ms
+            .map(|age| age.max(0) / 1000)
+            .or((backlog.events == 0).then_some(0)),
+        dead_events: backlog.dead,
+    })
+}
+
+/// Returns the lag of a relay's outbox, or else the combined lag of the partitions.
+fn lag_of_sink(
+    kind: GroupKind,
+    outbox: Option<&OutboxStatus>,
+    partitions: &[PartitionStatus],
+) -> LagAndThroughput {
+    let mut flow = LagAndThroughput::default();
+    if kind == GroupKind::Relay {
+        // The lag of its ledger says nothing about the events that are waiting.
+        flow.lag_records = outbox.map(|outbox| outbox.waiting_events);
+        flow.lag_seconds = outbox.and_then(|outbox| Some(outbox.oldest_event_seconds? as f64));
+    } else {
+        flow.lag_records =
+            partitions.iter().filter_map(|partition| partition.lag_records).reduce(i64::saturating_add);
+        flow.lag_is_partial =
+            flow.lag_records.is_some() && partitions.iter().any(|partition| partition.lag_records.is_none());
+        flow.lag_seconds =
+            oldest(partitions.iter().map(|partition| (partition.lag_records, partition.lag_seconds)));
+    }
+    flow
 }
 
 /// Adds the consumer group to each name that several sinks have, as they do while a table is rebuilt.
@@ -285,16 +303,16 @@ fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Opt
 
 /// Completes the facts of a partition and diagnoses it. Returns `None` if it is not shown, because the sink
 /// is not expected to read its topic any more.
-fn partition(
+fn partition_status(
     stored: &StoredGroupState,
     cluster: &ClusterView,
     clock: &mut StallTimer<'_>,
     facts: &PartitionFacts<'_>,
     used_by: SnapshotUse,
 ) -> Option<PartitionStatus> {
-    let (place, row, offset) = (facts.place, facts.row, facts.start);
-    let ends = cluster.ends_of(place);
-    let unread = offset.and_then(|offset| cluster.unread(place, offset));
+    let PartitionFacts { place: partition, row, start: offset, .. } = *facts;
+    let ends = cluster.ends_of(partition);
+    let unread = offset.and_then(|offset| cluster.unread(partition, offset));
     let next = unread.as_ref().and_then(|position| cluster.next_records.get(position)).copied();
     let has_records = match next {
         Some(next) => next != NextRecord::Nothing,
@@ -302,33 +320,31 @@ fn partition(
         // A single offset may be a transaction marker, which other consumers do not count.
         None => unread.as_ref().zip(ends).is_some_and(|((_, offset), ends)| ends.last_stable - offset > 1),
     };
+
     let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
-    let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(place).is_some());
+    let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(partition).is_some());
     let limit = used_by.stalled_after()
         + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
     let running =
         row.filter(|row| has_records && has_owner && row.stored_state() == Some(StoredState::Running));
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
-    let now_ms = clock.now_ms;
-    let age = |next: Option<NextRecord>| match next? {
-        NextRecord::At(then) => {
-            Some(Duration::from_millis(now_ms.saturating_sub(then).max(0).unsigned_abs()))
-        }
-        _ => None,
-    };
-    let uncommitted = offset.and_then(|offset| cluster.uncommitted(place, offset)).filter(|_| !has_records);
-    let uncommitted_age =
-        age(uncommitted.as_ref().and_then(|position| cluster.next_records.get(position)).copied());
-    let waiting = row.filter(|_| uncommitted.is_some());
-    let is_row_deleted =
-        row.is_none() && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count);
+
+    // An open transaction can be the cause of the lag only if no record is readable.
+    let uncommitted =
+        if has_records { None } else { offset.and_then(|offset| cluster.uncommitted(partition, offset)) };
+    let first_uncommitted = uncommitted.as_ref().and_then(|position| cluster.next_records.get(position));
+    let uncommitted_age = record_age(first_uncommitted.copied(), clock.now_ms);
+    let waits_for_transaction = uncommitted.is_some()
+        && row.is_some_and(|row| is_transaction_overdue(clock.waited(row), uncommitted_age));
+
+    let is_row_deleted = row.is_none()
+        && stored.recorded.get(&*partition.topic).is_some_and(|count| partition.partition < *count);
     let mut found = diagnose(&PartitionFacts {
-        waits_for_transaction: waiting
-            .is_some_and(|row| is_transaction_overdue(clock.waited(row), uncommitted_age)),
+        waits_for_transaction,
         sink: stored.name.as_deref(),
         is_row_deleted,
         pauses: Some(&stored.pauses),
-        topic: cluster.topics.get(&place.topic),
+        topic: cluster.topics.get(&partition.topic),
         ends,
         group: members,
         stalled_for,
@@ -340,52 +356,28 @@ fn partition(
     if !found.is_wanted && (used_by == SnapshotUse::Page || row.is_none()) {
         return None;
     }
-    let mut level = Severity::of(found.state);
-    if stored.kind == GroupKind::Consumer {
-        // Our commands do not apply to another program, and it never claims a partition.
-        (found.advice, found.alternatives) = (None, Vec::new());
-        match (found.state, stalled_for) {
-            (PartitionState::Claiming, _) => (found.state, level) = (PartitionState::Running, Severity::Ok),
-            (PartitionState::Unknown, Some(waited)) => {
-                found.state = PartitionState::Stalled;
-                found.reason =
-                    Some(format!("records are waiting, but none was committed for {} s", waited.as_secs()));
-            }
-            (PartitionState::Unknown, None) if stored.is_unnamed && ends.is_some() => {
-                level = Severity::Ok;
-                found.reason = Some("its consumer group is not known. Name it with --group".to_owned());
-            }
-            _ => {}
+
+    let level = match stored.kind {
+        GroupKind::Consumer => {
+            adapt_to_consumer(&mut found, stalled_for, stored.is_unnamed && ends.is_some())
         }
-    }
+        _ => Severity::of(found.state),
+    };
     if stored.is_of_other_file {
-        // A command would run with our configuration file, and so act on another group.
-        (found.advice, found.alternatives) = (None, Vec::new());
-        let hint = "the configuration file has no sink with this consumer group. Start it with its own file, \
-                    or delete its offsets if it is retired";
-        found.reason = found.reason.or((found.state == PartitionState::NoProcess).then(|| hint.to_owned()));
+        adapt_to_other_file(&mut found);
     }
+
     let is_open = ends.is_some_and(|ends| ends.last_stable < ends.high_watermark) && found.lag > Some(0);
     let waited = match (&unread, next) {
         (None, _) | (_, Some(NextRecord::Nothing)) if is_open => uncommitted_age,
         (None, _) | (_, Some(NextRecord::Nothing)) => Some(Duration::ZERO),
-        _ => age(next),
+        _ => record_age(next, clock.now_ms),
     };
     let lag_seconds = found.lag.and(waited).map(|waited| waited.as_millis() as f64 / 1000.0);
-    let member = members.and_then(|members| members.owner(place));
-    let owner = match stored.kind {
-        GroupKind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
-        // The row keeps the name of a process that is gone.
-        _ if used_by == SnapshotUse::Page
-            && members.is_some_and(|members| member.is_none() && !members.is_rebalancing) =>
-        {
-            None
-        }
-        _ => row.and_then(|row| row.owner.clone()),
-    };
+
     Some(PartitionStatus {
-        topic: place.topic.to_string(),
-        partition: place.partition,
+        topic: partition.topic.to_string(),
+        partition: partition.partition,
         level,
         state: found.state,
         state_reason: found.reason,
@@ -399,13 +391,87 @@ fn partition(
         lag_records: found.lag,
         lag_seconds,
         is_behind: found.lag.is_some_and(|lag| history::is_behind(lag, lag_seconds)),
-        owner,
+        owner: shown_owner(stored.kind, facts, members, used_by),
         owner_epoch: row.map(|row| row.epoch),
         updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0 || used_by == SnapshotUse::Command),
         is_retired: !found.is_wanted,
         is_row_deleted,
         new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
     })
+}
+
+/// Returns the age of a record, if its time is known.
+fn record_age(record: Option<NextRecord>, now_ms: i64) -> Option<Duration> {
+    match record? {
+        NextRecord::At(then) => {
+            Some(Duration::from_millis(now_ms.saturating_sub(then).max(0).unsigned_abs()))
+        }
+        _ => None,
+    }
+}
+
+/// Adapts a diagnosis to a partition that another program reads, and returns its severity.
+/// `lacks_only_group` says that the ends of the partition are known, but its consumer group is not.
+fn adapt_to_consumer(
+    found: &mut PartitionDiagnosis,
+    stalled_for: Option<Duration>,
+    lacks_only_group: bool,
+) -> Severity {
+    // Our commands do not apply to another program, and it never claims a partition.
+    found.advice = None;
+    found.alternatives = Vec::new();
+
+    let level = Severity::of(found.state);
+    match (found.state, stalled_for) {
+        (PartitionState::Claiming, _) => {
+            found.state = PartitionState::Running;
+            Severity::Ok
+        }
+        (PartitionState::Unknown, Some(waited)) => {
+            found.state = PartitionState::Stalled;
+            found.reason =
+                Some(format!("records are waiting, but none was committed for {} s", waited.as_secs()));
+            level
+        }
+        (PartitionState::Unknown, None) if lacks_only_group => {
+            found.reason = Some("its consumer group is not known. Name it with --group".to_owned());
+            Severity::Ok
+        }
+        _ => level,
+    }
+}
+
+/// Adapts a diagnosis to a consumer group that belongs to another configuration file.
+fn adapt_to_other_file(found: &mut PartitionDiagnosis) {
+    // A command would run with our configuration file, and so act on another group.
+    found.advice = None;
+    found.alternatives = Vec::new();
+
+    if found.reason.is_none() && found.state == PartitionState::NoProcess {
+        let hint = "the configuration file has no sink with this consumer group. Start it with its own file, \
+                    or delete its offsets if it is retired";
+        found.reason = Some(hint.to_owned());
+    }
+}
+
+/// Returns the consumer or the process that is shown as the owner of a partition.
+fn shown_owner(
+    kind: GroupKind,
+    facts: &PartitionFacts<'_>,
+    members: Option<&GroupMembers>,
+    used_by: SnapshotUse,
+) -> Option<String> {
+    let member = members.and_then(|members| members.owner(facts.place));
+    match kind {
+        GroupKind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
+        // The row keeps the name of a process that is gone.
+        _ if used_by == SnapshotUse::Page
+            && members.is_some_and(|members| member.is_none() && !members.is_rebalancing) =>
+        {
+            None
+        }
+        _ => facts.row.and_then(|row| row.owner.clone()),
+    }
 }
 
 fn reading(sink: &SinkStatus) -> LagReading {

@@ -76,6 +76,7 @@ async fn read_store(context: &CommandContext, sink: &SinkSection) -> Result<Stor
         Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
         None => Pauses::default(),
     };
+
     let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let mut names = BTreeSet::from_iter(rows.iter().map(|row| Arc::clone(&row.place.topic)));
     names.extend(topics.names().iter().cloned());
@@ -90,6 +91,7 @@ async fn read_store(context: &CommandContext, sink: &SinkSection) -> Result<Stor
         }),
     };
     let recorded = names.iter().zip(counts).filter_map(|(name, count)| Some((name.to_string(), count?)));
+
     let mut stored = StoredGroupState {
         group: sink.group.clone(),
         name: Some(sink.name.clone()),
@@ -102,6 +104,7 @@ async fn read_store(context: &CommandContext, sink: &SinkSection) -> Result<Stor
         lacks_controls: controls.is_none(),
         ..StoredGroupState::default()
     };
+
     // A first claim after the rows were read must not look like a deleted row.
     if stored.recorded.values().map(|count| i64::from(*count)).sum::<i64>() > rows.len() as i64 {
         rows = store_result(sink, store.status(&sink.group).await)?;

@@ -63,6 +63,7 @@ impl SelectedDeadLetters<'_> {
                 self.sink.name
             )));
         };
+
         let mut shown = letter_json(&place, letter);
         shown["sink"] = json!(self.sink.name);
         shown["timestamp"] = json!(record.timestamp());
@@ -70,6 +71,7 @@ impl SelectedDeadLetters<'_> {
         shown["value"] = json!(record.value().map(bytes));
         shown["headers"] =
             record.headers().iter().map(|(name, value)| json!([name, value.map(bytes)])).collect();
+
         let names = [
             "letter",
             "status",

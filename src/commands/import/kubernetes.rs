@@ -21,6 +21,7 @@ pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<
         .clone()
         .filter(|one| one["kind"].as_str().is_some_and(|kind| kinds.contains(&kind)))
         .collect();
+
     // A file often has the source connector too.
     let is_sink = |one: &&Yaml| one["spec"]["class"].as_str().is_some_and(|class| class.contains("JdbcSink"));
     if found.iter().any(is_sink) {
@@ -34,6 +35,7 @@ pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<
             "{name}: expected one resource of kind {kinds}, but found {count}. The file has: {all}"
         ));
     };
+
     let (spec, mut settings) = (&resource["spec"], ConnectorSettings::new(name));
     for (key, value) in spec["config"].as_hash().or(spec["configs"].as_hash()).into_iter().flatten() {
         let key = scalar(key).ok_or_else(|| format!("{name}: spec.config has a key that is not a string"))?;
@@ -44,6 +46,7 @@ pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<
             None => return Err(format!("{name}: {key}: {EXPECTED_VALUE}")),
         }
     }
+
     let outer = match role {
         ConnectFileRole::Connector => vec![
             ("name", &resource["metadata"]["name"]),

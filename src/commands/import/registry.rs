@@ -106,6 +106,7 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         keys.insert(ours.clone(), settings.secret(key, &value, &format!("REGISTRY_HEADER_{variable}")));
         return settings.take(key, format!("{ours} in [schema_registry]"));
     }
+
     let is_pem = settings.get(&key.replace(".location", ".type")).is_some_and(|kind| kind == "PEM");
     let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
         ("url", url) if url.contains("${env:") => {
@@ -127,6 +128,8 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         },
         ("ssl.truststore.location", file) if is_pem => vec![("ca", file)],
         ("ssl.keystore.location", file) if is_pem => vec![("certificate", file), ("key", file)],
+
+        // These settings need no option of ours.
         ("ssl.truststore.type" | "ssl.keystore.type", "PEM") => {
             return settings.replace(key, "certificates are always PEM");
         }
@@ -145,6 +148,7 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         _ if UNNEEDED.iter().any(|begin| name.starts_with(begin)) => {
             return settings.replace(key, "not needed");
         }
+
         _ if name.starts_with("ssl.") => {
             return settings.refuse(
                 key,
@@ -154,6 +158,7 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         }
         _ => return settings.refuse(key, "is not supported in [schema_registry]"),
     };
+
     for (ours, value) in &taken {
         keys.insert(
             (*ours).to_owned(),

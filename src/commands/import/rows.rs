@@ -191,6 +191,7 @@ impl RowSettingsTranslator<'_> {
             }
             return Ok(self.value_key());
         }
+
         self.reads_key = true;
         let converter = self.settings.get("key.converter").unwrap_or_default();
         let wrapper = self.chain.key_wrapper.clone();
@@ -198,6 +199,7 @@ impl RowSettingsTranslator<'_> {
         if fields.is_empty() {
             fields.extend(wrapper);
         }
+
         if is_single && fields.len() != 1 {
             return Err(
                 "the key is a single value, so pk.fields or primary.key.fields must name exactly one \
@@ -208,6 +210,7 @@ impl RowSettingsTranslator<'_> {
         if fields.is_empty() && !self.by_key {
             return Err("list the key columns in pk.fields or primary.key.fields".to_owned());
         }
+
         for field in fields.iter().filter(|_| is_single || !self.by_key) {
             if is_single {
                 // The path `key` takes the text as it is, even if it looks like JSON.

@@ -47,6 +47,7 @@ pub(super) fn translate(
         folds: is_postgres && !quotes,
         is_postgres,
     };
+
     let tables = match (settings.list("topics"), settings.get("topics.regex")) {
         (topics, None) if !topics.is_empty() => {
             settings.take("topics", draft.sink.set("topics", topics.clone()));
@@ -63,6 +64,7 @@ pub(super) fn translate(
         Ok(tables) => draft.tables = tables,
         Err(why) => settings.refuse(if naming.mapping.is_empty() { key } else { MAPPING }, why),
     }
+
     let names =
         draft.tables.iter().map(|(_, table)| format!("table = {table:?}")).collect::<Vec<_>>().join(", ");
     if naming.format.contains("${source.") {

@@ -147,6 +147,7 @@ impl TransformChain {
                  records, add a table mapping with when and mode = \"skip\""
                 .to_owned());
         }
+
         if name.ends_with("$Value") && !self.value_key.is_empty() {
             return Err(
                 "this transform is not supported after ValueToKey; move it before ValueToKey".to_owned()
@@ -159,7 +160,9 @@ impl TransformChain {
                     .to_owned(),
             );
         }
+
         let equivalent = match name {
+            // These transforms leave the value alone, so they return before `is_flat` is set.
             "RegexRouter" => return self.route(options),
             "InsertHeader" | "DropHeaders" => {
                 for name in ["header", "headers", "value.literal"] {
@@ -177,6 +180,8 @@ impl TransformChain {
                 self.key_field = Some(options.required("field")?);
                 return Ok("the key's field of that name");
             }
+
+            // These transforms read or change the value.
             UNWRAP | OLD_UNWRAP | "ExtractField$Value" if self.is_flat => {
                 Err("this transform is supported only as the first transform of the value".to_owned())
             }
@@ -186,7 +191,9 @@ impl TransformChain {
             "InsertField$Value" => self.insert_fields(options),
             "TimestampConverter$Value" => self.convert_time(options),
             "ValueToKey" => {
-                (self.value_key, self.key_field, self.key_wrapper) = (options.list("fields"), None, None);
+                self.value_key = options.list("fields");
+                self.key_field = None;
+                self.key_wrapper = None;
                 Ok("key_from = \"value\"")
             }
             "Flatten$Value" => {
@@ -195,6 +202,7 @@ impl TransformChain {
             }
             "Cast$Value" => self.cast(options),
             "MaskField$Value" => self.mask(options),
+
             _ => Err("this transform is not supported. You may be able to replace it with the options \
                  columns, when or sql, or with a custom connector"
                 .to_owned()),

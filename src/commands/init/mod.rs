@@ -266,6 +266,7 @@ fn configuration(init: &InitArgs, target: &str, group: &str, topics: &[SampledTo
         .iter()
         .map(|url| format!("\n[schema_registry]\nurl = {}\n", toml_string(url)))
         .collect();
+
     let mut text = format!(
         "# Written by `oncesink init`. Run `oncesink config` to see all options, including the defaults.
 [kafka]
@@ -280,6 +281,7 @@ start = \"earliest\"          # used until an offset is stored; or \"latest\", o
 on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the record and continues
 "
     );
+
     for sampled @ SampledTopic { name: topic, proposal, .. } in topics {
         text += &format!(
             "\n# Records are {}. Each field is written to the column with the same name.\n",

@@ -61,6 +61,7 @@ pub(super) async fn sample_and_propose(
     let asked = &init.topics;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);
     let (monitor, dry) = (cluster::monitor(kafka)?, registry.offline(sink)?);
+
     let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
     for name in names(&monitor, kafka, asked).await? {
         let Some(parts) = sample::oldest_and_newest(&monitor, kafka, sink, &name, SAMPLED).await? else {
@@ -71,6 +72,7 @@ pub(super) async fn sample_and_propose(
                 meant.unwrap_or_default()
             )));
         };
+
         let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
         let proposal = match records.len() {
             0 => Err("it has no records to infer a table from; produce one first".to_owned()),
@@ -99,6 +101,7 @@ pub(super) async fn sample_and_propose(
             Err(why) => left_out.push(format!("{name} was skipped: {why}")),
         }
     }
+
     if topics.is_empty() {
         left_out.insert(0, format!("kafka {}: found no topic with JSON objects or CSV", kafka.brokers()));
         return Err(CliError::preflight(left_out.join("\n")));

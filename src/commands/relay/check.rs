@@ -34,12 +34,14 @@ pub(crate) async fn check(
         ledger.clone().map(|()| format!("group {}", sink.group)),
     ));
     found.checks.push(CheckFinding::new("source", &database, check_offsets(context, sink).await));
+
     // The previous check has reported a database that cannot be used.
     if found.ok() {
         let advice = context.store(sink)?.advice().await?;
         servers.add(sink, SessionSharing::Sink, advice.capacity.clone());
         found.checks.extend(CheckFinding::from_advice("source", &database, advice));
     }
+
     let outbox = context.relay(sink)?.inspect(SAMPLED).await;
     match &outbox {
         Ok(outbox) => {
@@ -55,6 +57,7 @@ pub(crate) async fn check(
             found.checks.push(CheckFinding::new("outbox", &relay.outbox.table, Err(failure.to_string())))
         }
     }
+
     if ledger.is_ok() {
         let topics: Vec<String> = [ledger_topic(sink)].into_iter().chain(topics).collect();
         let id = transactional_id(&sink.group);
@@ -69,6 +72,7 @@ pub(crate) async fn check(
             .await,
         );
     }
+
     if let (true, Ok(outbox)) = (found.ok(), outbox) {
         found.promises.push(promise(relay, &outbox.table));
     }

@@ -83,6 +83,7 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
     let mut report = StatusReport::new();
     report.at_ms = snapshot.collected_at_ms;
     snapshot.sinks.sort_by(|a, b| a.name.cmp(&b.name));
+
     for connection in &snapshot.connections {
         let Some(error) = &connection.error else { continue };
         let cause = format!("{} {}: {error}", connection.side.name(), connection.target);
@@ -103,6 +104,7 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
             }
         }
     }
+
     for sink in &snapshot.sinks {
         report.add_sink(sink, &snapshot.problems);
         let problems = snapshot.problems.iter().filter(|problem| problem.sink.as_ref() == Some(&sink.name));

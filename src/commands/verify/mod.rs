@@ -186,6 +186,7 @@ where
     let failed = |failure: Failure| sink_error(sink, failure.of_sink(&sink.name));
     let options = arguments.repair_options();
     let store = <D::Store as OperableStore>::of(sink, &sink.group, &operator_name()).map_err(failed)?;
+
     let progress = ProgressReporter::start("verifying", "records", None);
     let request = VerifyRequest {
         kafka: &context.config.kafka,
@@ -198,6 +199,7 @@ where
             progress.set_position(read);
         },
     };
+
     let compared = async {
         let mut verification = Verification::<D>::new(&store, &request).await.map_err(failed)?;
         verification.check_selection().map_err(CliError::configuration)?;
@@ -206,12 +208,14 @@ where
     let compared = compared.await;
     progress.finish();
     let (mut verification, mut report) = compared?;
+
     if !may_repair(context, sink, &mut report).await? {
         return Ok(report);
     }
     if let Some(path) = &arguments.sql {
         return verification.save_repair(path, report).await.map_err(failed);
     }
+
     let has_waited = !arguments.yes;
     if !confirm(&report, arguments.yes, context.output.json).await
         || (has_waited && !may_repair(context, sink, &mut report).await?)

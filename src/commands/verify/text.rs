@@ -160,6 +160,7 @@ fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
         true => format!("cause: {cause}"),
         false => format!("{cause} can explain some rows like this one, but not all of them"),
     }));
+
     let kind = match example.kind {
         _ if is_unverified => "unverified",
         MismatchKind::Matching => "unverified",
@@ -167,6 +168,7 @@ fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
         MismatchKind::Extra => "extra",
         MismatchKind::Different => "different",
     };
+
     let mut lines = vec![format!("  {kind:<10} {}", parts.join("; "))];
     for (label, row) in [("expected:", &example.expected), ("found:", &example.found)] {
         lines.extend(row.as_ref().map(|row| format!("{:13}{label:<9} {}", "", values(row))));
