@@ -1,4 +1,5 @@
-//! The log contains no record content at any level, and consists of JSON lines unless it goes to a terminal.
+//! Tests that the log contains no record content at any level, and that it consists of JSON lines unless it
+//! goes to a terminal.
 
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
@@ -8,7 +9,7 @@ use crate::harness::{PATIENCE, TestPipeline};
 
 const MARKER: &str = "TOP-SECRET-4711";
 
-/// Runs with everything that our own crates can say until a partition stops, then to the end by a signal.
+/// Runs the sink with trace logging until a partition stops, then terminates it and returns its output.
 async fn lines_until_stopped(pipeline: &TestPipeline) -> Vec<Line> {
     let process = pipeline
         .command(&["run"])
@@ -16,49 +17,57 @@ async fn lines_until_stopped(pipeline: &TestPipeline) -> Vec<Line> {
         .start();
     process.wait_for_line(|line| line.text.contains(" stopped: "), PATIENCE).await;
     eventually(PATIENCE, || async {
-        let noted =
+        let stopped =
             pipeline.schema.count("kafka_offsets WHERE state = 'stopped' AND state_reason IS NOT NULL").await;
-        (noted == 1).then_some(())
+        (stopped == 1).then_some(())
     })
     .await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
+
     process.lines()
 }
 
-fn without_the_marker(what: &str, lines: &[Line]) {
-    assert!(lines.iter().any(|line| line.text.contains("\"level\":\"DEBUG\"")), "all levels are on");
+fn assert_no_marker(label: &str, lines: &[Line]) {
+    assert!(
+        lines.iter().any(|line| line.text.contains("\"level\":\"DEBUG\"")),
+        "all log levels must be enabled"
+    );
+
     for line in lines {
-        assert!(!line.text.contains(MARKER), "{what}: {}", line.text);
+        assert!(!line.text.contains(MARKER), "{label}: {}", line.text);
     }
 }
 
-/// One partition, one record that is bad in its own way; key, value and header bear the marker.
-async fn stops_without_a_word_of(what: &str, value: &str, column: &str) {
+/// Alters the table, produces a good and a bad record, and asserts that the partition stops without revealing
+/// them. Their keys, values and headers contain the marker, for which `$` stands in `value`.
+async fn assert_stops_without_revealing_content(label: &str, value: &str, alteration: &str) {
     let pipeline = TestPipeline::new("marker", 1).await;
-    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" {column}", pipeline.topic)).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" {alteration}", pipeline.topic)).await;
     let good = "{\"note\":\"TOP-SECRET-4711 good\",\"seq\":1}";
     let record = |value: &str| {
         Record::to(0).key(format!("{MARKER} key")).value(value).header("h", Some(MARKER.as_bytes()))
     };
     pipeline.kafka.produce(&pipeline.topic, [record(good), record(&value.replace('$', MARKER))]).await;
     let lines = lines_until_stopped(&pipeline).await;
-    without_the_marker(what, &lines);
+    assert_no_marker(label, &lines);
     assert_eq!(
         pipeline.schema.count(&format!("\"{}\"", pipeline.topic)).await,
         1,
-        "{what}: the good one is there"
+        "{label}: the good record must be stored"
     );
-    // Nor does the database keep it as the reason.
+
+    // The stored reason and the output of `status` must not contain the marker either.
     let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
-    assert!(!reason.is_empty() && !reason.contains(MARKER), "{what}: {reason}");
+    assert!(!reason.is_empty() && !reason.contains(MARKER), "{label}: {reason}");
+
     let status = pipeline.command(&["status"]).run(PATIENCE).await.1;
-    assert!(!status.iter().any(|line| line.text.contains(MARKER)), "{what}: {status:?}");
+    assert!(!status.iter().any(|line| line.text.contains(MARKER)), "{label}: {status:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn no_record_content_for_records_that_we_refuse() {
+async fn conversion_errors_reveal_no_record_content() {
     let cases = [
         ("no JSON", "{\"note\": $", "ALTER seq TYPE bigint"),
         ("no object", "\"$\"", "ALTER seq TYPE bigint"),
@@ -68,13 +77,14 @@ async fn no_record_content_for_records_that_we_refuse() {
         ("no time", "{\"at\":\"$\"}", "ADD at timestamptz"),
         ("no uuid", "{\"id\":\"$\"}", "ADD id uuid"),
     ];
-    for (what, value, column) in cases {
-        stops_without_a_word_of(what, value, column).await;
+
+    for (label, value, alteration) in cases {
+        assert_stops_without_revealing_content(label, value, alteration).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_record_content_for_records_that_the_server_refuses() {
+async fn database_errors_reveal_no_record_content() {
     let cases = [
         ("23514", "{\"note\":\"$ bad\"}", "ADD CHECK (note NOT LIKE '%bad')"),
         ("23505", "{\"note\":\"TOP-SECRET-4711 good\"}", "ADD UNIQUE (note)"),
@@ -84,13 +94,14 @@ async fn no_record_content_for_records_that_the_server_refuses() {
             "ADD CHECK (note NOT LIKE '%divides' OR 1 / (length(note) - length(note)) > 0)",
         ),
     ];
-    for (what, value, column) in cases {
-        stops_without_a_word_of(what, value, column).await;
+
+    for (label, value, alteration) in cases {
+        assert_stops_without_revealing_content(label, value, alteration).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_record_content_for_what_a_trigger_raises() {
+async fn trigger_exceptions_reveal_no_record_content() {
     let pipeline = TestPipeline::new("raised", 1).await;
     let (schema, topic) = (pipeline.schema.name(), &pipeline.topic);
     pipeline.schema
@@ -102,18 +113,20 @@ async fn no_record_content_for_what_a_trigger_raises() {
         .await;
     let value = format!("{{\"note\":\"{MARKER}\"}}");
     pipeline.kafka.produce(topic, [Record::to(0).key(MARKER).value(value)]).await;
-    without_the_marker("a trigger", &lines_until_stopped(&pipeline).await);
+    assert_no_marker("a trigger", &lines_until_stopped(&pipeline).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lines_are_json_when_nobody_looks_on() {
+async fn log_is_json_when_stderr_is_not_a_terminal() {
     let mut pipeline = TestPipeline::new("json", 1).await;
     pipeline.produce(3).await;
     let (code, lines) =
         pipeline.command(&["run", "--until-end"]).env("RUST_LOG", "debug").run(PATIENCE).await;
     assert_eq!(code, 0);
+
     let logged: Vec<&Line> = lines.iter().filter(|line| line.stream == Stream::Err).collect();
     assert!(logged.len() > 5, "{lines:?}");
+
     for line in logged {
         let object: serde_json::Value =
             serde_json::from_str(&line.text).unwrap_or_else(|e| panic!("{e}: {}", line.text));

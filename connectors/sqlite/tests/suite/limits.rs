@@ -27,7 +27,7 @@ fn row(id: usize, columns: usize) -> String {
 }
 
 #[tokio::test]
-async fn c049_statements_are_cut_by_the_limit_of_the_connection_on_sqlite() {
+async fn statements_are_split_at_the_connection_limit_on_sqlite() {
     const ROWS: usize = 1_000;
     const COLUMNS: usize = 40;
     for (mode, keys) in [("insert", ""), ("upsert", r#","key":["id"],"key_from":"value","delete":"none""#)] {

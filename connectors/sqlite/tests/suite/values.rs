@@ -34,7 +34,7 @@ async fn every_kind_comes_back_as_it_was_sent_whatever_its_affinity_on_sqlite() 
 }
 
 #[tokio::test]
-async fn c037_declared_types_are_checked_by_us_on_sqlite() {
+async fn sink_enforces_declared_types_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, d DATE)").await;
     let bad = fixture
         .bad(
@@ -96,7 +96,7 @@ async fn a_key_in_a_json_column_is_always_a_document_on_sqlite() {
 }
 
 #[tokio::test]
-async fn c119_a_null_character_is_stored_unchanged_on_sqlite() {
+async fn a_null_character_is_stored_unchanged_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (id INTEGER PRIMARY KEY, note TEXT)").await;
     fixture
         .put(

@@ -10,7 +10,7 @@ use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer};
 /// What runs on the server runs on whatever becomes of its client, here for a minute; only a KILL ends it.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn c121_frozen_while_its_statement_runs() {
+async fn successor_takes_over_from_a_process_frozen_during_a_statement() {
     let mut pipeline = pipeline::<Mysql>("runs", PARTITIONS).await;
     let topic = pipeline.topic.clone();
     // Slow as long as a session of the test's holds a lock by this name, which no other transaction waits for.

@@ -26,7 +26,7 @@ async fn fired_once(pipeline: &TestPipeline<Mysql>) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn c003_a_trigger_fires_once_for_each_record_through_kills() {
+async fn trigger_fires_once_per_record_despite_kills() {
     let mut pipeline = audited("kill9", 3).await;
     // A bearer of the same name has its partitions back at once, so that there is time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();

@@ -10,7 +10,7 @@ use crate::harness::{Sqlite, TestPipeline, row};
 const KILLS: usize = 6;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn c003_rows_flow_into_a_file_and_triggers_fire_once_through_kills_on_sqlite() {
+async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
     let mut pipeline = TestPipeline::<Sqlite>::of("kill9", 3).await;
     pipeline
         .schema

@@ -3,9 +3,9 @@
 use super::case::{Case, gone, kv, v};
 
 cases!(
-    c051_an_absent_field_leaves_default_and_value_alone,
-    c093_a_renamed_field_is_one_gone_and_one_new,
-    c169_partial_updates_of_one_key_are_merged,
+    absent_field_keeps_the_default_or_existing_value,
+    renamed_field_counts_as_one_removed_and_one_added,
+    partial_updates_of_one_key_are_merged,
     records_of_many_shapes_keep_the_order_of_each_key,
     records_of_many_shapes_are_inserted_as_they_are,
     an_upsert_without_a_required_field_needs_its_row,
@@ -13,7 +13,7 @@ cases!(
     a_newer_record_without_a_required_field_needs_its_row,
 );
 
-fn c051_an_absent_field_leaves_default_and_value_alone() -> Case {
+fn absent_field_keeps_the_default_or_existing_value() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, st varchar(9) NOT NULL DEFAULT 'new', n integer)",
         r#""mode":"upsert","key":["id"],"key_from":"value","delete":"none""#,
@@ -29,7 +29,7 @@ fn c051_an_absent_field_leaves_default_and_value_alone() -> Case {
     .fillers([v(r#"{"id":{n},"n":1}"#), v(r#"{"id":{n},"n":1,"st":"x"}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-fn c093_a_renamed_field_is_one_gone_and_one_new() -> Case {
+fn renamed_field_counts_as_one_removed_and_one_added() -> Case {
     let ddl = |table: &str| {
         format!(
             "CREATE TABLE {table} (id integer PRIMARY KEY, addr varchar(20) NOT NULL); INSERT INTO {table} VALUES (1, 'Elm 1');"
@@ -54,7 +54,7 @@ fn c093_a_renamed_field_is_one_gone_and_one_new() -> Case {
         .books([1, 0, 0, 0])
 }
 
-fn c169_partial_updates_of_one_key_are_merged() -> Case {
+fn partial_updates_of_one_key_are_merged() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer, c integer); INSERT INTO t VALUES (1, 0, 0, 0), (2, 0, 0, 0)",
         r#""mode":"upsert","key":["id"],"key_from":"value","delete":"none""#,

@@ -3,15 +3,15 @@
 use super::case::{Case, gone, kv, v};
 
 cases!(
-    c027_a_delete_is_read_for_its_key_only,
-    c085_no_value_leaks_from_one_record_into_another,
-    c099_deletes_keep_their_place_among_the_rows,
-    c125_null_is_no_value_and_an_empty_one_is_bad,
+    delete_uses_only_the_key,
+    no_value_leaks_from_one_record_into_another,
+    deletes_and_writes_are_applied_in_order,
+    null_value_is_a_tombstone_and_empty_value_is_bad,
     a_deleted_parent_takes_only_the_rows_that_are_its_children_then,
     a_delete_needs_a_whole_key,
 );
 
-fn c027_a_delete_is_read_for_its_key_only() -> Case {
+fn delete_uses_only_the_key() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, b integer NOT NULL, h varchar(5)); INSERT INTO t VALUES (1, 1, 'x'), (2, 2, 'x')",
         r#""mode":"upsert","key":["id"],"delete":"tombstone","columns":{"b":"value.a","h":"header.h"}"#,
@@ -22,7 +22,7 @@ fn c027_a_delete_is_read_for_its_key_only() -> Case {
 }
 
 /// In every mode, and with every word on tombstones.
-fn c085_no_value_leaks_from_one_record_into_another() -> Case {
+fn no_value_leaks_from_one_record_into_another() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id varchar(5) PRIMARY KEY, a integer);");
     let records = |topic: &'static str| {
         let value = |n: i32| {
@@ -47,7 +47,7 @@ fn c085_no_value_leaks_from_one_record_into_another() -> Case {
         .books([3, 0, 4, 4])
 }
 
-fn c099_deletes_keep_their_place_among_the_rows() -> Case {
+fn deletes_and_writes_are_applied_in_order() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer, w integer DEFAULT 7); INSERT INTO t VALUES (4, 0, 0), (5, 0, 0), (6, 0, 0)",
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
@@ -82,7 +82,7 @@ fn c099_deletes_keep_their_place_among_the_rows() -> Case {
     )
 }
 
-fn c125_null_is_no_value_and_an_empty_one_is_bad() -> Case {
+fn null_value_is_a_tombstone_and_empty_value_is_bad() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,

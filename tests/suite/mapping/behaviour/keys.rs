@@ -3,13 +3,13 @@
 use super::case::{Case, Database, gone, kv, v};
 
 cases!(
-    c005_the_last_of_a_key_wins,
-    c019_values_are_bound_by_name,
-    c103_a_uuid_is_a_key_like_any_other,
-    c115_a_null_inside_a_composite_key_is_no_key,
-    c153_a_table_that_is_all_key_takes_a_key_twice,
-    c173_identity_and_generated_columns_are_found_in_the_catalog only postgres "only Postgres has identity columns that reject a supplied value",
-    c173_generated_columns_are_left_out_in_every_mode,
+    last_record_of_a_key_wins,
+    values_are_bound_by_name,
+    uuid_column_works_as_a_key,
+    null_in_a_composite_key_is_rejected,
+    table_with_only_key_columns_accepts_a_repeated_key,
+    identity_and_generated_columns_are_found_in_the_catalog only postgres "only Postgres has identity columns that reject a supplied value",
+    generated_columns_are_left_out_in_every_mode,
     equal_keys_are_one_key_however_they_are_written,
     equal_keys_in_a_column_without_a_type only sqlite "only SQLite has columns without a type",
     keys_are_objects_bare_scalars_or_text,
@@ -22,7 +22,7 @@ cases!(
     another_unique_index_that_was_accepted_leads_to_its_row only mysql "an upsert matches only on its key, so a conflict on another index is a bad record",
 );
 
-fn c005_the_last_of_a_key_wins() -> Case {
+fn last_record_of_a_key_wins() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer)",
         r#""mode":"upsert","key":["id"],"delete":"none""#,
@@ -34,7 +34,7 @@ fn c005_the_last_of_a_key_wins() -> Case {
 }
 
 /// All columns of one type, the key not the first, the fields in another order than the columns.
-fn c019_values_are_bound_by_name() -> Case {
+fn values_are_bound_by_name() -> Case {
     let shape = |id: &str, value: i32| format!(r#"{{"id":{id},"value":{value},"other":{}}}"#, value + 1);
     let ddl = "(other integer, value integer, id integer PRIMARY KEY)";
     Case::new(
@@ -62,7 +62,7 @@ fn c019_values_are_bound_by_name() -> Case {
     )
 }
 
-fn c103_a_uuid_is_a_key_like_any_other() -> Case {
+fn uuid_column_works_as_a_key() -> Case {
     let first = r#"{"id":"9f1c7c5e-0000-4000-8000-000000000001"}"#;
     let second = r#"{"id":"9F1C7C5E-0000-4000-8000-000000000002"}"#;
     Case::new(
@@ -87,7 +87,7 @@ fn c103_a_uuid_is_a_key_like_any_other() -> Case {
     )
 }
 
-fn c115_a_null_inside_a_composite_key_is_no_key() -> Case {
+fn null_in_a_composite_key_is_rejected() -> Case {
     let key = r#"{"a":1,"b":null}"#;
     Case::new(
         "CREATE TABLE t (a integer, b integer, v integer, UNIQUE (a, b))",
@@ -109,7 +109,7 @@ fn c115_a_null_inside_a_composite_key_is_no_key() -> Case {
     ])
 }
 
-fn c153_a_table_that_is_all_key_takes_a_key_twice() -> Case {
+fn table_with_only_key_columns_accepts_a_repeated_key() -> Case {
     Case::new(
         "CREATE TABLE m (a integer, b integer, PRIMARY KEY (a, b))",
         r#""table":"m","mode":"upsert","key":["a","b"],"delete":"none""#,
@@ -120,7 +120,7 @@ fn c153_a_table_that_is_all_key_takes_a_key_twice() -> Case {
     .fillers([kv(r#"{"a":1,"b":{n}}"#, "{}")], "DELETE FROM m WHERE b >= 1000")
 }
 
-fn c173_identity_and_generated_columns_are_found_in_the_catalog() -> Case {
+fn identity_and_generated_columns_are_found_in_the_catalog() -> Case {
     let record = |id: &str, a: i32, b: i32| format!(r#"{{"id":{id},"a":{a},"b":{b},"s":{}}}"#, a + b);
     Case::new(
         "CREATE TABLE t (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, a integer, b integer, s integer GENERATED ALWAYS AS (a + b) STORED)",
@@ -131,8 +131,8 @@ fn c173_identity_and_generated_columns_are_found_in_the_catalog() -> Case {
     .fillers([v(&record("{n}", 0, 0))], "DELETE FROM t WHERE id >= 1000")
 }
 
-/// The part of C173 that every database has.
-fn c173_generated_columns_are_left_out_in_every_mode() -> Case {
+/// Unlike identity columns, generated columns exist in every database.
+fn generated_columns_are_left_out_in_every_mode() -> Case {
     let ddl = "(id integer PRIMARY KEY, a integer, s integer GENERATED ALWAYS AS (a + 1) STORED)";
     let record = |a: i32| v(&format!(r#"{{"id":1,"a":{a},"s":77}}"#));
     Case::new(

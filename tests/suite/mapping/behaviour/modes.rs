@@ -3,7 +3,7 @@
 use super::case::{Case, Database, gone, kv, v};
 
 cases!(
-    c009_counts_of_the_server_decide_nothing,
+    affected_row_counts_do_not_change_the_outcome,
     an_absent_column_a_child_and_a_trigger_see_a_change_in_place,
     an_update_needs_its_row,
     an_update_behind_a_delete_has_no_row,
@@ -16,7 +16,7 @@ cases!(
 const ROWS: &str = "WITH RECURSIVE n (i) AS (SELECT 1000 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)";
 
 /// A trigger leaves out row 13 in silence: the server counts a row less, and nobody minds. A row that an update misses is another matter.
-fn c009_counts_of_the_server_decide_nothing() -> Case {
+fn affected_row_counts_do_not_change_the_outcome() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); CREATE TABLE u (id integer PRIMARY KEY, v integer); INSERT INTO u VALUES (1, 1)",
         "",

@@ -3,14 +3,14 @@
 use super::case::{Case, Database, gone, kv, v};
 
 cases!(
-    c061_a_schema_that_is_named_is_the_only_one_looked_in but sqlite "SQLite has no schemas",
-    c091_names_are_compared_with_the_catalogs_own_spelling but sqlite "table names are not case-sensitive",
+    qualified_table_is_looked_up_only_in_its_schema but sqlite "SQLite has no schemas",
+    names_must_match_the_spelling_in_the_catalog but sqlite "table names are not case-sensitive",
     names_that_need_quotes_are_names_like_any_other,
-    c091_a_field_that_differs_from_its_column_by_case_is_unknown,
+    a_field_that_differs_from_its_column_by_case_is_unknown,
 );
 
 /// The search path of the sessions holds a table of the same name with another shape.
-fn c061_a_schema_that_is_named_is_the_only_one_looked_in() -> Case {
+fn qualified_table_is_looked_up_only_in_its_schema() -> Case {
     Case::new(
         "CREATE SCHEMA {schema}_sales; CREATE TABLE {schema}_sales.orders (id integer PRIMARY KEY, v integer);
          CREATE TABLE orders (id varchar(9), other integer)",
@@ -27,7 +27,7 @@ fn c061_a_schema_that_is_named_is_the_only_one_looked_in() -> Case {
     .rows("SELECT count(*) FROM orders", ["0"])
 }
 
-fn c091_names_are_compared_with_the_catalogs_own_spelling() -> Case {
+fn names_must_match_the_spelling_in_the_catalog() -> Case {
     Case::new(
         r#"CREATE TABLE "Orders" ("OrderId" integer PRIMARY KEY, qty integer); CREATE TABLE orders (orderid integer PRIMARY KEY)"#,
         "",
@@ -68,7 +68,7 @@ fn names_that_need_quotes_are_names_like_any_other() -> Case {
     )
 }
 
-fn c091_a_field_that_differs_from_its_column_by_case_is_unknown() -> Case {
+fn a_field_that_differs_from_its_column_by_case_is_unknown() -> Case {
     Case::new(r#"CREATE TABLE t ("Qty" integer, n integer)"#, "")
         .records([
             v(r#"{"Qty":1,"n":1}"#),

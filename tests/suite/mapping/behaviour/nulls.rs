@@ -2,12 +2,9 @@
 
 use super::case::{Case, kv, v};
 
-cases!(
-    c105_a_missing_field_and_a_null_are_bad_for_different_reasons,
-    null_is_a_value_where_the_column_takes_it
-);
+cases!(a_missing_field_and_a_null_are_bad_for_different_reasons, null_is_a_value_where_the_column_takes_it);
 
-fn c105_a_missing_field_and_a_null_are_bad_for_different_reasons() -> Case {
+fn a_missing_field_and_a_null_are_bad_for_different_reasons() -> Case {
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, name varchar(20) NOT NULL)", "")
         .records([
             v(r#"{"id":0,"name":"a"}"#),

@@ -1,4 +1,4 @@
-//! Counts the round trips for batches of different sizes (case C165).
+//! Counts the round trips for batches of different sizes.
 
 use std::sync::Arc;
 
@@ -79,7 +79,7 @@ async fn open<S: Store, K: Sink<S, Config = Config>>(store: &S) -> (K, S::Sessio
 }
 
 #[tokio::test]
-async fn c165_round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
+async fn round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
     let schema = Servers::shared().await.postgres().schema("trips").await;
     schema.execute("CREATE TABLE t (id bigint PRIMARY KEY, v bigint)").await;
     let proxy = Proxy::start(schema.url());
@@ -102,7 +102,7 @@ async fn c165_round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
 
 /// One INSERT holds up to 1,000 rows.
 #[tokio::test]
-async fn c165_round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
+async fn round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
     const ROWS: i64 = 1000;
     let database = Servers::shared().await.mysql().await.database("trips").await;
     database.execute("CREATE TABLE t (id bigint PRIMARY KEY, v bigint)").await;

@@ -3,15 +3,15 @@
 use super::case::{Case, Database, v};
 
 cases!(
-    c023_an_instant_stays_an_instant_whatever_the_zones,
-    c037_declared_types_are_checked,
-    c039_times_before_the_epoch_are_exact,
-    c043_zero_dates_are_no_times,
-    c045_c073_text_of_any_script_arrives_as_it_was_sent,
-    c063_hours_that_summer_time_skips_or_repeats,
-    c119_a_null_character_is_no_end_of_text,
-    c155_nanoseconds_are_cut_and_never_rounded,
-    c181_a_label_is_met_exactly but sqlite "there are no enum types",
+    instants_are_preserved_in_any_time_zone,
+    declared_types_are_checked,
+    times_before_the_epoch_are_exact,
+    zero_dates_are_not_valid_times,
+    text_in_any_script_is_stored_unchanged,
+    skipped_local_time_is_bad_and_repeated_one_is_the_earlier,
+    null_character_does_not_truncate_text,
+    nanoseconds_are_truncated_and_never_rounded,
+    enum_label_must_match_exactly but sqlite "there are no enum types",
 );
 
 /// SQLite writes times as texts of one width.
@@ -21,7 +21,7 @@ const TIMES: &str = "times are stored as fixed-width text, which sorts in chrono
 const DIGITS: &str =
     "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
-fn c023_an_instant_stays_an_instant_whatever_the_zones() -> Case {
+fn instants_are_preserved_in_any_time_zone() -> Case {
     let columns =
         r#""columns":{"tz":{"from":"value.at","as":"epoch-ms"},"wall":{"from":"value.at","as":"epoch-ms"}}"#;
     Case::new("CREATE TABLE t (tz timestamptz, wall timestamp)", columns)
@@ -37,7 +37,7 @@ fn c023_an_instant_stays_an_instant_whatever_the_zones() -> Case {
         })
 }
 
-fn c037_declared_types_are_checked() -> Case {
+fn declared_types_are_checked() -> Case {
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, n integer, d date)", "")
         .records([
             v(r#"{"id":1,"n":"abc"}"#),
@@ -58,7 +58,7 @@ fn c037_declared_types_are_checked() -> Case {
         ])
 }
 
-fn c039_times_before_the_epoch_are_exact() -> Case {
+fn times_before_the_epoch_are_exact() -> Case {
     let columns = r#""columns":{"at":{"as":"epoch-us"}}"#;
     Case::new("CREATE TABLE t (id integer, at timestamp)", columns)
         .records([
@@ -79,7 +79,7 @@ fn c039_times_before_the_epoch_are_exact() -> Case {
 }
 
 /// The hour that summer time skips is no time; of the hour that comes twice, the first one is meant.
-fn c063_hours_that_summer_time_skips_or_repeats() -> Case {
+fn skipped_local_time_is_bad_and_repeated_one_is_the_earlier() -> Case {
     Case::new("CREATE TABLE t (id integer, at timestamptz)", r#""zone":"Europe/Berlin""#)
         .records([
             v(r#"{"id":1,"at":"2024-03-31T02:30:00"}"#),
@@ -106,7 +106,7 @@ fn c063_hours_that_summer_time_skips_or_repeats() -> Case {
         })
 }
 
-fn c119_a_null_character_is_no_end_of_text() -> Case {
+fn null_character_does_not_truncate_text() -> Case {
     let query = "SELECT id, length(note) FROM t ORDER BY id";
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, note text)", "")
         .records([
@@ -134,7 +134,7 @@ fn c119_a_null_character_is_no_end_of_text() -> Case {
         )
 }
 
-fn c155_nanoseconds_are_cut_and_never_rounded() -> Case {
+fn nanoseconds_are_truncated_and_never_rounded() -> Case {
     let columns = r#""columns":{"ns":{"as":"epoch-ns"}}"#;
     Case::new("CREATE TABLE t (id integer, ns timestamp, txt timestamp)", columns)
         .records([
@@ -162,7 +162,7 @@ fn c155_nanoseconds_are_cut_and_never_rounded() -> Case {
         })
 }
 
-fn c181_a_label_is_met_exactly() -> Case {
+fn enum_label_must_match_exactly() -> Case {
     Case::new("CREATE TABLE t (id integer)", "")
         .then_on(
             Database::Postgres,
@@ -192,7 +192,7 @@ fn c181_a_label_is_met_exactly() -> Case {
 }
 
 /// Neither 1970 nor NULL by accident; a substitute only where the file names one.
-fn c043_zero_dates_are_no_times() -> Case {
+fn zero_dates_are_not_valid_times() -> Case {
     Case::new(
         "CREATE TABLE t (id integer, d timestamp, day date); CREATE TABLE s (id integer, day date NOT NULL)",
         "",
@@ -216,7 +216,7 @@ fn c043_zero_dates_are_no_times() -> Case {
     ])
 }
 
-fn c045_c073_text_of_any_script_arrives_as_it_was_sent() -> Case {
+fn text_in_any_script_is_stored_unchanged() -> Case {
     Case::new("CREATE TABLE t (id integer, title varchar(40))", "")
         .records([
             v(r#"{"id":1,"title":"سلام"}"#),

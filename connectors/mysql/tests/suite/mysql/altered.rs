@@ -9,7 +9,7 @@ use oncesink_mysql::Tables;
 use crate::fixture::{Fixture, batch, failure};
 
 #[tokio::test]
-async fn c079_a_table_that_was_altered_is_noticed_before_a_row_is_kept_on_mysql() {
+async fn altered_table_is_detected_before_commit_on_mysql() {
     for (change, stale) in [
         ("ALTER TABLE t MODIFY d decimal(10,1)", true),
         ("ALTER TABLE t MODIFY v varchar(9) CHARACTER SET latin1", true),

@@ -5,7 +5,7 @@ use oncesink::{Class, Reason};
 use crate::fixture::{Fixture, batch, failure};
 
 #[tokio::test]
-async fn c017_nothing_is_cut_or_clamped_whatever_the_servers_mode() {
+async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
     // The tests' server has an empty sql_mode, as many have.
     let fixture = Fixture::new(
         "c017",
@@ -45,7 +45,7 @@ async fn c017_nothing_is_cut_or_clamped_whatever_the_servers_mode() {
 }
 
 #[tokio::test]
-async fn c043_zero_dates_are_bad_and_never_1970() {
+async fn zero_dates_are_rejected_and_never_stored_as_1970() {
     let fixture =
         Fixture::new("c043", "CREATE TABLE t (id int, d datetime NOT NULL, day date, at timestamp NULL)")
             .await;
@@ -75,7 +75,7 @@ async fn c043_zero_dates_are_bad_and_never_1970() {
 }
 
 #[tokio::test]
-async fn c045_text_arrives_byte_for_byte_whatever_the_servers_character_set() {
+async fn text_is_unchanged_under_any_server_character_set() {
     // The server's own is latin1.
     let fixture = Fixture::new(
         "c045",
@@ -93,7 +93,7 @@ async fn c045_text_arrives_byte_for_byte_whatever_the_servers_character_set() {
 }
 
 #[tokio::test]
-async fn c073_four_bytes_are_kept_or_bad_and_never_a_question_mark() {
+async fn four_byte_characters_are_stored_or_rejected_but_never_replaced() {
     let fixture = Fixture::new(
         "c073",
         "CREATE TABLE t (id int PRIMARY KEY, c varchar(20) CHARACTER SET utf8mb4, old varchar(20) CHARACTER SET utf8mb3)",

@@ -12,7 +12,7 @@ fn row(id: usize, letters: usize) -> String {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn c021_statements_are_cut_below_the_packet_limit_within_one_transaction_on_mysql() {
+async fn statements_are_split_at_the_packet_limit_on_mysql() {
     const KIB: usize = 1024;
     for (mode, keys) in [("insert", ""), ("upsert", r#","key":["id"],"key_from":"value","delete":"none""#)] {
         let fixture = Fixture::new(
@@ -46,7 +46,7 @@ async fn c021_statements_are_cut_below_the_packet_limit_within_one_transaction_o
 }
 
 #[tokio::test]
-async fn c049_statements_are_cut_by_the_places_that_one_may_have_on_mysql() {
+async fn statements_are_split_at_the_placeholder_limit_on_mysql() {
     const ROWS: usize = 1100;
     const COLUMNS: usize = 300;
     let columns: Vec<_> = (1..COLUMNS).map(|nth| format!("c{nth} int")).collect();

@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, batch, failure};
 const KEYS: &str = r#""key":["id"],"key_from":"value","delete":"none""#;
 
 #[tokio::test]
-async fn c079_an_altered_table_costs_one_try_on_a_connection_that_knows_its_statements() {
+async fn altered_table_costs_one_retry_with_prepared_statements() {
     for (mode, rows) in [
         ("insert", 5),
         ("insert", 300),
@@ -70,7 +70,7 @@ async fn c079_an_altered_table_costs_one_try_on_a_connection_that_knows_its_stat
 }
 
 #[tokio::test]
-async fn c173_identity_and_generated_columns_are_found_also_after_a_later_alter() {
+async fn identity_and_generated_columns_are_detected_after_alter_table() {
     for rows in [1_i64, 300, 1200] {
         let fixture = Fixture::new(
             "c173",

@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, batch, failure};
 const UPSERT: &str = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"}}"#;
 
 #[tokio::test]
-async fn c181_labels_are_cast_to_the_columns_own_type_and_judged_by_the_server() {
+async fn enum_labels_are_cast_and_validated_by_the_server() {
     for (config, rows) in [("{}", 1), ("{}", 300), (UPSERT, 1), (UPSERT, 1500)] {
         let fixture = Fixture::new("enums", "SELECT 1").await;
         let shop = format!("{} Shop", fixture.schema.name());

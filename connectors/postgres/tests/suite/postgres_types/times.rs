@@ -13,7 +13,7 @@ fn unit(column: &str, unit: &str) -> String {
 }
 
 #[tokio::test]
-async fn c023_an_instant_is_the_same_whatever_the_servers_zone() {
+async fn timestamps_do_not_depend_on_the_server_time_zone() {
     let fixture = Fixture::new("zone", "CREATE TABLE t (at timestamptz, wall timestamp)").await;
     let role = format!("tokyo_{}", fixture.schema.name());
     let schema = fixture.schema.name();
@@ -43,7 +43,7 @@ async fn c023_an_instant_is_the_same_whatever_the_servers_zone() {
 }
 
 #[tokio::test]
-async fn c039_times_before_1970_are_exact_to_the_microsecond() {
+async fn times_before_1970_are_exact_to_the_microsecond() {
     let fixture = Fixture::new("floor", "CREATE TABLE t (at timestamptz, n bigint)").await;
     let values: Vec<_> = [-1_000_001_i64, -1, -6_800_000_000_000_001, 0, 1]
         .iter()
@@ -64,7 +64,7 @@ async fn c039_times_before_1970_are_exact_to_the_microsecond() {
 }
 
 #[tokio::test]
-async fn c063_clocks_that_are_changed_never_make_two_instants_one() {
+async fn daylight_saving_changes_never_merge_two_instants() {
     let fixture = Fixture::new("dst", "CREATE TABLE t (n integer, at timestamptz)").await;
     let bad = fixture.bad(BERLIN, &[r#"{"at":"2024-03-31T02:30:00"}"#]).await;
     assert_eq!(bad[0].reason, NotATime);
@@ -90,7 +90,7 @@ async fn c063_clocks_that_are_changed_never_make_two_instants_one() {
 }
 
 #[tokio::test]
-async fn c127_an_infinite_time_in_the_table_is_never_decoded() {
+async fn an_infinite_time_in_the_table_is_never_decoded() {
     let fixture = Fixture::new(
         "infinite",
         "CREATE TABLE t (id timestamptz PRIMARY KEY, n integer, d date); INSERT INTO t VALUES ('infinity', 1, '-infinity'), ('-infinity', 2, 'infinity'), ('2026-11-30Z', 3, NULL)",
@@ -111,7 +111,7 @@ async fn c127_an_infinite_time_in_the_table_is_never_decoded() {
 }
 
 #[tokio::test]
-async fn c155_nanoseconds_neither_overflow_nor_round_up() {
+async fn nanoseconds_neither_overflow_nor_round_up() {
     let fixture =
         Fixture::new("nanos", "CREATE TABLE t (n integer, at timestamptz, ms timestamptz(3))").await;
     fixture

@@ -111,7 +111,7 @@ async fn bytes_are_read_in_the_named_form_and_whole_payloads_are_kept() {
 }
 
 #[tokio::test]
-async fn c119_a_text_with_a_null_character_is_bad_alone_and_bytes_keep_it() {
+async fn null_character_is_rejected_in_text_but_stored_in_bytes() {
     let fixture = Fixture::new("nul", "CREATE TABLE t (id integer, note text, raw bytea)").await;
     let config = r#"{"table":{"columns":{"raw":{"as":"utf8"}}}}"#;
     for note in [r#""ab\u0000cd""#, r#""\u0000""#] {

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn c143_an_activity_is_overdue_only_if_it_was_stalled_throughout() {
+    fn an_activity_is_overdue_only_if_it_was_stalled_throughout() {
         let mut watchdog = Watchdog::default();
         let start = Instant::now();
         let mut is_overdue = |seconds, partition, is_stalled| {

@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn c111_a_record_that_was_taken_and_did_not_arrive_is_missed_by_the_next() {
+    fn gap_after_the_gathered_records_is_detected() {
         let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
         let mut batch_builder = BatchBuilder::new(limits);
         gather(&mut batch_builder, 0, 0, 10);

@@ -17,12 +17,12 @@ use crate::model::store::{
 use crate::runtime::writer::attempt::{OpenedSink, SinkConnection};
 use crate::runtime::writer::gate::CommitGate;
 
-/// What was called, in order.
+/// The calls that the store and the sink received, in order.
 #[derive(Clone, Default)]
 struct CallLog(Arc<Mutex<Vec<&'static str>>>);
 
 impl CallLog {
-    fn note(&self, call: &'static str) {
+    fn push(&self, call: &'static str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(call);
     }
 
@@ -31,36 +31,38 @@ impl CallLog {
     }
 }
 
-/// How the server answers COMMIT.
+/// How the server responds to COMMIT.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum CommitReply {
     Done,
     InDoubt,
-    Silence,
+    NoResponse,
 }
 
 /// A scripted store, which also acts as the sink.
 #[derive(Clone)]
 struct ScriptedStore {
     calls: CallLog,
+    /// For each partition, whether advancing its offset succeeds.
     matched: Vec<bool>,
-    guarded: bool,
+    guard_passes: bool,
     commit: CommitReply,
+    /// How many records the sink reports as written.
     written: usize,
-    kept: bool,
+    saves_dead_letters: bool,
     /// How many bytes a dead letter may have.
-    room: usize,
+    dead_letter_limit: usize,
     /// Whether the last record of each partition is bad.
-    bad: bool,
+    has_bad_record: bool,
     policy: OnBadRecord,
     gate: Arc<CommitGate>,
-    withdrawn_in_write: bool,
+    withdraws_during_write: bool,
     /// Whether the session is still open when it is checked.
-    there: bool,
+    session_is_open: bool,
     /// Whether the sink looks up a schema while it writes, and continues without it.
-    looks_up: bool,
+    looks_up_schema: bool,
     /// How long encoding takes.
-    encoding: Duration,
+    encoding_time: Duration,
 }
 
 impl ScriptedStore {
@@ -69,23 +71,23 @@ impl ScriptedStore {
         Self {
             calls: CallLog::default(),
             matched: vec![true, true],
-            guarded: true,
+            guard_passes: true,
             commit: CommitReply::Done,
             written: 2,
-            kept: true,
-            room: 1,
-            bad: false,
+            saves_dead_letters: true,
+            dead_letter_limit: 1,
+            has_bad_record: false,
             policy: OnBadRecord::Stop,
             gate: Arc::default(),
-            withdrawn_in_write: false,
-            there: true,
-            looks_up: false,
-            encoding: Duration::ZERO,
+            withdraws_during_write: false,
+            session_is_open: true,
+            looks_up_schema: false,
+            encoding_time: Duration::ZERO,
         }
     }
 
     async fn run(&self) -> TransactionOutcome {
-        let batch = Batch::new((0..2).map(|partition| part(partition, self.bad)).collect());
+        let batch = Batch::new((0..2).map(|partition| part(partition, self.has_bad_record)).collect());
         // This test never fetches from the registry.
         Schemas::registry(RegistrySettings::new("http://registry.invalid").unwrap())
             .unwrap()
@@ -95,7 +97,7 @@ impl ScriptedStore {
         let (outcome, session) = transaction(&attempt, self, (), &[], &mut PhaseDurations::default()).await;
         assert!(
             session.is_none() || !matches!(outcome, TransactionOutcome::InDoubt(..)),
-            "its session is used again"
+            "a session must not be reused after a commit in doubt"
         );
         outcome
     }
@@ -129,8 +131,17 @@ fn part(partition: i32, bad: bool) -> Part {
     builder.push(8, None, None, None, Some(b"w"), []);
     let mut part = Part::whole(Arc::new(builder.build()));
     let message = String::new();
-    let (reason, sql_state, table, column) = (Reason::Check, None, None, None);
-    assert!(part.set_aside(BadRecord { place, offset: 8, reason, message, sql_state, table, column }));
+    let reason = Reason::Check;
+    assert!(part.set_aside(BadRecord {
+        place,
+        offset: 8,
+        reason,
+        message,
+        sql_state: None,
+        table: None,
+        column: None
+    }));
+
     part
 }
 
@@ -150,47 +161,51 @@ impl Store for ScriptedStore {
     type Tx = ();
 
     async fn rested(&self, (): ()) -> Option<()> {
-        self.calls.note("rested");
-        self.there.then_some(())
+        self.calls.push("rested");
+        self.session_is_open.then_some(())
     }
 
     async fn begin(&self, (): (), _: crate::Statements) -> Result<(), Failure> {
-        self.calls.note("begin");
+        self.calls.push("begin");
         Ok(())
     }
 
     async fn advance(&self, (): &mut (), _: &[Step]) -> Result<Vec<bool>, Failure> {
-        self.calls.note("advance");
+        self.calls.push("advance");
         Ok(self.matched.clone())
     }
 
     async fn dead_letters(&self, (): &mut (), letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        self.calls.note("dead letters");
+        self.calls.push("dead letters");
         let saved: Vec<_> = letters.iter().map(|letter| (letter.offset(), letter.value())).collect();
         assert_eq!(saved, [(8, Some(&b"w"[..])); 2]);
-        if self.kept { Ok(()) } else { Err(Failure::new(Class::BadRecord, "check constraint violated")) }
+        if self.saves_dead_letters {
+            Ok(())
+        } else {
+            Err(Failure::new(Class::BadRecord, "check constraint violated"))
+        }
     }
 
     fn letter_room(&self, (): &()) -> Option<DeadLetterLimit> {
-        Some(DeadLetterLimit { bytes: self.room, limit: "a setting: raise it" })
+        Some(DeadLetterLimit { bytes: self.dead_letter_limit, limit: "a setting: raise it" })
     }
 
     async fn guard(&self, (): &mut ()) -> Result<(), Failure> {
-        self.calls.note("guard");
-        if self.guarded { Ok(()) } else { Err(Failure::fatal("the connector swallowed an error")) }
+        self.calls.push("guard");
+        if self.guard_passes { Ok(()) } else { Err(Failure::fatal("the connector swallowed an error")) }
     }
 
     async fn commit(&self, (): ()) -> Result<(), CommitFailure> {
-        self.calls.note("commit");
+        self.calls.push("commit");
         match self.commit {
             CommitReply::Done => Ok(()),
             CommitReply::InDoubt => Err(CommitFailure::InDoubt(Failure::new(Class::Transient, "lost"))),
-            CommitReply::Silence => std::future::pending().await,
+            CommitReply::NoResponse => std::future::pending().await,
         }
     }
 
     async fn rollback(&self, (): ()) -> Option<()> {
-        self.calls.note("rollback");
+        self.calls.push("rollback");
         Some(())
     }
 
@@ -203,7 +218,7 @@ impl Store for ScriptedStore {
     }
 
     async fn connect(&self) -> Result<(), Failure> {
-        self.calls.note("connect");
+        self.calls.push("connect");
         Err(Failure::new(Class::Transient, "no server here"))
     }
 
@@ -269,7 +284,7 @@ impl Sink<ScriptedStore> for ScriptedStore {
     }
 
     async fn open_more(&self, (): (), _: &[String], (): &mut ()) -> Result<Self, SinkError> {
-        self.calls.note("open more");
+        self.calls.push("open more");
         Ok(self.clone())
     }
 
@@ -278,16 +293,16 @@ impl Sink<ScriptedStore> for ScriptedStore {
     }
 
     fn encode(&self, _: &Batch) -> Result<crate::model::batch::Encoded, SinkError> {
-        std::thread::sleep(self.encoding);
+        std::thread::sleep(self.encoding_time);
         Ok(crate::model::batch::Encoded::default())
     }
 
     async fn write(&self, (): &mut (), batch: &Batch) -> Result<Written, SinkError> {
-        self.calls.note("write");
-        if self.looks_up {
+        self.calls.push("write");
+        if self.looks_up_schema {
             batch.records().for_each(|record| drop(record.schema(SchemaId::Number(1))));
         }
-        if self.withdrawn_in_write {
+        if self.withdraws_during_write {
             self.gate.withdraw();
         }
         Ok(Written::records(self.written))
@@ -304,15 +319,20 @@ async fn the_offsets_are_advanced_before_a_row_is_written() {
 }
 
 #[tokio::test]
-async fn dead_letters_are_kept_between_the_rows_and_the_guard_in_the_same_transaction() {
-    let script = ScriptedStore { bad: true, policy: OnBadRecord::DeadLetter, ..ScriptedStore::successful() };
+async fn dead_letters_are_saved_in_the_same_transaction_as_rows() {
+    let script = ScriptedStore {
+        has_bad_record: true,
+        policy: OnBadRecord::DeadLetter,
+        ..ScriptedStore::successful()
+    };
     let outcome = script.run().await;
     let TransactionOutcome::Committed(topic_counts) = outcome else { panic!("{outcome:?}") };
     assert_eq!(script.calls.all(), ["begin", "advance", "write", "dead letters", "guard", "commit"]);
     assert_eq!((topic_counts[0].read, topic_counts[0].counts.records), (4, 2));
     assert_eq!(topic_counts[0].dead_lettered, [("check", 2)].into());
 
-    let script = ScriptedStore { bad: true, policy: OnBadRecord::Skip, ..ScriptedStore::successful() };
+    let script =
+        ScriptedStore { has_bad_record: true, policy: OnBadRecord::Skip, ..ScriptedStore::successful() };
     let outcome = script.run().await;
     let TransactionOutcome::Committed(topic_counts) = outcome else { panic!("{outcome:?}") };
     assert_eq!(script.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
@@ -323,25 +343,26 @@ async fn dead_letters_are_kept_between_the_rows_and_the_guard_in_the_same_transa
 }
 
 #[tokio::test]
-async fn a_bad_record_is_not_passed_over_unless_it_is_kept() {
+async fn offset_does_not_pass_an_unsaved_bad_record() {
     let script = ScriptedStore {
-        bad: true,
+        has_bad_record: true,
         policy: OnBadRecord::DeadLetter,
-        kept: false,
+        saves_dead_letters: false,
         ..ScriptedStore::successful()
     };
     let outcome = script.run().await;
     assert!(
         matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::SickObject),
-        "the refusal of our own table is no fault of a record: {outcome:?}"
+        "an error from the dead letter table must not be blamed on a record: {outcome:?}"
     );
     assert_eq!(script.calls.all(), ["begin", "advance", "write", "dead letters", "rollback"]);
 
-    let script = ScriptedStore { bad: true, policy: OnBadRecord::Stop, ..ScriptedStore::successful() };
+    let script =
+        ScriptedStore { has_bad_record: true, policy: OnBadRecord::Stop, ..ScriptedStore::successful() };
     let outcome = script.run().await;
     assert!(
         matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::Fatal),
-        "nothing is set aside under policy stop: {outcome:?}"
+        "the policy `stop` must never pass a bad record: {outcome:?}"
     );
     assert_eq!(script.calls.all().last(), Some(&"rollback"));
 }
@@ -349,9 +370,13 @@ async fn a_bad_record_is_not_passed_over_unless_it_is_kept() {
 /// Retrying cannot make the record smaller, so it is reported with its offset and its partition stops before
 /// it.
 #[tokio::test]
-async fn a_dead_letter_that_no_table_could_take_is_named_and_not_tried() {
-    let script =
-        ScriptedStore { bad: true, policy: OnBadRecord::DeadLetter, room: 0, ..ScriptedStore::successful() };
+async fn oversized_dead_letter_is_reported_and_not_inserted() {
+    let script = ScriptedStore {
+        has_bad_record: true,
+        policy: OnBadRecord::DeadLetter,
+        dead_letter_limit: 0,
+        ..ScriptedStore::successful()
+    };
     let outcome = script.run().await;
     let TransactionOutcome::DeadLetterTooLarge(records) = outcome else { panic!("{outcome:?}") };
     let named: Vec<_> = records.iter().map(|bad| (bad.place.partition, bad.offset)).collect();
@@ -364,7 +389,7 @@ async fn a_dead_letter_that_no_table_could_take_is_named_and_not_tried() {
 }
 
 #[tokio::test]
-async fn nothing_is_written_unless_every_offset_moved() {
+async fn nothing_is_written_unless_every_offset_was_advanced() {
     for matched in [vec![true, false], vec![false, true], vec![true]] {
         let script = ScriptedStore { matched: matched.clone(), ..ScriptedStore::successful() };
         let outcome = script.run().await;
@@ -377,8 +402,8 @@ async fn nothing_is_written_unless_every_offset_moved() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_the_guard_refuses_is_never_committed() {
-    let script = ScriptedStore { guarded: false, ..ScriptedStore::successful() };
+async fn transaction_is_rolled_back_if_the_guard_fails() {
+    let script = ScriptedStore { guard_passes: false, ..ScriptedStore::successful() };
     let outcome = script.run().await;
     assert!(
         matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::Fatal),
@@ -388,7 +413,7 @@ async fn a_transaction_that_the_guard_refuses_is_never_committed() {
 }
 
 #[tokio::test]
-async fn books_that_do_not_balance_are_not_committed() {
+async fn transaction_is_rolled_back_if_record_counts_differ() {
     for written in [1, 3] {
         let script = ScriptedStore { written, ..ScriptedStore::successful() };
         let outcome = script.run().await;
@@ -401,16 +426,16 @@ async fn books_that_do_not_balance_are_not_committed() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_was_withdrawn_is_never_committed() {
-    let script = ScriptedStore { withdrawn_in_write: true, ..ScriptedStore::successful() };
+async fn withdrawn_transaction_is_never_committed() {
+    let script = ScriptedStore { withdraws_during_write: true, ..ScriptedStore::successful() };
     let outcome = script.run().await;
     assert!(matches!(outcome, TransactionOutcome::Withdrawn), "{outcome:?}");
     assert!(!script.calls.all().contains(&"commit"), "{:?}", script.calls.all());
 }
 
 #[tokio::test]
-async fn a_commit_without_a_clear_answer_is_in_doubt_and_sent_once() {
-    for commit in [CommitReply::InDoubt, CommitReply::Silence] {
+async fn unconfirmed_commit_is_in_doubt_and_sent_only_once() {
+    for commit in [CommitReply::InDoubt, CommitReply::NoResponse] {
         let script = ScriptedStore { commit, ..ScriptedStore::successful() };
         let outcome = script.run().await;
         assert!(matches!(outcome, TransactionOutcome::InDoubt(..)), "{outcome:?}");
@@ -420,9 +445,9 @@ async fn a_commit_without_a_clear_answer_is_in_doubt_and_sent_once() {
 
 /// The transaction has not begun, so this is not an error. The attempt connects again and reopens the sink.
 #[tokio::test]
-async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the_transaction() {
-    for there in [true, false] {
-        let script = ScriptedStore { there, ..ScriptedStore::successful() };
+async fn closed_idle_session_is_replaced_before_the_transaction() {
+    for session_is_open in [true, false] {
+        let script = ScriptedStore { session_is_open, ..ScriptedStore::successful() };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
         let sink = OpenedSink {
@@ -433,7 +458,7 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
         };
         let attempt = script.attempt(Batch::new(parts), steps);
         let (_, _, outcome) = attempt.run(Some(SinkConnection { session: (), sink })).await;
-        if there {
+        if session_is_open {
             assert!(matches!(outcome, TransactionOutcome::Committed(_)), "{outcome:?}");
             assert_eq!(script.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
         } else {
@@ -443,11 +468,11 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
 }
 
 #[tokio::test]
-async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() {
-    for there in [true, false] {
+async fn session_closed_during_encoding_counts_as_a_timeout() {
+    for session_is_open in [true, false] {
         let script = ScriptedStore {
-            there,
-            encoding: crate::runtime::writer::attempt::LONG_ENCODE,
+            session_is_open,
+            encoding_time: crate::runtime::writer::attempt::LONG_ENCODE,
             ..ScriptedStore::successful()
         };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
@@ -456,9 +481,9 @@ async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() 
             OpenedSink { sink: Arc::new(script.clone()), topics: Arc::default(), number: 0, kind: "script" };
         let mut attempt = script.attempt(Batch::new(parts), steps);
         match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.0 {
-            TransactionOutcome::Committed(_) => assert!(there),
+            TransactionOutcome::Committed(_) => assert!(session_is_open),
             TransactionOutcome::RolledBack(failure) => {
-                assert_eq!((there, failure.class), (false, Class::Timeout))
+                assert_eq!((session_is_open, failure.class), (false, Class::Timeout))
             }
             outcome => panic!("{outcome:?}"),
         }
@@ -466,7 +491,7 @@ async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() 
 }
 
 #[tokio::test]
-async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_read_again() {
+async fn new_topic_extends_the_sink_unless_tables_are_reread() {
     for reread in [false, true] {
         let script = ScriptedStore::successful();
         let sink = OpenedSink {
@@ -484,8 +509,8 @@ async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_r
 }
 
 #[tokio::test]
-async fn what_a_sink_wrote_without_its_schema_is_rolled_back() {
-    let script = ScriptedStore { looks_up: true, ..ScriptedStore::successful() };
+async fn write_without_a_required_schema_is_rolled_back() {
+    let script = ScriptedStore { looks_up_schema: true, ..ScriptedStore::successful() };
     assert!(matches!(script.run().await, TransactionOutcome::SchemasMissing));
     assert!(script.calls.all().ends_with(&["write", "rollback"]));
 }

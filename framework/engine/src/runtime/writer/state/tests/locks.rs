@@ -1,4 +1,4 @@
-//! Tests of how many lock timeouts a locked table costs the other topics.
+//! Tests how many lock timeouts the other topics have to wait for when one table is locked.
 
 use super::*;
 
@@ -22,6 +22,7 @@ fn hand_over(writer: &mut WriterState, partition: i32, claim: ClaimNumber, alone
 
 fn gather(writer: &mut WriterState, partitions: &[i32]) -> Vec<WriterEffect> {
     let mut parts = Vec::new();
+
     for place in partitions.iter().copied().map(place_in_topic) {
         writer.take(&place, 0);
         let mut builder = SliceBuilder::new(place, 0);
@@ -32,28 +33,42 @@ fn gather(writer: &mut WriterState, partitions: &[i32]) -> Vec<WriterEffect> {
 }
 
 #[test]
-fn other_topics_wait_for_two_lock_timeouts_and_then_for_one() {
+fn locked_table_delays_other_topics_by_at_most_two_timeouts() {
     let writer = &mut WriterState::new(OnBadRecord::Stop);
     (0..5).for_each(|partition| hand_over(writer, partition, claim(partition), false));
     gather(writer, &[0, 1, 3]);
-    assert_eq!(runs(&writer.step(WriterEvent::LockTimeout)), [[(0, 0, 1), (1, 0, 1)]]);
+    assert_eq!(transactions_started(&writer.step(WriterEvent::LockTimeout)), [[(0, 0, 1), (1, 0, 1)]]);
+
     let effects = writer.step(WriterEvent::LockTimeout);
-    assert_eq!(gone(&effects), [(0, GiveUpReason::TableFailed), (1, GiveUpReason::TableFailed)]);
-    assert_eq!(runs(&effects), [[(3, 0, 1)]]);
+    assert_eq!(
+        removed_partitions(&effects),
+        [(0, GiveUpReason::TableFailed), (1, GiveUpReason::TableFailed)]
+    );
+    assert_eq!(transactions_started(&effects), [[(3, 0, 1)]]);
+
     writer.step(WriterEvent::Committed);
 
     hand_over(writer, 0, ClaimNumber(10), true);
-    assert_eq!(runs(&gather(writer, &[0, 2, 4])), [[(4, 0, 1)]]);
-    assert_eq!(runs(&writer.step(WriterEvent::Committed)), [[(2, 0, 1)]], "the oldest claim goes first");
+    assert_eq!(transactions_started(&gather(writer, &[0, 2, 4])), [[(4, 0, 1)]]);
+    assert_eq!(
+        transactions_started(&writer.step(WriterEvent::Committed)),
+        [[(2, 0, 1)]],
+        "the oldest claim goes first"
+    );
+
     let effects = writer.step(WriterEvent::LockTimeout);
-    assert_eq!(gone(&effects), [(0, GiveUpReason::TableFailed), (2, GiveUpReason::TableFailed)]);
+    assert_eq!(
+        removed_partitions(&effects),
+        [(0, GiveUpReason::TableFailed), (2, GiveUpReason::TableFailed)]
+    );
     assert!(writer.is_idle());
 }
 
 #[test]
-fn a_writer_with_one_topic_looks_for_the_locked_partition() {
-    let (mut writer, _) = gathered(2, 1);
+fn lock_timeout_with_one_topic_splits_the_batch_by_partition() {
+    let (mut writer, _) = start_batch(2, 1);
+
     let effects = writer.step(WriterEvent::LockTimeout);
-    assert_eq!(runs(&effects), [[(0, 0, 1)]]);
-    assert_eq!(gone(&effects), []);
+    assert_eq!(transactions_started(&effects), [[(0, 0, 1)]]);
+    assert_eq!(removed_partitions(&effects), []);
 }

@@ -28,7 +28,7 @@ struct SimulatedWriter {
     /// For each partition, the offset below which records have waited for the rows that they refer to.
     waited: BTreeMap<i32, i64>,
     /// How often each record was set aside in a committed transaction.
-    aside: BTreeMap<(i32, i64), u32>,
+    set_aside: BTreeMap<(i32, i64), u32>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -37,14 +37,16 @@ struct SimulatedRow {
     offset: i64,
 }
 
-const LOG: i64 = 40;
-/// Offsets that carry no record: control records.
+/// The number of offsets in each partition.
+const LOG_END: i64 = 40;
+
+/// Returns whether the offset holds a control record, which is not delivered.
 fn is_control(offset: i64) -> bool {
     offset % 7 == 6
 }
 
 /// Returns why a record is bad, if it is. Under the policy `stop` there is only one bad record.
-fn fault(policy: OnBadRecord, partition: i32, offset: i64) -> Option<Reason> {
+fn bad_record_reason(policy: OnBadRecord, partition: i32, offset: i64) -> Option<Reason> {
     match (partition, offset) {
         (1, 33) => Some(Reason::Check),
         _ if policy == OnBadRecord::Stop => None,
@@ -56,9 +58,9 @@ fn fault(policy: OnBadRecord, partition: i32, offset: i64) -> Option<Reason> {
 
 impl SimulatedWriter {
     fn new(policy: OnBadRecord) -> Self {
-        let mut world = Self { writer: WriterState::new(policy), policy, ..Self::default() };
-        (0..3).for_each(|partition| world.hand_over(partition));
-        world
+        let mut simulation = Self { writer: WriterState::new(policy), policy, ..Self::default() };
+        (0..3).for_each(|partition| simulation.hand_over(partition));
+        simulation
     }
 
     fn step(&mut self, event: WriterEvent) {
@@ -66,12 +68,15 @@ impl SimulatedWriter {
             match effect {
                 WriterEffect::Discard { place } => drop(self.batch_builder.remove(&place.partition)),
                 WriterEffect::Run { parts, steps, .. } => {
-                    assert!(self.running.is_none() && self.settling.is_none(), "one transaction at a time");
+                    assert!(
+                        self.running.is_none() && self.settling.is_none(),
+                        "only one transaction may run"
+                    );
                     self.running = Some((parts, steps));
                     self.waiting = false;
                 }
                 WriterEffect::Settle { steps } => {
-                    assert!(self.running.is_none(), "settled before anything runs");
+                    assert!(self.running.is_none(), "no transaction may run while a commit is resolved");
                     self.settling = Some(steps);
                     self.waiting = false;
                 }
@@ -95,7 +100,11 @@ impl SimulatedWriter {
                 }
                 WriterEffect::Report(WriterReport::Stored { place, offset, .. }) => {
                     let row = self.rows.entry(place.partition).or_default();
-                    assert!(offset <= row.offset, "{place}: {offset} believed, {} stored", row.offset);
+                    assert!(
+                        offset <= row.offset,
+                        "{place}: {offset} was reported, but {} is stored",
+                        row.offset
+                    );
                 }
                 _ => {}
             }
@@ -104,7 +113,7 @@ impl SimulatedWriter {
 
     fn hand_over(&mut self, partition: i32) {
         if let Some(claim) = self.held.remove(&partition) {
-            self.step(WriterEvent::Released { place: place(partition), claim, finish: false });
+            self.step(WriterEvent::Released { place: topic_partition(partition), claim, finish: false });
         }
         self.claims += 1;
         self.epochs += 1;
@@ -115,7 +124,7 @@ impl SimulatedWriter {
         self.held.insert(partition, claim);
         let fence = fence(self.epochs);
         self.step(WriterEvent::HandedOver {
-            place: place(partition),
+            place: topic_partition(partition),
             claim,
             fence,
             start,
@@ -126,17 +135,19 @@ impl SimulatedWriter {
     }
 
     /// Simulates another owner claiming the partition.
-    fn fenced(&mut self, partition: i32) {
+    fn claim_by_other_owner(&mut self, partition: i32) {
         self.epochs += 1;
         self.rows.entry(partition).or_default().epoch = self.epochs;
     }
 
-    fn pop(&mut self, partition: i32, count: i64) {
+    fn deliver_records(&mut self, partition: i32, count: i64) {
         for _ in 0..count {
-            let Some(offset) = self.queue.get_mut(&partition).filter(|offset| **offset < LOG) else { return };
+            let Some(offset) = self.queue.get_mut(&partition).filter(|offset| **offset < LOG_END) else {
+                return;
+            };
             let at = *offset;
             *offset += 1;
-            let place = place(partition);
+            let place = topic_partition(partition);
             if is_control(at) {
                 if let RecordAcceptance::From(from) = self.writer.pass(&place, at + 1) {
                     let builder =
@@ -161,8 +172,8 @@ impl SimulatedWriter {
         }
     }
 
-    /// Runs the transaction in the database. `how` decides what happens to the response.
-    fn transact(&mut self, how: u8) {
+    /// Runs the transaction in the database. `choice` selects the fault, if any.
+    fn run_transaction(&mut self, choice: u8) {
         let Some((parts, steps)) = self.running.take() else { return };
         let matched: Vec<bool> = steps
             .iter()
@@ -171,18 +182,21 @@ impl SimulatedWriter {
                 row.epoch == step.fence.epoch && row.offset == step.interval.from
             })
             .collect();
-        let refused: Vec<BadRecord> = parts
+        let rejected: Vec<BadRecord> = parts
             .iter()
             .flat_map(Part::records)
             .filter_map(|record| {
                 let (partition, offset) = (record.partition(), record.offset());
-                Some(BadRecord { reason: fault(self.policy, partition, offset)?, ..bad(partition, offset) })
+                Some(BadRecord {
+                    reason: bad_record_reason(self.policy, partition, offset)?,
+                    ..bad_record(partition, offset)
+                })
             })
             .collect();
-        match how % 8 {
+        match choice % 8 {
             1 => return self.step(WriterEvent::RolledBack { class: Class::Transient }),
             2 => return self.step(WriterEvent::RolledBack { class: Class::SickObject }),
-            7 if how > 8 => return self.step(WriterEvent::RolledBack { class: Class::Timeout }),
+            7 if choice > 8 => return self.step(WriterEvent::RolledBack { class: Class::Timeout }),
             3 => return self.step(WriterEvent::InDoubt),
             4 => return self.step(WriterEvent::Withdrawn),
             _ => {}
@@ -190,11 +204,11 @@ impl SimulatedWriter {
         if matched.contains(&false) {
             return self.step(WriterEvent::NotMine { matched });
         }
-        if let Some(first) = refused.first() {
-            let event = if how.is_multiple_of(2) {
-                WriterEvent::UnidentifiedBadRecord { description: describing(first.reason) }
+        if let Some(first) = rejected.first() {
+            let event = if choice.is_multiple_of(2) {
+                WriterEvent::UnidentifiedBadRecord { description: data_error(first.reason) }
             } else {
-                WriterEvent::Bad { records: refused }
+                WriterEvent::Bad { records: rejected }
             };
             return self.step(event);
         }
@@ -204,18 +218,18 @@ impl SimulatedWriter {
                 (interval.from..interval.to).filter(|offset| !is_control(*offset)).collect();
             let partition = step.place.partition;
             let written: BTreeSet<i64> = part.records().map(|record| record.offset()).collect();
-            let aside: BTreeSet<i64> = part.bad_records().map(|(record, _)| record.offset()).collect();
-            let is_bad = |offset: &i64| fault(self.policy, partition, *offset).is_some();
-            assert!(aside.iter().all(is_bad), "a good record is set aside: {part:?}");
+            let set_aside: BTreeSet<i64> = part.bad_records().map(|(record, _)| record.offset()).collect();
+            let is_bad = |offset: &i64| bad_record_reason(self.policy, partition, *offset).is_some();
+            assert!(set_aside.iter().all(is_bad), "a good record is set aside: {part:?}");
             assert!(!written.iter().any(is_bad), "a bad record is written: {part:?}");
-            let all: Vec<i64> = written.union(&aside).copied().collect();
-            assert_eq!(all, expected, "each record of exactly the offsets passed over");
-            for offset in aside {
-                *self.aside.entry((partition, offset)).or_default() += 1;
+            let all: Vec<i64> = written.union(&set_aside).copied().collect();
+            assert_eq!(all, expected, "the part must hold exactly the records of its interval");
+            for offset in set_aside {
+                *self.set_aside.entry((partition, offset)).or_default() += 1;
             }
             self.rows.entry(step.place.partition).or_default().offset = interval.to;
         }
-        self.step(if how % 8 == 5 { WriterEvent::InDoubt } else { WriterEvent::Committed });
+        self.step(if choice % 8 == 5 { WriterEvent::InDoubt } else { WriterEvent::Committed });
     }
 
     fn settle(&mut self, fails: bool) {
@@ -244,7 +258,7 @@ impl SimulatedWriter {
         self.step(WriterEvent::Settled { verdicts });
     }
 
-    fn go_on(&mut self) {
+    fn end_backoff(&mut self) {
         if std::mem::take(&mut self.waiting) {
             self.step(WriterEvent::BackedOff);
         }
@@ -258,24 +272,24 @@ proptest! {
     /// Once the faults end, all records up to the bad one arrive under `stop`. Under the other policies all
     /// good records arrive, and each bad record is marked exactly once.
     #[test]
-    fn random_sequences_neither_lose_nor_double(
+    fn random_events_never_lose_or_duplicate_a_record(
         policy in prop_oneof![Just(OnBadRecord::Stop), Just(OnBadRecord::DeadLetter), Just(OnBadRecord::Skip)],
         ops in prop::collection::vec((0u8..12, 0i32..3, 0u8..16), 1..120),
     ) {
-        let mut world = SimulatedWriter::new(policy);
-        for (op, partition, how) in ops {
+        let mut simulation = SimulatedWriter::new(policy);
+        for (op, partition, choice) in ops {
             match op {
-                0..=3 => world.pop(partition, i64::from(how % 5) + 1),
-                4 | 5 => world.gather(),
-                6 | 7 => world.transact(how),
-                8 => world.settle(how % 3 == 0),
-                9 => world.go_on(),
-                10 if how < 6 => world.fenced(partition),
-                10 => world.hand_over(partition),
-                _ if how < 3 => world.step(WriterEvent::Broken { place: place(partition), why: ReadInterruption::Error }),
+                0..=3 => simulation.deliver_records(partition, i64::from(choice % 5) + 1),
+                4 | 5 => simulation.gather(),
+                6 | 7 => simulation.run_transaction(choice),
+                8 => simulation.settle(choice % 3 == 0),
+                9 => simulation.end_backoff(),
+                10 if choice < 6 => simulation.claim_by_other_owner(partition),
+                10 => simulation.hand_over(partition),
+                _ if choice < 3 => simulation.step(WriterEvent::Broken { place: topic_partition(partition), why: ReadInterruption::Error }),
                 _ => {
-                    if let Some(claim) = world.held.remove(&partition) {
-                        world.step(WriterEvent::Released { place: place(partition), claim, finish: how % 2 == 0 });
+                    if let Some(claim) = simulation.held.remove(&partition) {
+                        simulation.step(WriterEvent::Released { place: topic_partition(partition), claim, finish: choice % 2 == 0 });
                     }
                 }
             }
@@ -283,24 +297,24 @@ proptest! {
         // The faults end.
         for _ in 0..2_000 {
             for partition in 0..3 {
-                if !world.held.contains_key(&partition) && world.rows[&partition].offset < LOG {
-                    world.hand_over(partition);
+                if !simulation.held.contains_key(&partition) && simulation.rows[&partition].offset < LOG_END {
+                    simulation.hand_over(partition);
                 }
-                world.pop(partition, 3);
+                simulation.deliver_records(partition, 3);
             }
-            world.gather();
-            world.transact(0);
-            world.settle(false);
-            world.go_on();
+            simulation.gather();
+            simulation.run_transaction(0);
+            simulation.settle(false);
+            simulation.end_backoff();
         }
-        let ends = [0, 1, 2].map(|partition| world.rows[&partition].offset);
-        prop_assert_eq!(ends, [LOG, if policy == OnBadRecord::Stop { 33 } else { LOG }, LOG]);
-        let all = (0..3).flat_map(|partition| (0..LOG).map(move |offset| (partition, offset)));
-        let bad = all.filter(|(_, offset)| !is_control(*offset)).filter(|(partition, offset)| fault(policy, *partition, *offset).is_some());
+        let ends = [0, 1, 2].map(|partition| simulation.rows[&partition].offset);
+        prop_assert_eq!(ends, [LOG_END, if policy == OnBadRecord::Stop { 33 } else { LOG_END }, LOG_END]);
+        let all = (0..3).flat_map(|partition| (0..LOG_END).map(move |offset| (partition, offset)));
+        let bad = all.filter(|(_, offset)| !is_control(*offset)).filter(|(partition, offset)| bad_record_reason(policy, *partition, *offset).is_some());
         let expected: BTreeMap<(i32, i64), u32> = match policy {
             OnBadRecord::Stop => BTreeMap::new(),
             _ => bad.map(|place| (place, 1)).collect(),
         };
-        prop_assert_eq!(world.aside, expected);
+        prop_assert_eq!(simulation.set_aside, expected);
     }
 }

@@ -1,9 +1,10 @@
-//! Tests with a sink whose verdicts depend on the records that it has written before.
+//! Tests the writer with a sink that rejects records depending on those that it has written before.
 
 use proptest::prelude::*;
 
 use super::*;
 
+/// The initial balance. The sink rejects a debit that exceeds the remaining balance.
 const CREDIT: i64 = 100;
 
 /// An amount to debit, and whether the record violates a constraint that is checked after all debits.
@@ -19,21 +20,26 @@ struct Simulation {
 /// Writes partitions of equal length. With `is_partial`, the sink returns at its first rejection. With
 /// `names_violation`, it reports the last violating record instead of leaving the search to the writer.
 fn simulate(policy: OnBadRecord, log: &[Vec<Debit>], is_partial: bool, names_violation: bool) -> Simulation {
-    let (mut writer, mut effects) = gathered_with(policy, log.len() as i32, log[0].len() as i64);
-    let (mut simulation, mut credit) = (Simulation::default(), CREDIT);
+    let (mut writer, mut effects) = start_batch_with_policy(policy, log.len() as i32, log[0].len() as i64);
+    let mut simulation = Simulation::default();
+    let mut credit = CREDIT;
     while let Some(WriterEffect::Run { parts, .. }) = effects.pop() {
         simulation.transactions += 1;
-        let (mut left, mut written, mut records, mut violation) = (credit, Vec::new(), Vec::new(), None);
+        let mut balance = credit;
+        let mut written = Vec::new();
+        let mut records = Vec::new();
+        let mut violation = None;
         for record in parts.iter().flat_map(Part::records) {
             simulation.calls += 1;
-            let (partition, offset) = (record.partition(), record.offset());
+            let partition = record.partition();
+            let offset = record.offset();
             let (amount, violates) = log[partition as usize][offset as usize];
-            if amount <= left {
-                left -= amount;
+            if amount <= balance {
+                balance -= amount;
                 written.push((partition, offset));
-                violation = violates.then(|| bad(partition, offset)).or(violation);
+                violation = violates.then(|| bad_record(partition, offset)).or(violation);
             } else {
-                records.push(bad(partition, offset));
+                records.push(bad_record(partition, offset));
                 if is_partial {
                     break;
                 }
@@ -42,20 +48,24 @@ fn simulate(policy: OnBadRecord, log: &[Vec<Debit>], is_partial: bool, names_vio
         effects = writer.step(match violation {
             _ if !records.is_empty() => WriterEvent::Rejected { records, is_partial },
             Some(bad) if names_violation => WriterEvent::Rejected { records: vec![bad], is_partial },
-            Some(_) => WriterEvent::UnidentifiedBadRecord { description: description() },
+            Some(_) => WriterEvent::UnidentifiedBadRecord { description: check_violation() },
             None => {
-                credit = left;
+                credit = balance;
                 simulation.written.extend(written);
                 WriterEvent::Committed
             }
         });
     }
     assert!(writer.is_idle());
+
     simulation
 }
 
+/// Returns the records that would be written if each had its own transaction.
 fn one_by_one(policy: OnBadRecord, log: &[Vec<Debit>]) -> Vec<(i32, i64)> {
-    let (mut written, mut credit) = (Vec::new(), CREDIT);
+    let mut written = Vec::new();
+    let mut credit = CREDIT;
+
     for (partition, debits) in (0..).zip(log) {
         for (offset, (amount, violates)) in (0..).zip(debits) {
             if *amount <= credit && !violates {
@@ -82,7 +92,7 @@ proptest! {
 }
 
 #[test]
-fn a_rejection_is_judged_again_when_an_earlier_record_turns_out_to_be_bad() {
+fn rejected_record_is_retried_if_an_earlier_record_is_bad() {
     for is_partial in [false, true] {
         let log = [vec![(80, true), (50, false)]];
         assert_eq!(simulate(OnBadRecord::Skip, &log, is_partial, false).written, [(0, 1)]);
@@ -90,17 +100,18 @@ fn a_rejection_is_judged_again_when_an_earlier_record_turns_out_to_be_bad() {
 }
 
 #[test]
-fn a_rejection_is_judged_again_when_an_earlier_partition_leaves() {
-    let (mut writer, _) = gathered_with(OnBadRecord::Skip, 2, 2);
+fn rejected_record_is_retried_if_an_earlier_partition_is_removed() {
+    let (mut writer, _) = start_batch_with_policy(OnBadRecord::Skip, 2, 2);
+
     for _ in 0..2 {
-        writer.step(WriterEvent::Rejected { records: vec![bad(1, 0)], is_partial: false });
+        writer.step(WriterEvent::Rejected { records: vec![bad_record(1, 0)], is_partial: false });
     }
     let mut effects = writer.step(WriterEvent::NotMine { matched: vec![false, true] });
     assert!(matches!(effects.pop(), Some(WriterEffect::Run { parts, .. }) if parts == [part(1, 0, 2)]));
 }
 
 #[test]
-fn a_complete_report_takes_three_transactions_however_many_records_it_names() {
+fn complete_list_of_rejections_always_takes_three_transactions() {
     for every in [1, 7, 5_000] {
         let log = [Vec::from_iter((1..=10_000).map(|n| (if n % every == 0 { 500 } else { 0 }, false)))];
         assert_eq!(simulate(OnBadRecord::DeadLetter, &log, false, false).transactions, 3);
