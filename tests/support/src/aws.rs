@@ -46,7 +46,7 @@ pub fn with_credentials(launch: Launch) -> Launch {
         .env("AWS_SESSION_TOKEN", SESSION_TOKEN)
 }
 
-/// Returns an uncompressed frame of Glue. All 16 bytes of the ID of its schema version are `id`.
+/// Returns an uncompressed record in the Glue wire format. All 16 bytes of its schema version ID are `id`.
 pub fn glue_frame(id: u8, payload: &[u8]) -> Vec<u8> {
     [&[3, 0][..], &[id; 16], payload].concat()
 }
@@ -69,7 +69,7 @@ pub fn serve_glue(schemas: Vec<(u8, &'static str, &'static str)>) -> String {
     web::serve(None, move |request| glue_answer(&schemas, request))
 }
 
-/// A server of moto, which simulates AWS.
+/// A moto server, which simulates AWS.
 pub struct Moto {
     url: String,
     _process: Process,
@@ -100,7 +100,7 @@ impl Moto {
         schema: &str,
         records: &[&str],
     ) -> Vec<Vec<u8>> {
-        let jars = cache::entry("glue-serde-1.1.27", |place| fetch_jars("aws", place));
+        let jars = cache::entry("glue-serde-1.1.27", |folder| fetch_jars("aws", folder));
         let source = file("GlueRecords.java").display().to_string();
         let java = Launch::new(programs::java())
             .args([
@@ -138,12 +138,12 @@ fn file(name: &str) -> PathBuf {
 
 /// Prepares a Python that has moto, and therefore also botocore.
 fn python() -> Launch {
-    let environment = cache::entry(&format!("moto-{MOTO_VERSION}"), |place| {
+    let environment = cache::entry(&format!("moto-{MOTO_VERSION}"), |folder| {
         let mut create = Command::new(programs::require("python3"));
-        create.args(["-m", "venv"]).arg(place);
+        create.args(["-m", "venv"]).arg(folder);
         run(create);
 
-        let mut install = Command::new(place.join("bin/python"));
+        let mut install = Command::new(folder.join("bin/python"));
         install.args(["-m", "pip", "install", "--quiet", &format!("moto[server]=={MOTO_VERSION}")]);
         run(install);
     });

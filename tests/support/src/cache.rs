@@ -1,8 +1,8 @@
 //! A folder outside the repository that caches jars, the class archive, server programs and database
 //! templates.
 //!
-//! An entry is built under a lock and then renamed into place, so concurrent or killed test processes never
-//! leave a partial entry.
+//! An entry is built under a lock and then renamed to its final path, so concurrent or killed test processes
+//! never leave a partial entry.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -20,19 +20,21 @@ pub(crate) fn folder() -> PathBuf {
 
 /// Returns the path of an entry. If the entry is missing, `make` creates it at the path that it is given.
 pub(crate) fn entry(name: &str, make: impl FnOnce(&Path)) -> PathBuf {
-    let place = folder().join(name);
-    if place.exists() {
-        return place;
+    let path = folder().join(name);
+    if path.exists() {
+        return path;
     }
-    let parent = place.parent().expect("an entry has a folder");
-    fs::create_dir_all(parent).expect("making the cache folder");
+
+    let parent = path.parent().expect("an entry has a folder");
+    fs::create_dir_all(parent).expect("creating the cache folder");
     let _lock = lock(name);
-    if !place.exists() {
-        let half = parent.join(crate::unique("half"));
-        make(&half);
-        fs::rename(&half, &place).expect("renaming a cache entry into its place");
+
+    if !path.exists() {
+        let partial = parent.join(crate::unique("half"));
+        make(&partial);
+        fs::rename(&partial, &path).expect("renaming a cache entry to its final path");
     }
-    place
+    path
 }
 
 /// Waits for the lock with this name, which is held until the file is dropped. Each entry has its own lock,

@@ -25,10 +25,11 @@ fn on_forking_thread<T: Send + 'static>(job: impl FnOnce() -> T + Send + 'static
             .expect("starting the forking thread");
         Mutex::new(sender)
     });
-    let (answer, answered) = mpsc::channel();
-    let job: Job = Box::new(move || drop(answer.send(job())));
-    jobs.lock().expect("the forking thread's lock").send(job).expect("the forking thread lives");
-    answered.recv().expect("the forking thread answers")
+
+    let (result_sender, result_receiver) = mpsc::channel();
+    let job: Job = Box::new(move || drop(result_sender.send(job())));
+    jobs.lock().expect("the forking thread's lock").send(job).expect("the forking thread is running");
+    result_receiver.recv().expect("the forking thread returns a result")
 }
 
 #[cfg(target_os = "linux")]
@@ -45,19 +46,20 @@ fn set_parent_death_signal(command: &mut Command, signal: Signal) {
 #[cfg(not(target_os = "linux"))]
 fn set_parent_death_signal(_command: &mut Command, _signal: Signal) {}
 
-/// A running or ended child. Dropping it kills it.
+/// A child process that is running or has exited. Dropping it kills it.
 #[derive(Debug)]
+#[deprecated = "RENAME GuardedChild"]
 pub(crate) struct Guarded {
     child: Mutex<Child>,
     pid: Pid,
 }
 
 impl Guarded {
-    /// Starts `command`. The child receives `at_parents_death` when this process ends for any reason.
-    pub(crate) fn spawn(mut command: Command, at_parents_death: Signal) -> io::Result<Self> {
-        set_parent_death_signal(&mut command, at_parents_death);
+    /// Starts `command`. The child receives `parent_death_signal` when this process ends for any reason.
+    pub(crate) fn spawn(mut command: Command, parent_death_signal: Signal) -> io::Result<Self> {
+        set_parent_death_signal(&mut command, parent_death_signal);
         let child = on_forking_thread(move || command.spawn())?;
-        let pid = Pid::from_raw(i32::try_from(child.id()).expect("a pid fits"));
+        let pid = Pid::from_raw(i32::try_from(child.id()).expect("a pid fits into an i32"));
         Ok(Self { child: Mutex::new(child), pid })
     }
 
@@ -73,25 +75,26 @@ impl Guarded {
     /// Sends a signal unless the child has been reaped, in which case its pid may have been reused.
     pub(crate) fn signal(&self, signal: Signal) {
         self.with(|child| {
-            if child.try_wait().expect("asking for the child's end").is_none() {
-                kill(self.pid, signal).expect("a living child of ours takes signals");
+            if child.try_wait().expect("checking whether the child has exited").is_none() {
+                kill(self.pid, signal).expect("signalling a running child");
             }
         });
     }
 
-    /// The status if the child has ended.
+    /// Returns the exit status if the child has exited.
+    #[deprecated = "RENAME exit_status"]
     pub(crate) fn ended(&self) -> Option<ExitStatus> {
-        self.with(|child| child.try_wait().expect("asking for the child's end"))
+        self.with(|child| child.try_wait().expect("checking whether the child has exited"))
     }
 
-    /// Waits for the end of the child.
+    /// Waits until the child exits. Returns `None` if it is still running at the deadline.
     pub(crate) fn wait(&self, deadline: Duration) -> Option<ExitStatus> {
-        let begin = Instant::now();
+        let start = Instant::now();
         loop {
             if let Some(status) = self.ended() {
                 return Some(status);
             }
-            if begin.elapsed() > deadline {
+            if start.elapsed() > deadline {
                 return None;
             }
             thread::sleep(Duration::from_millis(5));

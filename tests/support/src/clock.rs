@@ -17,9 +17,9 @@ impl Launch {
     /// # Panics
     /// When libfaketime is not installed.
     pub fn with_clock(self) -> Self {
-        let dressed = self.file(FILE, "+0h").env("FAKETIME_TIMESTAMP_FILE", FILE);
-        let dressed = dressed.env("FAKETIME_CACHE_DURATION", "1").env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-        dressed.env("LD_PRELOAD", &library())
+        let launch = self.file(FILE, "+0h").env("FAKETIME_TIMESTAMP_FILE", FILE);
+        let launch = launch.env("FAKETIME_CACHE_DURATION", "1").env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+        launch.env("LD_PRELOAD", &library())
     }
 }
 

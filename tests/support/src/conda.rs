@@ -25,17 +25,17 @@ pub(crate) fn programs(package: &str, version: &str, otherwise: &str) -> PathBuf
 /// Like [`programs`], with more packages in the same installation.
 pub(crate) fn programs_with(package: &str, version: &str, extras: &[&str], otherwise: &str) -> PathBuf {
     let name = [&[package, version], extras].concat().join("-");
-    let installed = cache::entry(&name, |place| {
+    let installed = cache::entry(&name, |link| {
         // Unlike `eprintln!`, this is not captured by the test harness.
         let notice = format!("installing from conda-forge: {package} {version}\n");
         std::io::stderr().write_all(notice.as_bytes()).expect("writing to standard error");
 
         let home = cache::folder().join("conda").join(&name);
         if home.exists() {
-            fs::remove_dir_all(&home).expect("removing what an earlier run left half installed");
+            fs::remove_dir_all(&home).expect("removing an incomplete installation");
         }
         install(&format!("{package}={version}"), extras, &home, otherwise);
-        symlink(&home, place).expect("naming an installed server");
+        symlink(&home, link).expect("linking to an installed server");
     });
     installed.join("bin")
 }
@@ -47,7 +47,7 @@ fn install(what: &str, extras: &[&str], home: &Path, otherwise: &str) {
     let mut micromamba = Command::new("micromamba");
     micromamba.args(["create", "-y", "-q", "-c", "conda-forge", "-p"]).arg(home).arg(what).args(extras);
     let output = micromamba.stdin(Stdio::null()).output().unwrap_or_else(|error| {
-        panic!("{what} comes from conda-forge by micromamba, which cannot be run: {error}. Install it, or {otherwise}")
+        panic!("{what} is installed from conda-forge with micromamba, which cannot be run: {error}. Install it, or {otherwise}")
     });
     assert!(
         output.status.success(),

@@ -14,7 +14,7 @@ use crate::kafka::{Kafka, Record};
 use crate::process::Launch;
 use crate::unique;
 
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 /// The default time zone of the MySQL test server.
 const MYSQL_ZONE: &str = "+05:00";
 
@@ -51,7 +51,10 @@ impl Recording {
     pub async fn produce(kafka: &Kafka, vendor: &'static str, kind: &'static str) -> Self {
         let path = root().join(format!("tests/connector-values/{vendor}-{kind}.txt"));
         let text = std::fs::read_to_string(path).expect("a recording");
-        let (mut column_types, mut pairs, mut field) = (Vec::<String>::new(), Vec::new(), "");
+
+        let mut column_types = Vec::<String>::new();
+        let mut pairs = Vec::new();
+        let mut field = "";
         for line in text.lines() {
             if !line.starts_with(' ') {
                 field = line;
@@ -72,6 +75,7 @@ impl Recording {
                 pairs.push(Pair { field: field.to_owned(), column, stored, outcome });
             }
         }
+
         let recording = Self { vendor, kind, column_types, pairs, topic: unique("values") };
         kafka.create_topic(&recording.topic, 1, &[]).await;
         kafka
@@ -127,6 +131,7 @@ impl Recording {
             _ => "SET timezone = 'UTC'; SET datestyle = ISO; SET intervalstyle = postgres".to_owned(),
         };
         session.execute(&settings).await.expect(&settings);
+
         let print = |(nth, of): (usize, &String)| {
             format!("concat(c{nth}{}), ", if of == "bit(1)" { " + 0" } else { "" })
         };
@@ -138,8 +143,9 @@ impl Recording {
         session.texts(&format!("SELECT {columns}id FROM pairs")).await.into_iter().map(read).collect()
     }
 
-    fn fault(&self, id: usize, what: &str) -> String {
-        let (Self { vendor, kind, .. }, Pair { field, column, stored, .. }) = (self, &self.pairs[id]);
+    fn mismatch_message(&self, id: usize, what: &str) -> String {
+        let Self { vendor, kind, .. } = self;
+        let Pair { field, column, stored, .. } = &self.pairs[id];
         format!(
             "{vendor}-{kind}: {field} into {}: {what}; the recording has {stored:?}",
             self.column_types[*column]
@@ -155,7 +161,9 @@ impl Recording {
                 .is_some_and(|found| self.pairs[*id].stored.as_ref().is_none_or(|text| text == found))
         };
         let others = (0..self.records()).filter(|id| !is_recorded(id));
-        others.map(|id| self.fault(id, &format!("the connector stored {:?}", stored.get(&id)))).collect()
+        others
+            .map(|id| self.mismatch_message(id, &format!("the connector stored {:?}", stored.get(&id))))
+            .collect()
     }
 
     /// Imports the connector and runs the sink on a database that has the empty table. Returns a message for
@@ -164,24 +172,28 @@ impl Recording {
         let file = self.import(program, kafka, url).await;
         command(program, &file, &["migrate"]).await;
         command(program, &file, &["run", "--until-end"]).await;
+
         let mut session = Session::open(url).await.expect("a session");
         let stored = self.stored(&mut session).await;
         let rejected = session.texts("SELECT record_offset, target_column FROM oncesink_dead_letters").await;
         let differing = stored.iter().filter(|(id, text)| self.pairs[**id].stored.as_ref() != Some(text));
         let warned = self.warned(program, kafka, &file, differing.map(|(id, _)| *id).collect()).await;
-        let judge = |(id, pair): (usize, &Pair)| {
+
+        let check_pair = |(id, pair): (usize, &Pair)| {
             let outcome = match stored.get(&id) {
                 None if rejected.contains(&vec![Some(id.to_string()), Some(format!("c{}", pair.column))]) => {
                     Outcome::Rejected
                 }
                 Some(text) if pair.stored.as_ref() == Some(text) => Outcome::Equal,
                 Some(_) if warned.contains(&id) => Outcome::Warned,
-                other => return Some(self.fault(id, &format!("oncesink silently stored {other:?}"))),
+                other => {
+                    return Some(self.mismatch_message(id, &format!("oncesink silently stored {other:?}")));
+                }
             };
             (outcome != pair.outcome)
-                .then(|| self.fault(id, &format!("{outcome:?} instead of {:?}", pair.outcome)))
+                .then(|| self.mismatch_message(id, &format!("{outcome:?} instead of {:?}", pair.outcome)))
         };
-        self.pairs.iter().enumerate().filter_map(judge).collect()
+        self.pairs.iter().enumerate().filter_map(check_pair).collect()
     }
 
     /// Returns the imported configuration, changed to read the topic from its beginning.
@@ -195,7 +207,8 @@ impl Recording {
             .file("old", &connector)
             .args(["import", "old", "--brokers", kafka.bootstrap()])
             .start();
-        assert_eq!(import.wait_exit(PATIENCE).await, 0, "{}", import.text());
+        assert_eq!(import.wait_exit(TIMEOUT).await, 0, "{}", import.text());
+
         let file = std::fs::read_to_string(import.folder().join("oncesink.toml")).expect("the imported file");
         let adapt = |line: &str| match line.split(' ').next() {
             Some("url") => format!("url = {url:?}\n"),
@@ -223,8 +236,10 @@ impl Recording {
         let topics = BTreeMap::from_iter(ids.iter().map(|id| (topic(id), 1)));
         kafka.create_topics(&topics, &[]).await;
         kafka.produce_to_each(&Vec::from_iter(ids.iter().map(|id| (topic(id), self.record(*id))))).await;
+
         let file = file.replace(&format!("[{:?}]", self.topic), &format!("{:?}", topics.keys()));
         let report = command(program, &file, &["check"]).await;
+
         ids.retain(|id| {
             let words =
                 [topic(id), "WARN".to_owned(), format!(".c{}: new rows can differ", self.pairs[*id].column)];
@@ -237,7 +252,7 @@ impl Recording {
 async fn command(program: &Path, file: &str, args: &[&str]) -> String {
     let launch = Launch::new(program).file("oncesink.toml", file).args(args.iter().copied());
     let process = launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0").start();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{file}{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{file}{}", process.text());
     process.text()
 }
 

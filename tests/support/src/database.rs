@@ -11,9 +11,9 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqlitePool, SqlitePoo
 use sqlx::{Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
 
 /// How long a query waits for a connection or for a file lock.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A few pooled connections.
+/// A small connection pool.
 #[derive(Debug, Clone)]
 pub enum Database {
     /// A Postgres pool.
@@ -25,7 +25,7 @@ pub enum Database {
 }
 
 /// Runs `$work` with the pool, whichever it is.
-macro_rules! on {
+macro_rules! with_pool {
     ($database:expr, $pool:ident => $work:expr) => {
         match $database {
             Database::Postgres($pool) => $work,
@@ -36,17 +36,17 @@ macro_rules! on {
 }
 
 impl Database {
-    /// Connects to a `postgres://`, `mysql://` or `sqlite://` URL; a file is made if it is not there.
+    /// Connects to a `postgres://`, `mysql://` or `sqlite://` URL; a missing SQLite file is created.
     pub async fn connect(url: &str) -> Self {
         if url.starts_with("mysql:") {
-            let pool = MySqlPoolOptions::new().max_connections(4).acquire_timeout(PATIENCE);
+            let pool = MySqlPoolOptions::new().max_connections(4).acquire_timeout(TIMEOUT);
             Self::Mysql(pool.connect(url).await.expect("connecting"))
         } else if let Some(path) = url.strip_prefix("sqlite://") {
             let file = SqliteConnectOptions::new().filename(path).create_if_missing(true);
-            let pool = SqlitePoolOptions::new().max_connections(2).acquire_timeout(PATIENCE);
-            Self::Sqlite(pool.connect_with(file.busy_timeout(PATIENCE)).await.expect("opening the file"))
+            let pool = SqlitePoolOptions::new().max_connections(2).acquire_timeout(TIMEOUT);
+            Self::Sqlite(pool.connect_with(file.busy_timeout(TIMEOUT)).await.expect("opening the file"))
         } else {
-            let pool = PgPoolOptions::new().max_connections(4).acquire_timeout(PATIENCE);
+            let pool = PgPoolOptions::new().max_connections(4).acquire_timeout(TIMEOUT);
             Self::Postgres(pool.connect(url).await.expect("connecting"))
         }
     }
@@ -61,10 +61,10 @@ impl Database {
     /// # Errors
     /// Returns the driver's error.
     pub async fn try_execute(&self, sql: &str) -> sqlx::Result<()> {
-        on!(self, pool => pool.execute(sqlx::raw_sql(sql)).await.map(drop))
+        with_pool!(self, pool => pool.execute(sqlx::raw_sql(sql)).await.map(drop))
     }
 
-    /// The first column of each row.
+    /// Returns the first column of each row.
     pub async fn integers(&self, sql: &str) -> Vec<i64> {
         self.table::<1>(sql).await.into_iter().map(|[value]| value).collect()
     }
@@ -79,7 +79,7 @@ impl Database {
     /// # Errors
     /// Returns the driver's error.
     pub async fn try_table<const N: usize>(&self, sql: &str) -> sqlx::Result<Vec<[i64; N]>> {
-        on!(self, pool => {
+        with_pool!(self, pool => {
             let rows = sqlx::query(sql).fetch_all(pool).await?;
             rows.iter().map(|row| {
                 let mut values = [0; N];
@@ -94,7 +94,7 @@ impl Database {
 
     /// Returns the first column as lines for a report, or the error text if the query fails.
     pub async fn lines(&self, sql: &str) -> Vec<String> {
-        let lines = on!(self, pool => sqlx::query_scalar(sql).fetch_all(pool).await);
+        let lines = with_pool!(self, pool => sqlx::query_scalar(sql).fetch_all(pool).await);
         lines.unwrap_or_else(|error| vec![error.to_string()])
     }
 }
@@ -123,7 +123,7 @@ impl Session {
         if url.starts_with("mysql:") {
             MySqlConnection::connect(url).await.map(Self::Mysql)
         } else if let Some(path) = url.strip_prefix("sqlite://") {
-            let file = SqliteConnectOptions::new().filename(path).busy_timeout(PATIENCE);
+            let file = SqliteConnectOptions::new().filename(path).busy_timeout(TIMEOUT);
             file.connect().await.map(Self::Sqlite)
         } else {
             PgConnection::connect(url).await.map(Self::Postgres)
@@ -156,6 +156,7 @@ impl Session {
                 printed.collect()
             }};
         }
+
         let digits = |bits: Vec<u8>| {
             format!("{:b}", bits.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))).into_bytes()
         };

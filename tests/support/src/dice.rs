@@ -1,9 +1,12 @@
-//! Numbers that a seed fixes for ever: SplitMix64, written out here, so that no new version of a library changes what a seed means.
+//! A seeded random number generator.
+//!
+//! SplitMix64 is implemented here, so that a library update cannot change the sequence of a seed.
 
 use std::ops::Range;
 
-/// A sequence of numbers.
+/// A reproducible sequence of pseudorandom numbers.
 #[derive(Debug, Clone)]
+#[deprecated = "RENAME SeededRandom"]
 pub struct Dice(u64);
 
 impl Dice {
@@ -21,20 +24,22 @@ impl Dice {
         z ^ (z >> 31)
     }
 
-    /// One of these; the first one when there is no other.
+    /// Returns a number in the range, or its start if the range is empty.
     pub fn within(&mut self, range: Range<u64>) -> u64 {
         let width = range.end.saturating_sub(range.start).max(1);
         range.start + self.number() % width
     }
 
-    /// A place in something of this length.
+    /// Returns an index into a slice of this length.
+    #[deprecated = "RENAME index"]
     pub fn place(&mut self, length: usize) -> usize {
         self.within(0..length as u64) as usize
     }
 
-    /// One of these.
-    pub fn of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.place(all.len())]
+    /// Returns one of the items.
+    #[deprecated = "RENAME choose"]
+    pub fn of<T: Copy>(&mut self, items: &[T]) -> T {
+        items[self.place(items.len())]
     }
 
     /// Returns true with a probability of `percent` in 100.
@@ -43,9 +48,9 @@ impl Dice {
     }
 
     /// Puts the items in a random order.
-    pub fn shuffle<T>(&mut self, all: &mut [T]) {
-        for last in (1..all.len()).rev() {
-            all.swap(last, self.place(last + 1));
+    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+        for last in (1..items.len()).rev() {
+            items.swap(last, self.place(last + 1));
         }
     }
 }
@@ -55,15 +60,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_means_the_same_for_ever() {
-        let mut dice = Dice::new(1);
-        // From the reference implementation.
-        assert_eq!([dice.number(), dice.number()], [0x910A_2DEC_8902_5CC1, 0xBEEB_8DA1_658E_EC67]);
-        let mut all: Vec<u32> = (0..50).collect();
-        dice.shuffle(&mut all);
-        assert_ne!(all, (0..50).collect::<Vec<_>>());
-        all.sort_unstable();
-        assert_eq!(all, (0..50).collect::<Vec<_>>());
-        assert!((0..1_000).all(|_| (3..7).contains(&dice.within(3..7))));
+    fn seed_produces_the_reference_sequence() {
+        let mut random = Dice::new(1);
+        // These values come from the reference implementation.
+        assert_eq!([random.number(), random.number()], [0x910A_2DEC_8902_5CC1, 0xBEEB_8DA1_658E_EC67]);
+
+        let mut items: Vec<u32> = (0..50).collect();
+        random.shuffle(&mut items);
+        assert_ne!(items, (0..50).collect::<Vec<_>>());
+        items.sort_unstable();
+        assert_eq!(items, (0..50).collect::<Vec<_>>());
+
+        assert!((0..1_000).all(|_| (3..7).contains(&random.within(3..7))));
     }
 }

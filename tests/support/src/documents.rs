@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Folders with pages, below the root.
+/// The folders that contain pages, relative to the repository root.
 const FOLDERS: [&str; 11] = [
     "",
     "docs",
@@ -21,22 +21,23 @@ const FOLDERS: [&str; 11] = [
 /// A Markdown file.
 #[derive(Debug)]
 pub struct Page {
-    /// Its path below the root of the repository.
+    /// The path relative to the repository root.
     pub name: String,
     /// The whole text.
     pub text: String,
 }
 
-/// The root of the repository.
+/// Returns the root of the repository.
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// All pages that users and authors read.
+/// Returns all pages that users and authors read.
 pub fn pages() -> Vec<Page> {
     let connectors = names(&root().join("connectors"));
     let folders = connectors.iter().map(|name| format!("connectors/{name}"));
     let folders = FOLDERS.into_iter().map(ToOwned::to_owned).chain(folders);
+
     let pages = folders.flat_map(|folder| {
         let below = if folder.is_empty() { folder } else { format!("{folder}/") };
         let names = names(&root().join(&below)).into_iter().filter(|name| name.ends_with(".md"));
@@ -60,14 +61,14 @@ impl Page {
         Self { name: name.to_owned(), text }
     }
 
-    /// The fenced blocks of a language, without their fences.
+    /// Returns the fenced blocks of a language, without their fences.
     pub fn blocks(&self, language: &str) -> Vec<&str> {
         let fence = format!("```{language}\n");
         let blocks = self.text.split(&*fence).skip(1);
         blocks.map(|rest| rest.split("```").next().unwrap_or_default()).collect()
     }
 
-    /// The lines outside of fenced blocks, with their numbers.
+    /// Returns the lines outside of fenced blocks, with their numbers.
     pub fn prose(&self) -> Vec<(usize, &str)> {
         let mut is_fenced = false;
         let lines = (1..).zip(self.text.lines());
@@ -85,6 +86,7 @@ impl Page {
         let prose = prose.join("\n");
         let inline = prose.split('`').skip(1).step_by(2);
         let typed = self.blocks("console").into_iter().flat_map(str::lines);
+
         let lines = inline.chain(typed.filter_map(|line| line.strip_prefix("$ ")));
         let commands = lines.flat_map(|line| line.split([';', '|'])).flat_map(|part| part.split("&&"));
         commands.map(words).filter(|words| !words.is_empty()).collect()
@@ -93,8 +95,10 @@ impl Page {
 
 /// Splits at spaces and removes quotes. A `#` at the start of a word begins a comment.
 fn words(command: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote): (Vec<String>, Option<String>, Option<char>) =
-        (Vec::new(), None, None);
+    let mut words: Vec<String> = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote: Option<char> = None;
+
     for letter in command.chars() {
         match quote {
             Some(end) if letter == end => quote = None,

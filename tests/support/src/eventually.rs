@@ -11,59 +11,59 @@ fn pause(waited: Duration, last_poll: Duration) -> Duration {
     (waited / 20).max(last_poll).clamp(Duration::from_millis(20), Duration::from_millis(150))
 }
 
-/// Calls `look` at least once, and until it returns `Some`.
+/// Calls `poll` at least once, and until it returns `Some`.
 ///
 /// # Panics
 /// When `deadline` has passed.
 #[track_caller]
-pub fn eventually<T, F, Looking>(deadline: Duration, mut look: F) -> impl Future<Output = T>
+pub fn eventually<T, F, PollFuture>(deadline: Duration, mut poll: F) -> impl Future<Output = T>
 where
-    F: FnMut() -> Looking,
-    Looking: Future<Output = Option<T>>,
+    F: FnMut() -> PollFuture,
+    PollFuture: Future<Output = Option<T>>,
 {
     let caller = std::panic::Location::caller();
     async move {
-        let begin = Instant::now();
+        let start = Instant::now();
         loop {
             let poll_start = Instant::now();
-            if let Some(found) = look().await {
+            if let Some(found) = poll().await {
                 return found;
             }
-            assert!(begin.elapsed() < deadline, "not seen within {deadline:?}, waited for at {caller}");
-            tokio::time::sleep(pause(begin.elapsed(), poll_start.elapsed())).await;
+            assert!(start.elapsed() < deadline, "not seen within {deadline:?}, waited for at {caller}");
+            tokio::time::sleep(pause(start.elapsed(), poll_start.elapsed())).await;
         }
     }
 }
 
-/// Calls `look` until its result satisfies `wanted`, and returns that result.
+/// Calls `poll` until its result satisfies `wanted`, and returns that result.
 ///
 /// # Panics
 /// When `deadline` has passed; the message shows the last value seen.
 #[track_caller]
-pub fn eventually_within<T, F, Looking>(
+pub fn eventually_within<T, F, PollFuture>(
     deadline: Duration,
-    mut look: F,
+    mut poll: F,
     wanted: impl Fn(&T) -> bool,
 ) -> impl Future<Output = T>
 where
     T: Debug,
-    F: FnMut() -> Looking,
-    Looking: Future<Output = T>,
+    F: FnMut() -> PollFuture,
+    PollFuture: Future<Output = T>,
 {
     let caller = std::panic::Location::caller();
     async move {
-        let begin = Instant::now();
+        let start = Instant::now();
         loop {
             let poll_start = Instant::now();
-            let seen = look().await;
+            let seen = poll().await;
             if wanted(&seen) {
                 return seen;
             }
             assert!(
-                begin.elapsed() < deadline,
+                start.elapsed() < deadline,
                 "not seen within {deadline:?}, waited for at {caller}; last seen: {seen:?}"
             );
-            tokio::time::sleep(pause(begin.elapsed(), poll_start.elapsed())).await;
+            tokio::time::sleep(pause(start.elapsed(), poll_start.elapsed())).await;
         }
     }
 }

@@ -1,5 +1,5 @@
-//! A process with many sinks, and the measurements of what it costs its database. The tests use small numbers,
-//! and `scripts/bounds` large ones.
+//! A process with many sinks, and the measurements of what it costs its database. The tests use small
+//! numbers, and `scripts/bounds` large ones.
 
 use std::fmt::Write;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use crate::postgres::PostgresServer;
 use crate::process::{Launch, Process, program};
 use crate::{eventually, unique};
 
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 const SAMPLE_EVERY: Duration = Duration::from_millis(50);
 const COLUMNS: &str = "id bigint, a int, b text, c bigint, d text, e int, f text, g int";
 
@@ -111,13 +111,17 @@ impl<'k> Fleet<'k> {
     }
 
     /// Prepares a command with the fleet's configuration file.
-    pub fn command(&self, verb: &str) -> Launch {
-        Launch::new(program()).file("oncesink.toml", &self.config).args(["--config", "oncesink.toml", verb])
+    pub fn command(&self, subcommand: &str) -> Launch {
+        Launch::new(program()).file("oncesink.toml", &self.config).args([
+            "--config",
+            "oncesink.toml",
+            subcommand,
+        ])
     }
 
     /// Creates the internal tables and starts the process.
     pub async fn run(&self) -> Process {
-        let (code, lines) = self.command("migrate").run(PATIENCE).await;
+        let (code, lines) = self.command("migrate").run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:?}");
         self.command("run").start()
     }
@@ -129,9 +133,10 @@ impl<'k> Fleet<'k> {
     }
 
     /// Waits until each table has exactly this many rows.
+    #[deprecated = "RENAME wait_for_rows"]
     pub async fn rows_reach(&self, tables: &[String], rows: u64) {
         let expected = vec![rows as i64; tables.len()];
-        eventually(PATIENCE, async || (self.counts(tables).await == expected).then_some(())).await;
+        eventually(TIMEOUT, async || (self.counts(tables).await == expected).then_some(())).await;
     }
 
     /// Returns the ids of oncesink's sessions on an [`ObservedServer`].
@@ -156,6 +161,7 @@ impl<'k> Fleet<'k> {
                 tokio::time::sleep(SAMPLE_EVERY).await;
             }
         };
+
         tokio::select! {
             _ = work => {}
             () = sampling => {}
@@ -182,56 +188,63 @@ impl<'k> Fleet<'k> {
             &topics,
             "batch.rows = 2\ntable = { mode = \"upsert\", key_from = \"value\", delete = \"none\" }",
         );
+
         let _process = self.run().await;
         self.kafka.fill(&topics[0], 1, 1, value).await;
         self.rows_reach(&topics, 1).await;
+
         let query = self.choose(
             "SELECT count(*) FROM public.pg_stat_statements",
             "SELECT count(*) FROM performance_schema.events_statements_summary_by_digest",
         );
         let before = self.database.integers(query).await[0];
         assert!(before > 0, "the server keeps no statistics");
+
         self.kafka.fill(&topics[0], 1, 2 * commits, value).await;
         self.rows_reach(&topics, 2 * commits).await;
         self.database.integers(query).await[0] - before
     }
 
-    /// Runs a sink with three tables, of which one is locked for this many seconds. Returns the largest age of
-    /// a record that was missing in the other two.
+    /// Runs a sink with three tables, of which one is locked for this many seconds. Returns the largest age
+    /// of a record that was missing in the other two.
     pub async fn staleness_beside_a_lock(mut self, seconds: u64) -> Duration {
         const PARTITIONS: i32 = 6;
         const RATE: u64 = 20;
         let topics = self.topics(3, PARTITIONS).await;
         self.add_sink(&topics, "");
+
         let _process = self.run().await;
         self.stream(&topics, PARTITIONS, RATE).await;
         for topic in &topics {
             self.database.execute(&format!("DELETE FROM {topic}")).await;
         }
+
         let mut locker = Session::open(&self.url).await.expect("connecting");
         let lock = self.choose("BEGIN; LOCK TABLE @ IN SHARE MODE", "LOCK TABLES @ READ");
         locker.execute(&lock.replace('@', &topics[0])).await.expect("locking");
 
         let records = seconds * RATE;
-        let began = Instant::now();
+        let start = Instant::now();
         let producing =
             topics.iter().map(|topic| self.kafka.produce_steadily(topic, PARTITIONS, records, RATE, record));
         let sampling = topics[1..].iter().map(async |table| {
             let mut worst = Duration::ZERO;
             loop {
-                let now = began.elapsed();
+                let now = start.elapsed();
                 let ids = self.database.integers(&format!("SELECT id FROM {table} ORDER BY id")).await;
                 let first_missing = ids.iter().zip(0..).take_while(|(id, nth)| *id == nth).count() as u64;
                 if first_missing == records {
                     return worst;
                 }
                 worst = worst.max(now.saturating_sub(Duration::from_millis(first_missing * 1000 / RATE)));
-                assert!(worst < PATIENCE, "{table} waits for the locked table");
+                assert!(worst < TIMEOUT, "{table} waits for the locked table");
                 tokio::time::sleep(SAMPLE_EVERY).await;
             }
         });
+
         let (_, staleness) = tokio::join!(join_all(producing), join_all(sampling));
         assert_eq!(self.counts(&topics[..1]).await, [0], "the table was not locked");
+
         locker.close().await.expect("unlocking");
         self.rows_reach(&topics, records).await;
         staleness.into_iter().max().expect("two tables")

@@ -16,7 +16,9 @@ fn tokens(source: &str) -> Vec<&str> {
         Regex::new(r#"//.*|(?s:/\*.*?\*/)|[bc]?r#*"|"(?s:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'|\w+|::|\S"#)
             .expect("a valid pattern")
     });
-    let (mut tokens, mut position) = (Vec::new(), 0);
+
+    let mut tokens = Vec::new();
+    let mut position = 0;
     while let Some(found) = TOKEN.find_at(source, position) {
         let token = found.as_str();
         position = found.end();
@@ -133,6 +135,7 @@ impl<'s> Layers<'s> {
                 (window[1], rank(window[1]).unwrap_or_else(|| panic!("put {} into a layer", window[1])))
             })
             .collect();
+
         let mut exports = Vec::new();
         let mut depth = 0;
         for (index, token) in tokens.iter().enumerate() {
@@ -145,11 +148,13 @@ impl<'s> Layers<'s> {
                 _ => {}
             }
         }
+
         for Reference { path, name } in exports {
             // An item of another crate is below all layers.
             let origin = normalized(&path)[0];
             ranks.insert(name, rank(origin).unwrap_or(0));
         }
+
         let alias = tokens.windows(5).find(|window| window[..4] == ["extern", "crate", "self", "as"]);
         Self { own_name: alias.map(|window| window[4]), ranks }
     }
@@ -191,6 +196,7 @@ pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
     for name in layers.concat() {
         assert!(modules.iter().any(|(module, _)| module[0] == name), "the module {name} was not read");
     }
+
     let layers = Layers::parse(&crate_root, layers);
     let mut upward = Vec::new();
     for (module, source) in modules.iter().filter(|(module, _)| module[0] != "lib") {
@@ -199,11 +205,12 @@ pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
             upward.push(format!("{} uses crate::{path}", module.join("::")));
         }
     }
+
     assert!(upward.is_empty(), "move these items down, or their users up:\n{}", upward.join("\n"));
 }
 
 #[test]
-fn every_way_of_naming_a_higher_layer_is_found() {
+fn every_form_of_upward_reference_is_detected() {
     let layers = Layers::parse(
         "mod low; mod high; pub use high::{inner::Task as Job, run}; pub use low::Row; pub use uuid::Uuid;
          extern crate self as oncesink_engine; pub mod kit { pub use crate::high::Row; }",
@@ -225,6 +232,7 @@ fn every_way_of_naming_a_higher_layer_is_found() {
         ("const A: &str = r#\"\" crate::Job\"#; use crate::run;", &["run"]),
         ("fn f<'a>(_: &'a u8) -> [char; 2] { ['\"', '{'] } use super::super::run;", &["run"]),
     ];
+
     for (source, expected) in cases {
         assert_eq!(layers.upward_paths(&["low", "file"], source), expected, "{source}");
     }

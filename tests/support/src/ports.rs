@@ -13,23 +13,23 @@ const FIRST: u16 = 10_100;
 const COUNT: u16 = 20_000;
 
 /// The maximum number of servers that have a port from `free` but are not listening yet.
-const PROMISED: usize = 100;
+const MAX_RESERVATIONS: usize = 100;
 
 /// UDP sockets that reserve the most recently returned ports across processes, while leaving the TCP ports
 /// free. Two servers that start at the same time therefore never get the same port.
-static GIVEN: Mutex<VecDeque<UdpSocket>> = Mutex::new(VecDeque::new());
+static RESERVATIONS: Mutex<VecDeque<UdpSocket>> = Mutex::new(VecDeque::new());
 
 /// Returns a port that has no listener and has not recently been given to another caller.
 pub fn free() -> u16 {
     for _ in 0..1_000 {
         let random = uuid::Uuid::new_v4().as_u128() % u128::from(COUNT);
         let port = FIRST + u16::try_from(random).expect("below COUNT");
-        let Ok(promise) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) else { continue };
+        let Ok(reservation) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) else { continue };
         if probe(port).is_ok() {
-            let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
-            given.push_back(promise);
-            if given.len() > PROMISED {
-                given.pop_front();
+            let mut reservations = RESERVATIONS.lock().unwrap_or_else(PoisonError::into_inner);
+            reservations.push_back(reservation);
+            if reservations.len() > MAX_RESERVATIONS {
+                reservations.pop_front();
             }
             return port;
         }
@@ -51,10 +51,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_probe_that_lingers_keeps_nobody_out_and_one_who_listens_is_found() {
+    fn probe_detects_a_listener_and_does_not_block_one() {
         let port = free();
         let _copy = probe(port).expect("a free port");
-        let _server = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("listening beside it");
+        let _server = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+            .expect("listening while the probe is open");
+
         assert!(probe(port).is_err());
     }
 }

@@ -31,7 +31,7 @@ pub enum Stream {
 /// A line of the child's output, without the line terminator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// The stream it came on.
+    /// The stream to which it was written.
     pub stream: Stream,
     /// Its text.
     pub text: String,
@@ -44,7 +44,7 @@ pub struct Launch {
     folder: Workdir,
 }
 
-/// A running or ended child.
+/// A child process that is running or has exited.
 #[derive(Debug)]
 pub struct Process {
     child: Guarded,
@@ -55,7 +55,7 @@ pub struct Process {
 #[derive(Debug, Default)]
 struct Lines {
     state: Mutex<Captured>,
-    news: Condvar,
+    changed: Condvar,
 }
 
 #[derive(Debug, Default)]
@@ -82,7 +82,7 @@ impl Launch {
         self
     }
 
-    /// The path of a file in the working folder.
+    /// Returns the path of a file in the working folder.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -108,6 +108,7 @@ impl Launch {
     /// Starts the child.
     pub fn start(self) -> Process {
         let child = Guarded::spawn(self.command, Signal::SIGKILL).expect("starting the command under test");
+
         let lines = Arc::<Lines>::default();
         let (out, err) = child.with(|child| (child.stdout.take(), child.stderr.take()));
         lines.read(Stream::Out, out.expect("a pipe for standard output"));
@@ -131,10 +132,10 @@ impl Lines {
                 let Ok(line) = line else { break };
                 let text = String::from_utf8_lossy(&line).trim_end_matches('\r').to_owned();
                 lines.state.lock().expect("the lines' lock").lines.push(Line { stream, text });
-                lines.news.notify_all();
+                lines.changed.notify_all();
             }
             lines.state.lock().expect("the lines' lock").ended_streams += 1;
-            lines.news.notify_all();
+            lines.changed.notify_all();
         });
     }
 
@@ -158,18 +159,18 @@ impl Lines {
             if left.is_zero() || state.ended_streams == 2 {
                 return Err(state.lines.clone());
             }
-            state = self.news.wait_timeout(state, left).expect("the lines' lock").0;
+            state = self.changed.wait_timeout(state, left).expect("the lines' lock").0;
         }
     }
 }
 
 impl Process {
-    /// The process id.
+    /// Returns the process id.
     pub fn pid(&self) -> u32 {
         self.child.pid()
     }
 
-    /// Whether the process is running or suspended.
+    /// Returns whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
         self.child.ended().is_none()
     }
@@ -192,17 +193,17 @@ impl Process {
         Some(kilobytes / 1024.0)
     }
 
-    /// The working folder.
+    /// Returns the working folder.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// All lines so far.
+    /// Returns all output lines so far.
     pub fn lines(&self) -> Vec<Line> {
         self.lines.state.lock().expect("the lines' lock").lines.clone()
     }
 
-    /// All text so far, for messages.
+    /// Returns all output so far, for messages.
     pub fn text(&self) -> String {
         joined(&self.lines())
     }
@@ -210,7 +211,7 @@ impl Process {
     /// Waits for a line, also among those already written.
     ///
     /// # Panics
-    /// When none came before the deadline or the child's end; the message shows all lines.
+    /// If no line matches before the deadline or the child's exit. The message shows all lines.
     pub async fn wait_for_line(
         &self,
         wanted: impl Fn(&Line) -> bool + Send + 'static,
@@ -284,6 +285,7 @@ impl Process {
             );
             tokio::time::sleep(Duration::from_millis(10)).await;
         };
+
         let lines = Arc::clone(&self.lines);
         let rest = deadline.saturating_sub(begin.elapsed()).max(Duration::from_secs(1));
         let _ = tokio::task::spawn_blocking(move || lines.find(usize::MAX, |_| false, rest)).await;
@@ -291,8 +293,8 @@ impl Process {
     }
 }
 
-/// The command under test: the one that `ONCESINK_TEST_COMMAND` names, or the one that was built with this
-/// program.
+/// Returns the command under test. This is the one that `ONCESINK_TEST_COMMAND` names, or else the one that
+/// was built with this program.
 pub fn program() -> PathBuf {
     const NAMED: &str = "ONCESINK_TEST_COMMAND";
     let named = std::env::var_os(NAMED).map(|path| std::fs::canonicalize(path).expect(NAMED));
@@ -301,7 +303,7 @@ pub fn program() -> PathBuf {
 
 /// Finds a program of the same build in this program's folder or, for examples and tests, in its parent.
 pub fn sibling(name: &str) -> PathBuf {
-    let own = std::env::current_exe().expect("our own path");
+    let own = std::env::current_exe().expect("the path of this program");
     let found = own.ancestors().skip(1).take(2).map(|folder| folder.join(name)).find(|path| path.exists());
     found.unwrap_or_else(|| panic!("{name} is missing near {}: build it first", own.display()))
 }

@@ -19,16 +19,17 @@ fn program(name: &str) -> PathBuf {
 
 /// Unpacks Debian's package, because conda-forge's lacks `promtool`. Installing the package would start a
 /// service that listens on every address.
-fn unpack(place: &Path) {
-    std::fs::create_dir(place).expect("making a folder");
+fn unpack(destination: &Path) {
+    std::fs::create_dir(destination).expect("creating a folder");
     // Later releases have promtool in a package of its own.
     for package in ["prometheus", "promtool"] {
-        if place.join("usr/bin").join(package).exists() {
+        if destination.join("usr/bin").join(package).exists() {
             continue;
         }
         let script =
             format!("apt-get download -qq {package} && dpkg -x {package}_*.deb . && rm {package}_*.deb");
-        let output = Command::new("sh").args(["-c", &script]).current_dir(place).output().expect("a shell");
+        let output =
+            Command::new("sh").args(["-c", &script]).current_dir(destination).output().expect("a shell");
         assert!(
             output.status.success(),
             "{}Run apt-get update, or name a folder with prometheus and promtool in ONCESINK_TEST_PROMETHEUS",
@@ -37,7 +38,7 @@ fn unpack(place: &Path) {
     }
 }
 
-/// `promtool`, without arguments yet.
+/// Prepares `promtool` without arguments.
 pub fn promtool() -> Launch {
     Launch::new(program("promtool"))
 }
@@ -63,11 +64,13 @@ impl Prometheus {
             "rule_files": [rules],
             "scrape_configs": [{"job_name": "oncesink", "static_configs": [{"targets": targets}]}],
         });
+
         let launch = Launch::new(program("prometheus")).file("prometheus.yml", &config.to_string());
         // Debian's default is the folder of the system's own Prometheus.
         let launch = launch.args(["--storage.tsdb.path", "data"]);
         let process =
             launch.args(["--config.file", "prometheus.yml", "--web.listen-address", &address]).start();
+
         process.wait_for_line(|line| line.text.contains("Server is ready"), Duration::from_secs(120)).await;
         Self { url: format!("http://{address}/api/v1/query"), _process: process }
     }
@@ -77,6 +80,7 @@ impl Prometheus {
         let url = format!("{}?query={}", self.url, utf8_percent_encode(query, NON_ALPHANUMERIC));
         let (_, lines) =
             Launch::new("curl").args(["-sS", "--noproxy", "*", &url]).run(Duration::from_secs(60)).await;
+
         let answer: Value = serde_json::from_str(&lines[0].text).unwrap_or_default();
         let series = answer["data"]["result"].as_array().unwrap_or_else(|| panic!("{query}: {lines:?}"));
         let numbers = series.iter().filter_map(|series| series["value"][1].as_str()?.parse::<f64>().ok());

@@ -112,27 +112,27 @@ impl RedisServer {
 
     /// Returns the process ID of the running server.
     pub fn pid(&self) -> u32 {
-        self.slot().as_ref().expect("the server was stopped").pid()
+        self.lock_process().as_ref().expect("the server was stopped").pid()
     }
 
     /// Ends the server with SIGKILL.
     pub fn kill9(&self) {
-        *self.slot() = None;
+        *self.lock_process() = None;
     }
 
     /// Suspends the server with SIGSTOP.
     pub fn freeze(&self) {
-        self.slot().as_ref().expect("the server was stopped").signal(Signal::SIGSTOP);
+        self.lock_process().as_ref().expect("the server was stopped").signal(Signal::SIGSTOP);
     }
 
     /// Resumes the server with SIGCONT.
     pub fn thaw(&self) {
-        self.slot().as_ref().expect("the server was stopped").signal(Signal::SIGCONT);
+        self.lock_process().as_ref().expect("the server was stopped").signal(Signal::SIGCONT);
     }
 
-    /// Shuts the server down in order, if it is running.
+    /// Shuts the server down cleanly, if it is running.
     pub fn stop(&self) {
-        let Some(process) = self.slot().take() else { return };
+        let Some(process) = self.lock_process().take() else { return };
         process.signal(Signal::SIGCONT);
         process.signal(Signal::SIGTERM);
         assert!(process.wait(DEADLINE).is_some(), "Redis does not shut down:\n{}", self.log());
@@ -142,6 +142,7 @@ impl RedisServer {
     /// down first.
     pub fn restart(&self) {
         self.stop();
+
         let folder = self.folder.path();
         let mut lines = format!(
             "port {}\nbind 127.0.0.1\ndir \"{}\"\nuser tests on >tests ~* &* +@all\n",
@@ -154,19 +155,21 @@ impl RedisServer {
         }
         lines.extend(self.settings.iter().map(|(key, value)| format!("{key} {value}\n")));
         fs::write(folder.join("redis.conf"), lines).expect("writing the configuration of Redis");
+
         let log = File::options().create(true).append(true).open(folder.join("server.log")).expect("a log");
         let mut command = Command::new(program());
         command.arg(folder.join("redis.conf")).args(is_sentinel.then_some("--sentinel")).stdin(Stdio::null());
         command.stderr(log.try_clone().expect("a log")).stdout(log);
         let process = Guarded::spawn(command, Signal::SIGKILL)
             .unwrap_or_else(|error| panic!("cannot start {}: {error}", program().display()));
+
         let begin = Instant::now();
         while self.try_connect().and_then(|mut connection| cmd("PING").exec(&mut connection)).is_err() {
             let is_starting = process.ended().is_none() && begin.elapsed() < DEADLINE;
             assert!(is_starting, "Redis does not start:\n{}", self.log());
             std::thread::sleep(Duration::from_millis(5));
         }
-        *self.slot() = Some(process);
+        *self.lock_process() = Some(process);
     }
 
     fn try_connect(&self) -> redis::RedisResult<Connection> {
@@ -174,7 +177,7 @@ impl RedisServer {
             .get_connection_with_timeout(DEADLINE)
     }
 
-    fn slot(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
         self.process.lock().expect("the server's lock")
     }
 }

@@ -10,11 +10,11 @@ use tokio::net::TcpStream;
 
 use crate::process::Process;
 
-/// Ten times what a start needs on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
-const LISTENS: &str = "metrics and health at ";
+/// This is ten times what a start needs on a busy machine.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const LISTENING_MESSAGE: &str = "metrics and health at ";
 
-/// One line.
+/// One sample of a metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {
     /// The family's name, with a suffix for parts of a histogram.
@@ -25,14 +25,15 @@ pub struct Sample {
     pub value: f64,
 }
 
-/// One answer of `/metrics`.
+/// One parsed response of `/metrics`.
 #[derive(Clone, Debug, Default)]
 pub struct Scrape {
-    /// Type of each family.
+    /// The type of each family.
     pub types: BTreeMap<String, String>,
     /// The families that have a HELP line.
+    #[deprecated = "RENAME families_with_help"]
     pub helped: BTreeSet<String>,
-    /// All lines.
+    /// All samples.
     pub samples: Vec<Sample>,
 }
 
@@ -43,13 +44,13 @@ pub struct Http(pub(crate) String);
 impl Http {
     /// Finds the port that the command picked and logged.
     pub async fn of(process: &Process) -> Self {
-        process.wait_for_line(|line| line.text.contains(LISTENS), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains(LISTENING_MESSAGE), START_TIMEOUT).await;
         Self::logged(process).expect("the line that was waited for")
     }
 
     /// Like [`Self::of`], without waiting.
     pub(crate) fn logged(process: &Process) -> Option<Self> {
-        let line = process.lines().into_iter().find(|line| line.text.contains(LISTENS))?;
+        let line = process.lines().into_iter().find(|line| line.text.contains(LISTENING_MESSAGE))?;
         let (_, rest) = line.text.split_once("http://").expect("an address");
         Some(Self(rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect()))
     }
@@ -62,14 +63,14 @@ impl Http {
         Some(Scrape::read(&text))
     }
 
-    /// The URL of its status page.
+    /// Returns the URL of its status page.
     pub fn url(&self) -> String {
         format!("http://{}", self.0)
     }
 
     /// Sends a GET request, and returns the status and the body.
     pub async fn get(&self, path: &str) -> (u16, String) {
-        self.try_get(path).await.expect("an answer of the listener")
+        self.try_get(path).await.expect("a response from the listener")
     }
 
     /// Like [`Self::get`], for a command that may have ended.
@@ -77,9 +78,11 @@ impl Http {
         let mut stream = TcpStream::connect(&self.0).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: oncesink\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        let (head, body) = answer.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
+
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+
+        let (head, body) = response.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
         let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status");
         assert!(!head.contains("chunked"), "{head}");
         Ok((status, body.to_owned()))
@@ -107,6 +110,8 @@ impl Http {
 }
 
 impl Scrape {
+    /// Parses the Prometheus text format.
+    ///
     /// # Panics
     /// On a malformed line, a duplicate family or series, or a sample outside its family.
     pub(crate) fn read(text: &str) -> Self {
@@ -134,7 +139,7 @@ impl Scrape {
         scrape
     }
 
-    /// Samples of a name whose labels include these.
+    /// Returns the samples with this name that have all of these labels.
     pub fn of<'a>(&'a self, name: &'a str, labels: &'a [(&str, &str)]) -> impl Iterator<Item = &'a Sample> {
         self.samples.iter().filter(move |sample| {
             sample.name == name
@@ -150,17 +155,17 @@ impl Scrape {
         value
     }
 
-    /// The sum over all samples.
+    /// Returns the sum of all matching samples.
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         self.of(name, labels).map(|sample| sample.value).sum()
     }
 
-    /// A gauge of a partition of a topic.
+    /// Returns the value of a gauge for one partition of a topic.
     pub fn partition(&self, name: &str, topic: &str, partition: i32) -> Option<f64> {
         self.value(name, &[("topic", topic), ("partition", &partition.to_string())])
     }
 
-    /// The state of a partition.
+    /// Returns the state of a partition.
     pub fn state(&self, topic: &str, partition: i32) -> Option<String> {
         let number = partition.to_string();
         let labels = [("topic", topic), ("partition", &*number)];
@@ -170,7 +175,7 @@ impl Scrape {
         sample.labels.get("state").cloned()
     }
 
-    /// Numbers of the partitions of a topic that are shown.
+    /// Returns the partitions of a topic that appear in the metrics.
     pub fn partitions(&self, topic: &str) -> BTreeSet<i32> {
         let number = |sample: &Sample| sample.labels.get("partition").and_then(|number| number.parse().ok());
         let shown: BTreeSet<i32> =
@@ -181,6 +186,7 @@ impl Scrape {
             .filter(|s| s.labels.get("topic").is_some_and(|t| t == topic))
             .filter_map(number)
             .collect();
+
         assert_eq!(shown, any, "a partition shows all of its series or none");
         shown
     }
@@ -193,6 +199,7 @@ impl Sample {
         let Some((name, rest)) = series.split_once('{') else {
             return Self { name: series.to_owned(), labels: BTreeMap::new(), value };
         };
+
         let mut rest = rest.strip_suffix('}').expect("the labels' end");
         let mut labels = BTreeMap::new();
         while let Some((label, tail)) = rest.split_once("=\"") {

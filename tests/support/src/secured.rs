@@ -27,14 +27,15 @@ pub struct Secured {
     folder: Workdir,
 }
 
-/// Also held here, so that they end with the process.
+/// The servers are also held here, so that they can be stopped when the process exits.
 static SHARED: Mutex<Option<Arc<Secured>>> = Mutex::new(None);
 
 impl Secured {
-    /// The shared servers, started by the first caller.
+    /// Returns the shared servers, and starts them on first use.
     pub async fn shared() -> Arc<Self> {
         tokio::task::spawn_blocking(|| {
             let mut shared = SHARED.lock().expect("the lock of the secured servers");
+
             let secured = shared.get_or_insert_with(|| {
                 end_at_exit();
                 Arc::new(Self::start())
@@ -53,6 +54,7 @@ impl Secured {
             let postgres = SecuredPostgres::start_blocking(&authority, &identity);
             (kafka.join().expect("starting Kafka"), postgres)
         });
+
         let secured =
             Self { kafka, postgres, mysql: OnceLock::new(), authority, folder: Workdir::new("clients") };
         secured.write("ca.pem", &secured.authority.certificate());
@@ -73,12 +75,13 @@ impl Secured {
         self.mysql.get().expect("started above")
     }
 
-    /// The path of the authority's certificate.
+    /// Returns the path of the authority's certificate.
     pub fn ca(&self) -> PathBuf {
         self.path("ca.pem")
     }
 
-    /// The path of the certificate of an authority that signed nothing here.
+    /// Returns the path of the certificate of an authority that signed nothing here.
+    #[deprecated = "RENAME untrusted_ca"]
     pub fn strange_ca(&self) -> PathBuf {
         self.path("stranger.pem")
     }
@@ -102,16 +105,16 @@ impl Secured {
 
     fn write(&self, name: &str, text: &str) -> PathBuf {
         let path = self.path(name);
-        write_whole(&path, text);
+        write_atomically(&path, text);
         path
     }
 }
 
 /// Replaces a file atomically, as certificate rotation should, so that no reader sees part of it.
-fn write_whole(path: &Path, text: &str) {
-    let half = path.with_extension("half");
-    fs::write(&half, text).expect("writing a certificate or key");
-    fs::rename(half, path).expect("putting a certificate or key in its place");
+fn write_atomically(path: &Path, text: &str) {
+    let partial = path.with_extension("half");
+    fs::write(&partial, text).expect("writing a certificate or key");
+    fs::rename(partial, path).expect("renaming a certificate or key");
 }
 
 /// Statics are not dropped. Without this the kernel would still end the servers, but their folders would

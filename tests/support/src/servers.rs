@@ -17,7 +17,7 @@ pub const KAFKA_VARIABLE: &str = "ONCESINK_TEST_KAFKA";
 /// The variable that names a running Postgres: a URL.
 pub const POSTGRES_VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
 
-/// The variable that names a running MySQL or MariaDB: the URL of an account that may make databases and
+/// The variable that names a running MySQL or MariaDB: the URL of an account that may create databases and
 /// accounts.
 pub const MYSQL_VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 

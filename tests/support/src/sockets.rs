@@ -5,14 +5,14 @@
 use std::collections::HashSet;
 use std::fs;
 
-/// The local ports of all TCP sockets over IPv4 that the process has open now. Empty when it has ended.
+/// Returns the local ports of the IPv4 TCP sockets that the process has open, or none if it has exited.
 pub fn tcp_ports(pid: u32) -> Vec<u16> {
     let sockets = sockets(pid);
     let table = fs::read_to_string(format!("/proc/{pid}/net/tcp")).unwrap_or_default();
     table.lines().skip(1).filter_map(|line| port_of(line, &sockets)).collect()
 }
 
-/// Inodes of the sockets among the process's descriptors.
+/// Returns the inodes of the sockets among the process's descriptors.
 fn sockets(pid: u32) -> HashSet<String> {
     let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
     descriptors
@@ -43,6 +43,7 @@ mod tests {
         let client = TcpStream::connect(listener.local_addr().expect("an address")).expect("a connection");
         let port = client.local_addr().expect("an address").port();
         assert!(super::tcp_ports(std::process::id()).contains(&port));
+
         drop(client);
         assert!(!super::tcp_ports(std::process::id()).contains(&port));
     }

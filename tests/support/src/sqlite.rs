@@ -36,26 +36,26 @@ pub struct File {
 
 impl File {
     /// Creates the folder, but not the file.
-    pub fn new(stem: &str) -> Self {
-        Self { folder: Arc::new(Workdir::new(stem)) }
+    pub fn new(prefix: &str) -> Self {
+        Self { folder: Arc::new(Workdir::new(prefix)) }
     }
 
-    /// The folder.
+    /// Returns the folder.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Where the file is, or will be.
+    /// Returns the path of the file, which may not exist yet.
     pub fn path(&self) -> PathBuf {
         self.folder.path().join("rows.db")
     }
 
-    /// Its URL.
+    /// Returns the URL of the file.
     pub fn url(&self) -> String {
         format!("sqlite://{}", self.path().display())
     }
 
-    /// A connection, which makes the file if it is not there.
+    /// Opens a connection, and creates the file if it is missing.
     pub async fn connection(&self) -> SqliteConnection {
         SqliteConnectOptions::new()
             .filename(self.path())
@@ -66,14 +66,14 @@ impl File {
             .expect("opening the file")
     }
 
-    /// Runs statements, several if separated by semicolons.
+    /// Runs one or more statements, separated by semicolons.
     pub async fn execute(&self, sql: &str) {
         let mut connection = self.connection().await;
         connection.execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         close(connection).await;
     }
 
-    /// The one value of a query with one row and one column.
+    /// Returns the value of a query with one row and one column.
     pub async fn value<T>(&self, sql: &str) -> T
     where
         T: for<'r> sqlx::Decode<'r, Database> + Type<Database> + Send + Unpin,
@@ -83,7 +83,7 @@ impl File {
         values.remove(0)
     }
 
-    /// The values of the first column.
+    /// Returns the values of the first column.
     pub async fn column<T>(&self, sql: &str) -> Vec<T>
     where
         T: for<'r> sqlx::Decode<'r, Database> + Type<Database> + Send + Unpin,
@@ -95,7 +95,7 @@ impl File {
             .collect()
     }
 
-    /// All rows of a query.
+    /// Returns all rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<SqliteRow> {
         let mut connection = self.connection().await;
         let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
@@ -103,7 +103,7 @@ impl File {
         rows
     }
 
-    /// `count(*)` of a table.
+    /// Returns the number of rows in a table.
     pub async fn count(&self, table: &str) -> i64 {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }

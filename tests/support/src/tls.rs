@@ -33,7 +33,7 @@ pub struct Identity {
 }
 
 impl Authority {
-    /// A new authority with a certificate of its own.
+    /// Creates an authority with a self-signed certificate.
     pub fn new(common_name: &str) -> Self {
         Self::signed_by(None, common_name)
     }
@@ -44,18 +44,21 @@ impl Authority {
     }
 
     fn signed_by(issuer: Option<&Self>, common_name: &str) -> Self {
-        let (name, key) = (name(common_name), key());
+        let name = name(common_name);
+        let key = key();
         let (issuer_name, issuer_key) = issuer.map_or((&name, &key), |issuer| (&issuer.name, &issuer.key));
-        let mut builder = begun(&name, issuer_name, &key, (-1, 2));
+        let mut builder = unsigned_certificate(&name, issuer_name, &key, (-1, 2));
+
         let ca = BasicConstraints::new().critical().ca().build().expect("an extension");
         let usage = KeyUsage::new().critical().key_cert_sign().crl_sign().build().expect("an extension");
         builder.append_extension(ca).expect("an extension");
         builder.append_extension(usage).expect("an extension");
+
         builder.sign(issuer_key, MessageDigest::sha256()).expect("signing a certificate");
         Self { name, certificate: builder.build(), key }
     }
 
-    /// Its certificate as PEM, for whoever should trust it.
+    /// Returns the authority's certificate as PEM.
     pub fn certificate(&self) -> String {
         pem(self.certificate.to_pem())
     }
@@ -72,7 +75,7 @@ impl Authority {
 
     fn issue_within(&self, common_name: &str, hosts: &[&str], days: (i64, i64)) -> Identity {
         let key = key();
-        let mut builder = begun(&name(common_name), &self.name, &key, days);
+        let mut builder = unsigned_certificate(&name(common_name), &self.name, &key, days);
         if !hosts.is_empty() {
             let mut names = SubjectAlternativeName::new();
             for host in hosts {
@@ -85,6 +88,7 @@ impl Authority {
             let names = names.build(&builder.x509v3_context(Some(&self.certificate), None));
             builder.append_extension(names.expect("an extension")).expect("an extension");
         }
+
         builder.sign(&self.key, MessageDigest::sha256()).expect("signing a certificate");
         let key = pem(key.private_key_to_pem_pkcs8());
         Identity { certificate: pem(builder.build().to_pem()), key }
@@ -103,12 +107,19 @@ fn key() -> PKey<Private> {
 }
 
 /// Builds a certificate without extensions or signature. `days` is its validity period, relative to now.
-fn begun(subject: &X509Name, issuer: &X509Name, key: &PKey<Private>, days: (i64, i64)) -> X509Builder {
+fn unsigned_certificate(
+    subject: &X509Name,
+    issuer: &X509Name,
+    key: &PKey<Private>,
+    days: (i64, i64),
+) -> X509Builder {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("a clock");
     let now = i64::try_from(now.as_secs()).expect("a time");
     let at = |day: i64| Asn1Time::from_unix(now + day * DAY).expect("a time");
+
     let mut serial = BigNum::new().expect("a number");
     serial.rand(128, MsbOption::MAYBE_ZERO, false).expect("a number");
+
     let mut builder = X509::builder().expect("a certificate");
     builder.set_version(2).expect("a certificate");
     builder.set_serial_number(&serial.to_asn1_integer().expect("a number")).expect("a certificate");

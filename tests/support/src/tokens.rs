@@ -23,7 +23,7 @@ fn encoded(bytes: impl AsRef<[u8]>) -> String {
     encode_block(bytes.as_ref()).replace('+', "-").replace('/', "_").replace('=', "")
 }
 
-/// The public key, as the broker reads it.
+/// Returns the public key, as the broker reads it.
 pub(crate) fn key_set() -> String {
     let (n, e) = (encoded(KEY.n().to_vec()), encoded(KEY.e().to_vec()));
     json!({"keys": [{"kty": "RSA", "kid": "1", "n": n, "e": e}]}).to_string()
@@ -34,6 +34,7 @@ pub fn token(audience: &str, seconds: i64) -> String {
     let now = UNIX_EPOCH.elapsed().expect("a clock").as_secs() as i64;
     let claims = json!({"iss": ISSUER, "sub": "sink", "aud": audience, "iat": now, "exp": now + 1 + seconds});
     let text = format!("{}.{}", encoded(r#"{"alg":"RS256","kid":"1"}"#), encoded(claims.to_string()));
+
     let key = PKey::from_rsa(KEY.clone()).expect("a key");
     let mut signer = Signer::new(MessageDigest::sha256(), &key).expect("a signer");
     format!("{text}.{}", encoded(signer.sign_oneshot_to_vec(text.as_bytes()).expect("a signature")))
@@ -43,16 +44,17 @@ pub fn token(audience: &str, seconds: i64) -> String {
 pub struct Issuer {
     /// The HTTPS URL of the token endpoint.
     pub url: String,
-    state: Arc<Mutex<Issuing>>,
+    state: Arc<Mutex<IssuerState>>,
 }
 
-/// What a test can see and change of an issuer.
-pub struct Issuing {
+/// The state of an issuer, which a test can read and change.
+pub struct IssuerState {
     /// The client's secret, which is also accepted as its assertion.
     pub secret: &'static str,
-    /// How long tokens last.
+    /// The lifetime of new tokens.
     pub seconds: i64,
     /// Whether the issuer closes connections without responding.
+    #[deprecated = "RENAME is_unavailable"]
     pub is_away: bool,
     /// The number of tokens that have been issued.
     pub issued: usize,
@@ -61,20 +63,22 @@ pub struct Issuing {
 impl Issuer {
     /// Starts an issuer with a certificate from this authority.
     pub fn start(authority: &Authority, secret: &'static str, seconds: i64) -> Self {
-        let state = Arc::new(Mutex::new(Issuing { secret, seconds, is_away: false, issued: 0 }));
-        let (identity, shared) = (authority.issue("issuer", &["127.0.0.1"]), Arc::clone(&state));
-        let url =
-            web::serve(Some(&identity), move |request| shared.lock().expect("its lock").answer(request));
+        let state = Arc::new(Mutex::new(IssuerState { secret, seconds, is_away: false, issued: 0 }));
+        let identity = authority.issue("issuer", &["127.0.0.1"]);
+        let shared = Arc::clone(&state);
+        let url = web::serve(Some(&identity), move |request| {
+            shared.lock().expect("the issuer's lock").answer(request)
+        });
         Self { url: format!("{url}/token"), state }
     }
 
     /// Locks the issuer's state. The issuer does not respond while the guard is held.
-    pub fn state(&self) -> MutexGuard<'_, Issuing> {
-        self.state.lock().expect("its lock")
+    pub fn state(&self) -> MutexGuard<'_, IssuerState> {
+        self.state.lock().expect("the issuer's lock")
     }
 }
 
-impl Issuing {
+impl IssuerState {
     fn answer(&mut self, request: &Request) -> Answer {
         if self.is_away {
             return None;
@@ -82,6 +86,7 @@ impl Issuing {
         if (&*request.route, request.get("grant_type")) != ("POST /token", "client_credentials") {
             return Some((404, "<html>".to_owned()));
         }
+
         let basic = format!("Basic {}", encode_block(format!("sink:{}", self.secret).as_bytes()));
         let assertion =
             ["client_id", "client_assertion_type", "client_assertion"].map(|name| request.get(name));
@@ -92,6 +97,7 @@ impl Issuing {
             let sent = format!("not {}{}", request.get("authorization"), request.get("client_assertion"));
             return Some((401, json!({"error": "invalid_client", "error_description": sent}).to_string()));
         }
+
         self.issued += 1;
         let token = token(request.get("scope"), self.seconds);
         Some((200, json!({"access_token": token, "expires_in": self.seconds}).to_string()))

@@ -1,6 +1,6 @@
 //! Replaces the address, database, account or search path in a database URL.
 
-/// The byte range of `host:port`.
+/// Returns the byte range of `host:port`.
 fn address_range(url: &str) -> std::ops::Range<usize> {
     let begin = url.find("://").expect("a URL with a scheme") + 3;
     let end = url[begin..].find(['/', '?']).map_or(url.len(), |at| begin + at);
@@ -8,19 +8,19 @@ fn address_range(url: &str) -> std::ops::Range<usize> {
     begin..end
 }
 
-/// `host:port` of a URL.
+/// Returns the `host:port` of a URL.
 pub fn address(url: &str) -> &str {
     &url[address_range(url)]
 }
 
-/// The same URL with another `host:port`.
+/// Returns the same URL with another `host:port`.
 pub fn with_address(url: &str, address: &str) -> String {
     let mut changed = url.to_owned();
     changed.replace_range(address_range(url), address);
     changed
 }
 
-/// The same URL with another database.
+/// Returns the same URL with another database.
 pub fn with_database(url: &str, name: &str) -> String {
     let mut changed = url.to_owned();
     let begin = address_range(url).end;
@@ -29,7 +29,7 @@ pub fn with_database(url: &str, name: &str) -> String {
     changed
 }
 
-/// The same URL with another account; neither name nor password needs to be escaped.
+/// Returns the same URL with another account. The name and the password are not escaped.
 pub fn with_account(url: &str, name: &str, password: &str) -> String {
     let mut changed = url.to_owned();
     let begin = url.find("://").expect("a URL with a scheme") + 3;
@@ -37,7 +37,7 @@ pub fn with_account(url: &str, name: &str, password: &str) -> String {
     changed
 }
 
-/// The same URL with `schema` as the search path of every session.
+/// Returns the same URL with `schema` as the search path of every session.
 pub(crate) fn with_search_path(url: &str, schema: &str) -> String {
     let join = if url.contains('?') { '&' } else { '?' };
     format!("{url}{join}options=-c%20search_path%3D{schema}")

@@ -23,7 +23,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// A parameter or a header; empty where it is missing.
+    /// Returns a parameter or a header, or an empty string if it is missing.
     pub fn get(&self, name: &str) -> &str {
         self.fields.get(name).map_or("", String::as_str)
     }
@@ -36,10 +36,10 @@ impl Request {
         let (route, query) = target.split_once('?').unwrap_or((target, ""));
         let headers = head.iter().filter_map(|line| line.split_once(": "));
         let fields = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
-        let (mut request, mut form) = (
-            Self { route: route.to_owned(), query: query.to_owned(), body: String::new(), fields },
-            String::new(),
-        );
+        let mut request =
+            Self { route: route.to_owned(), query: query.to_owned(), body: String::new(), fields };
+
+        let mut form = String::new();
         reader.take(request.get("content-length").parse().unwrap_or(0)).read_to_string(&mut form).ok()?;
         for (name, value) in query.split('&').chain(form.split('&')).filter_map(|pair| pair.split_once('=')) {
             let value = value.replace('+', " ");
@@ -76,6 +76,7 @@ fn listen(tls: Option<SslAcceptor>, answer: impl Fn(&Request) -> Answer + Send +
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let scheme = if tls.is_some() { "https" } else { "http" };
     let url = format!("{scheme}://{}", listener.local_addr().expect("an address"));
+
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             match &tls {

@@ -18,26 +18,27 @@ const PREFIX: &str = "oncesink-tests-";
 pub(crate) struct Workdir(PathBuf);
 
 impl Workdir {
-    pub(crate) fn new(stem: &str) -> Self {
-        Self::within(&std::env::temp_dir(), stem)
+    pub(crate) fn new(label: &str) -> Self {
+        Self::within(&std::env::temp_dir(), label)
     }
 
     /// Creates a folder on a real disk, for a program that behaves differently in `/dev/shm`.
-    pub(crate) fn on_disk(stem: &str) -> Self {
-        Self::within(&on_disk(), stem)
+    pub(crate) fn on_disk(label: &str) -> Self {
+        Self::within(&on_disk(), label)
     }
 
-    fn within(parent: &Path, stem: &str) -> Self {
+    fn within(parent: &Path, label: &str) -> Self {
         crate::panics::record();
 
         static SWEEP: Once = Once::new();
         SWEEP.call_once(|| {
-            sweep(&std::env::temp_dir());
-            sweep(&on_disk());
+            remove_abandoned_folders(&std::env::temp_dir());
+            remove_abandoned_folders(&on_disk());
         });
-        let name = format!("{PREFIX}{}-{}", std::process::id(), crate::unique(stem));
+
+        let name = format!("{PREFIX}{}-{}", std::process::id(), crate::unique(label));
         let path = parent.join(name);
-        fs::create_dir_all(&path).expect("making a work folder");
+        fs::create_dir_all(&path).expect("creating a work folder");
         Self(path)
     }
 
@@ -58,7 +59,7 @@ fn on_disk() -> PathBuf {
     if usual.starts_with("/dev/shm") { "/tmp".into() } else { usual }
 }
 
-fn sweep(parent: &Path) {
+fn remove_abandoned_folders(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {
         let name = entry.file_name();

@@ -24,9 +24,12 @@ impl Disk {
         let disk = Self { folder: Workdir::new("disk") };
         let source = disk.folder.path().join("full.c");
         fs::write(&source, include_str!("full.c")).expect("writing the library's source");
+
         let mut compile = Command::new("cc");
         compile.args(["-shared", "-fPIC", "-O1", "-Wall", "-Werror"]);
-        compile.arg(format!("-DMARK=\"{}\"", disk.mark().display())).arg(format!("-DFILES=\"{files}\""));
+        compile
+            .arg(format!("-DMARK=\"{}\"", disk.marker_file().display()))
+            .arg(format!("-DFILES=\"{files}\""));
         compile.arg(&source).arg("-o").arg(disk.library());
         let output = compile.output().expect("running cc");
         assert!(output.status.success(), "cc: {}", String::from_utf8_lossy(&output.stderr));
@@ -38,17 +41,17 @@ impl Disk {
         self.folder.path().join("full.so")
     }
 
-    fn mark(&self) -> PathBuf {
+    fn marker_file(&self) -> PathBuf {
         self.folder.path().join("is-full")
     }
 
     /// Makes the disk full.
     pub fn fill(&self) {
-        fs::write(self.mark(), "").expect("filling the disk");
+        fs::write(self.marker_file(), "").expect("filling the disk");
     }
 
     /// Makes space available again.
     pub fn free(&self) {
-        let _ = fs::remove_file(self.mark());
+        let _ = fs::remove_file(self.marker_file());
     }
 }

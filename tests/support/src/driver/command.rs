@@ -11,6 +11,7 @@ pub fn oncesink(brokers: &str, instance: &str, kafka_options: &str, sections: &s
         file += &format!("group.instance.id = {instance:?}\n");
     }
     file += &format!("\n[http]\nlisten = '127.0.0.1:0'\n\n{sections}\n");
+
     let launch = Launch::new(program()).file("oncesink.toml", &file);
     launch.env("RUST_LOG", "info").args(["--config", "oncesink.toml"])
 }

@@ -8,7 +8,7 @@ use crate::kafka::Snare;
 use crate::process::{Launch, Process};
 use crate::proxy::Proxy;
 
-/// Prepares the processes of a [`Crew`].
+/// Prepares the processes of an [`InstanceGroup`].
 pub trait Launcher {
     /// Prepares a process for the [`Instance`] with these fields.
     fn launch(&self, name: &str, client: &str, proxy: Option<&Proxy>) -> Launch;
@@ -34,6 +34,7 @@ pub struct Instance {
 }
 
 /// The instances of one program. Its methods refer to an instance by its index in `running`.
+#[deprecated = "RENAME InstanceGroup"]
 pub struct Crew<L> {
     /// Changes to the launcher apply to the processes that start afterwards.
     pub launcher: L,
@@ -46,11 +47,11 @@ pub struct Crew<L> {
 impl<L: Launcher> Crew<L> {
     /// Starts an instance for each name.
     pub fn new(launcher: L, names: &[&'static str]) -> Self {
-        let mut crew = Self { launcher, running: Vec::new(), exited: Vec::new(), started: 0 };
+        let mut group = Self { launcher, running: Vec::new(), exited: Vec::new(), started: 0 };
         for name in names {
-            crew.start(name);
+            group.start(name);
         }
-        crew
+        group
     }
 
     /// Starts another instance, and returns its index.
@@ -102,6 +103,7 @@ impl<L: Launcher> Crew<L> {
     }
 
     /// Removes an instance whose process has exited. The indexes of later instances decrease by one.
+    #[deprecated = "RENAME remove_exited"]
     pub fn dismiss(&mut self, index: usize) {
         let Instance { name, process, .. } = self.running.remove(index);
         self.exited.push((name, process));
@@ -138,11 +140,11 @@ impl<L: Launcher> Crew<L> {
     /// Panics with the logs of the current processes if a step has failed.
     #[track_caller]
     pub fn require(&self, step: Result<(), Missed>) {
-        let Err(missed) = step else { return };
+        let Err(error) = step else { return };
         for Instance { name, process, .. } in &self.running {
             eprintln!("-- {name} ({})\n{}", process.pid(), process.text());
         }
-        panic!("{missed}");
+        panic!("{error}");
     }
 
     /// Returns the current processes.

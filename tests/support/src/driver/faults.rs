@@ -17,6 +17,7 @@ pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), M
         Action::Hold | Action::Delay(_) => proxy.seen().held,
         Action::Respell(..) => panic!("the proxy does not count {action:?}"),
     };
+
     let before = count();
     proxy.arm(point, action);
     let happened = until(&what, Duration::from_millis(10), async || count() > before).await;
@@ -34,12 +35,14 @@ pub async fn freeze_in_transaction(
         if !is_in_transaction().await {
             return false;
         }
+
         process.freeze();
         let stopped =
             until("the process stops", Duration::from_millis(1), async || has_stopped(process)).await;
         if stopped.is_ok() && is_in_transaction().await {
             return true;
         }
+
         process.thaw();
         false
     };

@@ -1,5 +1,5 @@
-//! The processes, faults and queries that the programs `million` and `torture` share. Each program has its own
-//! schedule of faults and its own verdict.
+//! The processes, faults and queries that the programs `million` and `torture` share. Each program has its
+//! own schedule of faults and its own verdict.
 
 mod command;
 mod crew;
@@ -15,10 +15,12 @@ pub use crew::{Crew, Instance, Launcher};
 pub use server::{Server, Urls};
 
 /// The deadline of each wait. It is far more than any step needs on a busy machine.
+#[deprecated = "RENAME STEP_TIMEOUT"]
 pub const PATIENCE: Duration = Duration::from_secs(90);
 
 /// The reason why a step or a fault did not happen as planned.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "RENAME StepError"]
 pub struct Missed(pub String);
 
 impl fmt::Display for Missed {
@@ -27,7 +29,7 @@ impl fmt::Display for Missed {
     }
 }
 
-/// Polls until a condition holds, or until [`PATIENCE`] has passed. `what` states the condition.
+/// Polls until a condition holds, or until [`STEP_TIMEOUT`] has passed. `what` states the condition.
 pub async fn until(
     what: &str,
     interval: Duration,
@@ -36,7 +38,7 @@ pub async fn until(
     let start = Instant::now();
     while !holds().await {
         if start.elapsed() > PATIENCE {
-            return Err(Missed(format!("not seen within {PATIENCE:?}: {what}")));
+            return Err(Missed(format!("not seen within {:?}: {what}", PATIENCE)));
         }
         tokio::time::sleep(interval).await;
     }

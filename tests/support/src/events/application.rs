@@ -14,12 +14,13 @@ use super::{AGGREGATES, Quota, value};
 use crate::database::{Database, Session};
 
 /// The aggregate that the writers never change, so that a test can.
+#[deprecated = "RENAME RESERVED_AGGREGATE"]
 pub const SPARED: i64 = 0;
 const WRITERS: i64 = 3;
 /// The maximum number of events per transaction.
-const MOST: i64 = 400;
+const MAX_EVENTS: i64 = 400;
 const ROLLS_BACK_ONE_IN: i64 = 25;
-const RECONNECT: Duration = Duration::from_millis(300);
+const RECONNECT_DELAY: Duration = Duration::from_millis(300);
 
 /// The running application.
 pub struct Application {
@@ -40,9 +41,10 @@ impl Application {
              CREATE TABLE steps (back int PRIMARY KEY); INSERT INTO steps VALUES {}",
             rows(AGGREGATES),
             rows(WRITERS),
-            rows(MOST)
+            rows(MAX_EVENTS)
         );
         database.execute(&tables).await;
+
         let writer =
             |id| tokio::spawn(Writer { id, url: url.to_owned(), outboxes, quota: Arc::clone(quota) }.run());
         Self { outboxes, database, writers: (0..WRITERS).map(writer).collect() }
@@ -53,12 +55,13 @@ impl Application {
         change(self.outboxes, aggregate, events)
     }
 
-    /// How many events each aggregate has.
+    /// Returns the number of events of each aggregate.
     pub async fn versions(&self) -> Vec<i64> {
         self.database.integers("SELECT version FROM aggregates ORDER BY id").await
     }
 
     /// Waits until its quota is used up.
+    #[deprecated = "RENAME wait_until_finished"]
     pub async fn ended(&mut self) {
         for writer in self.writers.drain(..) {
             writer.await.expect("a writer of the application");
@@ -90,21 +93,21 @@ struct Writer {
 
 impl Writer {
     async fn run(self) {
-        let mut said = String::new();
+        let mut last_error = String::new();
         // The database may be down.
         while let Err(error) = self.write().await {
-            if self.id == 0 && said != error.to_string() {
-                said = error.to_string();
-                eprintln!("the application tries again: {said}");
+            if self.id == 0 && last_error != error.to_string() {
+                last_error = error.to_string();
+                eprintln!("the application retries: {last_error}");
             }
-            tokio::time::sleep(RECONNECT).await;
+            tokio::time::sleep(RECONNECT_DELAY).await;
         }
     }
 
     async fn write(&self) -> sqlx::Result<()> {
         let mut session = Session::open(&self.url).await?;
-        while let Some((events, pause)) = self.quota.take(1 + below(MOST)) {
-            if below(ROLLS_BACK_ONE_IN) == 0 {
+        while let Some((events, pause)) = self.quota.take(1 + random_below(MAX_EVENTS)) {
+            if random_below(ROLLS_BACK_ONE_IN) == 0 {
                 self.transaction(&mut session, events, pause, "ROLLBACK").await?;
             }
             self.transaction(&mut session, events, pause, "COMMIT").await?;
@@ -122,14 +125,14 @@ impl Writer {
         end: &str,
     ) -> sqlx::Result<()> {
         let before = format!("BEGIN; UPDATE writers SET turns = turns + 1 WHERE id = {}", self.id);
-        for statements in [before, change(self.outboxes, SPARED + 1 + below(AGGREGATES - 1), events)] {
+        for statements in [before, change(self.outboxes, SPARED + 1 + random_below(AGGREGATES - 1), events)] {
             session.execute(&statements).await?;
-            tokio::time::sleep(pause * below(100) as u32 / 100).await;
+            tokio::time::sleep(pause * random_below(100) as u32 / 100).await;
         }
         session.execute(end).await
     }
 }
 
-fn below(bound: i64) -> i64 {
+fn random_below(bound: i64) -> i64 {
     (RandomState::new().hash_one(()) % bound as u64) as i64
 }

@@ -28,5 +28,5 @@ pub fn numbers(value: &str) -> (i64, i64) {
         let (number, _) = rest.strip_prefix("\"seq\":")?.split_once(',')?;
         Some((aggregate.parse().ok()?, number.parse().ok()?))
     };
-    read().unwrap_or_else(|| panic!("no value of ours: {value}"))
+    read().unwrap_or_else(|| panic!("not the value of a test event: {value}"))
 }

@@ -4,7 +4,7 @@
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-const TRICKLE: i64 = 5;
+const MAX_TRICKLE_EVENTS: i64 = 5;
 const PAUSE: Duration = Duration::from_millis(60);
 
 /// The event budget that all writers share.
@@ -14,24 +14,25 @@ pub struct Quota(Mutex<State>);
 #[derive(Debug)]
 struct State {
     taken: i64,
-    rush_to: i64,
+    burst_end: i64,
     total: i64,
 }
 
 impl Quota {
     /// Allows `total` events.
     pub fn new(total: i64) -> Self {
-        Self(Mutex::new(State { taken: 0, rush_to: 0, total }))
+        Self(Mutex::new(State { taken: 0, burst_end: 0, total }))
     }
 
     /// Returns the size of the next transaction, up to `most` in a burst, and its pause. Returns `None` when
     /// the quota is used up.
     pub fn take(&self, most: i64) -> Option<(i64, Duration)> {
         let mut state = self.lock();
-        let (wanted, pause) = match state.rush_to - state.taken {
+        let (wanted, pause) = match state.burst_end - state.taken {
             left @ 1.. => (left.min(most), Duration::ZERO),
-            _ => (most % TRICKLE + 1, PAUSE),
+            _ => (most % MAX_TRICKLE_EVENTS + 1, PAUSE),
         };
+
         let count = wanted.min(state.total - state.taken);
         state.taken += count;
         (count > 0).then_some((count, pause))
@@ -43,8 +44,9 @@ impl Quota {
     }
 
     /// Lets the writers run without pauses until `taken` events have been taken.
+    #[deprecated = "RENAME burst_until"]
     pub fn rush_to(&self, taken: i64) {
-        self.lock().rush_to = taken;
+        self.lock().burst_end = taken;
     }
 
     /// Allows no further events.

@@ -31,7 +31,7 @@ impl Count {
         tally.against(versions)
     }
 
-    /// Whether each event is present once and in order.
+    /// Returns whether each event is present once and in order.
     pub fn is_exact(&self) -> bool {
         *self == Self { events: self.events, ..Self::default() }
     }
@@ -40,27 +40,30 @@ impl Count {
 #[derive(Debug, Default)]
 struct Tally {
     /// For each aggregate, which events have arrived, up to the highest number seen.
-    came: BTreeMap<i64, Vec<bool>>,
+    arrived: BTreeMap<i64, Vec<bool>>,
     records: usize,
     out_of_order: usize,
 }
 
 impl Tally {
     fn add(&mut self, (aggregate, number): (i64, i64)) {
-        let (came, place) = (self.came.entry(aggregate).or_default(), number as usize - 1);
+        let arrived = self.arrived.entry(aggregate).or_default();
+        let index = number as usize - 1;
+
         self.records += 1;
-        self.out_of_order += usize::from(came.get(place) == Some(&false));
-        came.resize(came.len().max(place + 1), false);
-        came[place] = true;
+        self.out_of_order += usize::from(arrived.get(index) == Some(&false));
+        arrived.resize(arrived.len().max(index + 1), false);
+        arrived[index] = true;
     }
 
     fn of(&self, aggregate: i64) -> &[bool] {
-        self.came.get(&aggregate).map_or(&[], Vec::as_slice)
+        self.arrived.get(&aggregate).map_or(&[], Vec::as_slice)
     }
 
     fn against(&self, versions: &[i64]) -> Count {
         let wanted = (0..).zip(versions).flat_map(|(id, version)| self.of(id).iter().take(*version as usize));
-        let (found, events) = (wanted.filter(|came| **came).count(), versions.iter().sum::<i64>() as usize);
+        let found = wanted.filter(|arrived| **arrived).count();
+        let events = versions.iter().sum::<i64>() as usize;
         Count { events, lost: events - found, doubled: self.records - found, out_of_order: self.out_of_order }
     }
 }
@@ -71,8 +74,10 @@ pub struct Follower(Arc<Mutex<Tally>>);
 impl Follower {
     /// Starts reading from the beginning of the topic.
     pub fn start(kafka: &Kafka, topic: &str) -> Self {
-        let (reader, tally) = (kafka.reader(topic), Arc::<Mutex<Tally>>::default());
+        let reader = kafka.reader(topic);
+        let tally = Arc::<Mutex<Tally>>::default();
         let shared = Arc::downgrade(&tally);
+
         std::thread::spawn(move || {
             while let Some(tally) = shared.upgrade() {
                 if let Some(read) = reader.next(Duration::from_millis(200)) {
@@ -83,17 +88,17 @@ impl Follower {
         Self(tally)
     }
 
-    /// How many records it has read.
+    /// Returns the number of records that it has read.
     pub fn records(&self) -> usize {
         self.tally().records
     }
 
     /// Returns the reader's progress in events, ignoring losses and duplicates.
     pub fn reached(&self) -> usize {
-        self.tally().came.values().map(Vec::len).sum()
+        self.tally().arrived.values().map(Vec::len).sum()
     }
 
-    /// Whether it has read this event of each aggregate, or a later one.
+    /// Returns whether it has read this event of each aggregate, or a later one.
     pub fn has_reached(&self, versions: &[i64]) -> bool {
         let tally = self.tally();
         (0..).zip(versions).all(|(aggregate, version)| tally.of(aggregate).len() as i64 >= *version)
@@ -114,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_differs_from_each_event_once_and_in_order_is_counted() {
+    fn lost_duplicated_and_reordered_events_are_counted() {
         let cases: [(&[i64], [usize; 3]); 6] = [
             (&[1, 2, 3], [0, 0, 0]),
             (&[1, 3], [1, 0, 0]),
@@ -123,6 +128,7 @@ mod tests {
             (&[1, 2, 4], [1, 1, 0]),
             (&[1, 3, 2], [0, 0, 1]),
         ];
+
         for (read, [lost, doubled, out_of_order]) in cases {
             let mut tally = Tally::default();
             read.iter().for_each(|number| tally.add(numbers(&crate::events::value(1, number))));

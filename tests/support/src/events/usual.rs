@@ -28,8 +28,8 @@ pub const PARTITIONS: i32 = 2;
 pub const CLIENT: &str = "usual";
 
 const BATCH: usize = 2_000;
-const LOOK_EVERY: Duration = Duration::from_millis(100);
-const PATIENCE: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The command-line arguments of a control.
 #[derive(Debug, Clone, clap::Args)]
@@ -50,7 +50,7 @@ impl Arguments {
     /// Prepares another instance of this program, which must pass the arguments after `usual` to
     /// [`run`](Self::run).
     pub fn launch(&self) -> Launch {
-        let launch = Launch::new(std::env::current_exe().expect("our own path")).arg("usual");
+        let launch = Launch::new(std::env::current_exe().expect("the path of this program")).arg("usual");
         launch.args([
             "--brokers",
             &self.brokers,
@@ -64,7 +64,7 @@ impl Arguments {
     /// Runs until the first error. The harness then restarts the control.
     pub fn run(&self) -> ExitCode {
         let kafka = Kafka::connect(&self.brokers);
-        let producer = kafka.producer_called(CLIENT, PATIENCE);
+        let producer = kafka.producer_called(CLIENT, TIMEOUT);
         let ended =
             if self.source.contains("://") { self.relay(&producer) } else { self.copy(&kafka, &producer) };
         eprintln!("ended: {ended:?}");
@@ -74,13 +74,15 @@ impl Arguments {
     fn relay(&self, producer: &Producer) -> Result<(), Box<dyn Error>> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let mut session = runtime.block_on(Session::open(&self.source))?;
-        let look = format!("SELECT position, payload FROM {OUTBOX} ORDER BY position LIMIT {BATCH}");
+        let query = format!("SELECT position, payload FROM {OUTBOX} ORDER BY position LIMIT {BATCH}");
+
         loop {
-            let rows = runtime.block_on(session.printed(&look));
+            let rows = runtime.block_on(session.printed(&query));
             if rows.is_empty() {
-                std::thread::sleep(LOOK_EVERY);
+                std::thread::sleep(POLL_INTERVAL);
                 continue;
             }
+
             let column = |at: usize| rows.iter().map(|row| text(row[at].as_deref())).collect::<Vec<_>>();
             self.publish(producer, column(1))?;
             let delete = format!("DELETE FROM {OUTBOX} WHERE position IN ({})", column(0).join(", "));
@@ -94,12 +96,16 @@ impl Arguments {
         config.set("enable.auto.commit", "false").set("auto.offset.reset", "earliest");
         let consumer: BaseConsumer = config.set("socket.timeout.ms", "10000").create()?;
         consumer.subscribe(&[&self.source])?;
+
         loop {
-            let (mut values, begin) = (Vec::new(), Instant::now());
-            while values.len() < BATCH && begin.elapsed() < LOOK_EVERY {
-                values
-                    .extend(consumer.poll(LOOK_EVERY).and_then(Result::ok).map(|read| text(read.payload())));
+            let mut values = Vec::new();
+            let begin = Instant::now();
+            while values.len() < BATCH && begin.elapsed() < POLL_INTERVAL {
+                values.extend(
+                    consumer.poll(POLL_INTERVAL).and_then(Result::ok).map(|read| text(read.payload())),
+                );
             }
+
             if !values.is_empty() {
                 self.publish(producer, values)?;
                 consumer.commit_consumer_state(CommitMode::Sync)?;
@@ -113,6 +119,7 @@ impl Arguments {
         for offset in producer.send(TOPIC, &records) {
             offset?;
         }
+
         println!("{WRITING}{}", records.len());
         std::thread::sleep(Duration::from_millis(self.pause));
         Ok(())

@@ -27,7 +27,8 @@ fn galera_library() -> String {
 impl MysqlServer {
     /// Starts a Galera cluster with the system's MariaDB.
     pub async fn start_galera(size: usize) -> Vec<Self> {
-        let (mut nodes, mut members) = (Vec::new(), Vec::<String>::new());
+        let mut nodes = Vec::new();
+        let mut members = Vec::<String>::new();
         for nth in 0..size {
             let address = free_address();
             let options =
@@ -44,6 +45,7 @@ impl MysqlServer {
                 ("binlog-format", "ROW"),
                 ("innodb-autoinc-lock-mode", "2"),
             ];
+
             let node = Self::start_node(Installed::mariadb, &settings).await;
             node.wait_for("SHOW STATUS LIKE 'wsrep_local_state_comment'", "Synced").await;
             nodes.push(node);
@@ -54,8 +56,9 @@ impl MysqlServer {
 
     /// Starts MySQL servers with Group Replication in multi-primary mode.
     pub async fn start_group(size: usize) -> Vec<Self> {
-        let (name, addresses) =
-            (uuid::Uuid::new_v4().to_string(), Vec::from_iter((0..size).map(|_| free_address())));
+        let name = uuid::Uuid::new_v4().to_string();
+        let addresses = Vec::from_iter((0..size).map(|_| free_address()));
+
         let mut nodes = Vec::new();
         for (nth, address) in addresses.iter().enumerate() {
             let settings = [
@@ -79,6 +82,7 @@ impl MysqlServer {
                 ("group-replication-single-primary-mode", "OFF"),
                 ("group-replication-enforce-update-everywhere-checks", "ON"),
             ];
+
             let node = Self::start_node(Installed::mysql, &settings).await;
             let started = node.connection().await.execute("START GROUP_REPLICATION USER = 'root'").await;
             started.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));

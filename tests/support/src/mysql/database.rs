@@ -24,10 +24,11 @@ pub struct Database {
 
 impl Database {
     /// Creates the database and its account.
-    pub async fn new(server: &Mysql, stem: &str) -> Self {
-        let name = crate::unique(stem);
+    pub async fn new(server: &Mysql, prefix: &str) -> Self {
+        let name = crate::unique(prefix);
         // Account names have a lower length limit than database names.
         let account = format!("t{}", &Uuid::new_v4().simple().to_string()[..24]);
+
         let mut connection = server.connection().await;
         let plugin = cheapest_authentication(&mut connection).await;
         let sql = format!(
@@ -36,22 +37,23 @@ impl Database {
              GRANT ALL PRIVILEGES ON {name}.* TO '{account}'@'%'"
         );
         connection.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+
         let url = url::with_account(&server.within(&name), &account, PASSWORD);
         let pool = MySqlPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
         Self { server: server.clone(), name, account, url, pool }
     }
 
-    /// The database's name: lower case, needs no quotes.
+    /// The database's name is in lower case and needs no quotes.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// The name of the ordinary account.
+    /// Returns the name of the ordinary account.
     pub fn account(&self) -> &str {
         &self.account
     }
 
-    /// A URL of the ordinary account, in this database.
+    /// Returns the URL of the ordinary account for this database.
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -61,12 +63,12 @@ impl Database {
         self.server.within(&self.name)
     }
 
-    /// Connections of the ordinary account in this database.
+    /// Returns the connection pool of the ordinary account for this database.
     pub fn pool(&self) -> &MySqlPool {
         &self.pool
     }
 
-    /// A connection of the ordinary account that is not pooled.
+    /// Opens an unpooled connection of the ordinary account.
     pub async fn connection(&self) -> MySqlConnection {
         Mysql::connect(&self.url).connection().await
     }
@@ -84,7 +86,7 @@ impl Database {
         (url::with_account(&self.url, &account, PASSWORD), format!("'{account}'@'%'"))
     }
 
-    /// Runs statements, several if separated by semicolons.
+    /// Runs one or more statements, separated by semicolons.
     pub async fn execute(&self, sql: &str) {
         self.rows(sql).await;
     }
@@ -114,7 +116,7 @@ impl Database {
         row.try_get_unchecked(0).unwrap_or_else(|e| panic!("{sql}: {e}"))
     }
 
-    /// The values of the first column.
+    /// Returns the values of the first column.
     pub async fn column<T>(&self, sql: &str) -> Vec<T>
     where
         T: for<'r> sqlx::Decode<'r, MySql> + Type<MySql> + Send + Unpin,
@@ -123,12 +125,12 @@ impl Database {
         self.rows(sql).await.iter().map(of).collect()
     }
 
-    /// All rows of a query.
+    /// Returns all rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<MySqlRow> {
         fetch_rows(&self.pool, sql).await
     }
 
-    /// `count(*)` of a table.
+    /// Returns the number of rows in a table.
     pub async fn count(&self, table: &str) -> i64 {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }

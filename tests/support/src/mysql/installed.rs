@@ -17,27 +17,27 @@ pub const MYSQL_SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL_SERVER";
 
 const DEFAULT: &str = "mysql-8.4";
 
-const OTHERWISE: &str = "name a running server by ONCESINK_TEST_MYSQL, or by ONCESINK_TEST_MYSQL_SERVER the folder of another one's programs, or mariadb for the \
-                         system's";
+const INSTALL_ADVICE: &str = "set ONCESINK_TEST_MYSQL to the URL of a running server, or set \
+                              ONCESINK_TEST_MYSQL_SERVER to a folder of server programs or to mariadb";
 
 /// A server that can be started.
 #[derive(Debug)]
 pub(super) struct Installed {
     pub(super) program: PathBuf,
-    /// For the names of templates, such as `mariadb-10.11.19`.
+    /// The name of its template, such as `mariadb-10.11.19`.
     name: String,
     pub(super) is_mariadb: bool,
 }
 
 /// A setting that takes effect only if the data folder was initialised with it.
-const FROM_THE_BEGINNING: &str = "lower-case-table-names";
+const INITIALIZATION_SETTING: &str = "lower-case-table-names";
 
 /// The redo log size matches the template's. Otherwise, the server would create a new log at startup.
-const OF_MARIADB: &[&str] = &["--innodb-log-file-size=32M"];
+const MARIADB_OPTIONS: &[&str] = &["--innodb-log-file-size=32M"];
 
 /// Disabling features that no test needs halves the startup time. The server generates no certificates, so
 /// that a proxy can read the sessions unless a test configures TLS.
-const OF_MYSQL: &[&str] = &[
+const MYSQL_OPTIONS: &[&str] = &[
     "--innodb-redo-log-capacity=32M",
     // The doublewrite buffer protects against torn pages after a power failure, which a kill cannot cause.
     "--innodb-doublewrite=OFF",
@@ -90,8 +90,9 @@ impl Installed {
             return Self::at(programs::require("mariadbd"));
         }
         if let Some(release) = name.strip_prefix("mysql-") {
-            return Self::at(conda::programs("mysql-server", release, OTHERWISE).join("mysqld"));
+            return Self::at(conda::programs("mysql-server", release, INSTALL_ADVICE).join("mysqld"));
         }
+
         let folder = Path::new(name);
         let program =
             ["mariadbd", "mysqld"].map(|name| folder.join(name)).into_iter().find(|path| path.exists());
@@ -106,6 +107,7 @@ impl Installed {
         let version =
             version.unwrap_or_else(|error| panic!("cannot run {}: {error}", program.display())).stdout;
         let version = String::from_utf8_lossy(&version);
+
         let is_mariadb = version.contains("MariaDB");
         let number = version.split_whitespace().nth(2).expect("a version");
         let name = format!("{}-{number}", if is_mariadb { "mariadb" } else { "mysql" });
@@ -114,21 +116,21 @@ impl Installed {
 
     /// Returns the startup options that are specific to this kind of server.
     pub(super) fn tuning(&self) -> &'static [&'static str] {
-        if self.is_mariadb { OF_MARIADB } else { OF_MYSQL }
+        if self.is_mariadb { MARIADB_OPTIONS } else { MYSQL_OPTIONS }
     }
 
-    /// An initialised data folder, made once for each version of the server.
+    /// Returns an initialised data folder, which is created once for each version of the server.
     pub(super) fn template(&self, settings: &[(String, String)]) -> PathBuf {
-        let given = settings.iter().find(|(key, _)| !self.is_mariadb && key == FROM_THE_BEGINNING);
+        let given = settings.iter().find(|(key, _)| !self.is_mariadb && key == INITIALIZATION_SETTING);
         let fixed: Vec<String> = given.iter().map(|(key, value)| format!("--{key}={value}")).collect();
-        cache::entry(&format!("{}{}", self.name, fixed.concat()), |place| {
+        cache::entry(&format!("{}{}", self.name, fixed.concat()), |folder| {
             let tuned = self.tuning().iter().map(|option| (*option).to_owned());
-            let options = tuned.chain(fixed).chain([format!("--datadir={}", place.display())]);
-            if self.is_mariadb { self.lay_out_mariadb(options) } else { self.lay_out_mysql(options) }
+            let options = tuned.chain(fixed).chain([format!("--datadir={}", folder.display())]);
+            if self.is_mariadb { self.initialize_mariadb(options) } else { self.initialize_mysql(options) }
         })
     }
 
-    fn lay_out_mariadb(&self, options: impl Iterator<Item = String>) {
+    fn initialize_mariadb(&self, options: impl Iterator<Item = String>) {
         let beside = self.program.with_file_name("mariadb-install-db");
         let mut install = Command::new(if beside.exists() { beside } else { "mariadb-install-db".into() });
         install.args(["--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db"]);
@@ -136,10 +138,11 @@ impl Installed {
         run(install);
     }
 
-    fn lay_out_mysql(&self, options: impl Iterator<Item = String>) {
+    fn initialize_mysql(&self, options: impl Iterator<Item = String>) {
         let folder = Workdir::new("initialize");
         let accounts = folder.path().join("accounts.sql");
         std::fs::write(&accounts, ROOT).expect("writing the first statements of a server");
+
         let mut initialize = Command::new(&self.program);
         initialize.args(["--no-defaults", "--initialize-insecure"]).args(as_root()).args(options);
         initialize.arg(format!("--init-file={}", accounts.display()));
@@ -147,7 +150,7 @@ impl Installed {
     }
 }
 
-/// A server refuses to run as root unless it is told so.
+/// A server refuses to run as root without this option.
 pub(super) fn as_root() -> Option<&'static str> {
     geteuid().is_root().then_some("--user=root")
 }

@@ -25,18 +25,18 @@ pub struct Mysql {
 }
 
 impl Mysql {
-    /// The server behind a `mysql://` URL, whose account may make databases and accounts. Nothing is
+    /// Refers to the server at a `mysql://` URL, whose account may create databases and accounts. Nothing is
     /// contacted yet.
     pub fn connect(url: &str) -> Self {
         Self { url: url.to_owned() }
     }
 
-    /// The URL of the server, without a database.
+    /// Returns the URL of the server, without a database.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// `host:port` of the URL.
+    /// Returns the `host:port` of the URL.
     pub fn address(&self) -> &str {
         crate::url::address(&self.url)
     }
@@ -51,13 +51,13 @@ impl Mysql {
         MySqlConnection::connect(&self.url).await.expect("connecting to MySQL")
     }
 
-    /// Creates a database with a unique name that starts with `stem`, and an account with all privileges on
+    /// Creates a database with a unique name that starts with `prefix`, and an account with all privileges on
     /// it only.
-    pub async fn database(&self, stem: &str) -> Database {
-        Database::new(self, stem).await
+    pub async fn database(&self, prefix: &str) -> Database {
+        Database::new(self, prefix).await
     }
 
-    /// Whether the server is MariaDB; otherwise it is MySQL.
+    /// Returns whether the server is MariaDB; otherwise it is MySQL.
     pub async fn is_mariadb(&self) -> bool {
         self.full_version().await.contains("MariaDB")
     }

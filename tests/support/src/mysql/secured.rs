@@ -26,6 +26,7 @@ impl SecuredMysql {
         let path = |name: &str| folder.path().join(name).display().to_string();
         fs::write(path("ca.pem"), authority.certificate()).expect("writing a certificate");
         write_identity(&folder, identity);
+
         let server = MysqlServer::launch(vec![
             ("ssl-ca".into(), path("ca.pem")),
             ("ssl-cert".into(), path("server.pem")),
@@ -38,7 +39,7 @@ impl SecuredMysql {
     pub async fn set_identity(&self, identity: &Identity) {
         write_identity(&self.folder, identity);
         let reload = if self.is_mariadb().await { "FLUSH SSL" } else { "ALTER INSTANCE RELOAD TLS" };
-        self.connection().await.execute(reload).await.expect("reading the certificate anew");
+        self.connection().await.execute(reload).await.expect("reloading the certificate");
     }
 
     /// Returns the port. TLS clients must connect to `localhost`.

@@ -88,6 +88,7 @@ impl MysqlServer {
         run(copy);
         // MySQL keeps its UUID in this file, and the members of a group need different ones.
         let _ = fs::remove_file(folder.path().join("data/auto.cnf"));
+
         let port = ports::free();
         let url = format!("mysql://root@127.0.0.1:{port}");
         let mysql = Mysql::connect(&url);
@@ -96,25 +97,25 @@ impl MysqlServer {
         Self { mysql, instance: Arc::new(instance) }
     }
 
-    /// What the server has logged.
+    /// Returns what the server has logged.
     pub fn log(&self) -> String {
         self.instance.log()
     }
 
-    /// The process id of the server; all sessions are threads of it.
+    /// Returns the process id of the server; all sessions are threads of it.
     ///
     /// # Panics
     /// When the server has been stopped.
     pub fn pid(&self) -> u32 {
-        self.instance.slot().as_ref().expect("the server was stopped").pid()
+        self.instance.lock_process().as_ref().expect("the server was stopped").pid()
     }
 
-    /// `kill -9` of the server with all its sessions.
+    /// Kills the server and all its sessions with SIGKILL.
     pub fn kill9(&self) {
-        *self.instance.slot() = None;
+        *self.instance.lock_process() = None;
     }
 
-    /// SIGSTOP for the server and all its sessions.
+    /// Suspends the server and all its sessions with SIGSTOP.
     pub fn freeze(&self) {
         self.signal(Signal::SIGSTOP);
     }
@@ -125,10 +126,10 @@ impl MysqlServer {
     }
 
     fn signal(&self, signal: Signal) {
-        self.instance.slot().as_ref().expect("the server was stopped").signal(signal);
+        self.instance.lock_process().as_ref().expect("the server was stopped").signal(signal);
     }
 
-    /// An orderly stop: sessions are ended, open transactions rolled back.
+    /// Shuts the server down cleanly, which ends its sessions and rolls back open transactions.
     pub async fn stop(&self) {
         self.blocking(|instance| instance.stop(Signal::SIGTERM)).await;
     }
@@ -166,7 +167,7 @@ impl Deref for MysqlServer {
 }
 
 impl Instance {
-    fn slot(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
         self.process.lock().expect("the server's lock")
     }
 
@@ -176,17 +177,18 @@ impl Instance {
 
     fn start(&self) {
         let begin = Instant::now();
-        *self.slot() = Some(self.spawn());
+        *self.lock_process() = Some(self.spawn());
         loop {
-            // This is a separate statement, so that the slot's lock is released before it is taken again.
-            let ended = self.slot().as_ref().and_then(Guarded::ended);
+            // This is a separate statement, so that the lock is released before it is taken again.
+            let ended = self.lock_process().as_ref().and_then(Guarded::ended);
             if let Some(status) = ended {
                 // The previous server may still hold its lock on the data for a moment.
                 assert!(begin.elapsed() < DEADLINE, "the server ended with {status}:\n{}", self.log());
                 std::thread::sleep(Duration::from_millis(100));
-                *self.slot() = Some(self.spawn());
+                *self.lock_process() = Some(self.spawn());
             }
-            match self.ask() {
+
+            match self.try_connect() {
                 Ok(()) => return,
                 Err(e) if begin.elapsed() > DEADLINE => {
                     panic!("the server does not answer: {e}\n{}", self.log())
@@ -204,11 +206,13 @@ impl Instance {
         self.stop(Signal::SIGTERM);
         let kept = std::env::temp_dir().join(crate::unique("oncesink-kept"));
         fs::rename(self.folder.path(), &kept).expect("moving the data folder");
+
         let mut command = self.command(&kept);
         command.process_group(0);
         drop(command.spawn().expect("starting the server"));
+
         let begin = Instant::now();
-        while let Err(error) = self.ask() {
+        while let Err(error) = self.try_connect() {
             assert!(begin.elapsed() < DEADLINE, "the kept server does not answer: {error}");
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -220,6 +224,7 @@ impl Instance {
             .append(true)
             .open(folder.join("server.log"))
             .expect("opening the server's log");
+
         let installed = self.installed;
         let mut command = Command::new(&installed.program);
         command.current_dir(folder);
@@ -228,12 +233,14 @@ impl Instance {
         for (key, file) in [("datadir", "data"), ("socket", "server.sock"), ("pid-file", "server.pid")] {
             command.arg(format!("--{key}={}", folder.join(file).display()));
         }
+
         // Each server needs its own folder. A starting server deletes the temporary files that it finds,
         // which crashes another server that is sorting in them.
         let scratch = folder.join("tmp");
-        fs::create_dir_all(&scratch).expect("making a folder for temporary files");
+        fs::create_dir_all(&scratch).expect("creating a folder for temporary files");
         command.arg(format!("--tmpdir={}", scratch.display()));
         command.arg(format!("--port={}", self.port));
+
         if let Some(user) = self.unprivileged_user() {
             let mut own = Command::new("chown");
             own.arg("-R").arg(format!("{}:{}", user.uid, user.gid)).arg(folder);
@@ -242,10 +249,12 @@ impl Instance {
         } else {
             command.args(as_root());
         }
+
         command.args(installed.tuning());
         let tuned = TUNING.iter().map(|(key, value)| format!("--{key}={value}"));
         let given = self.settings.iter().map(|(key, value)| format!("--{key}={value}"));
         command.args(tuned.chain(given));
+
         command.stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the server's log")).stderr(log);
         command
@@ -258,13 +267,13 @@ impl Instance {
             .then(|| User::from_name("nobody").ok().flatten().expect("the user nobody"))
     }
 
-    fn ask(&self) -> sqlx::Result<()> {
+    fn try_connect(&self) -> sqlx::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         runtime.block_on(async { MySqlConnection::connect(&self.url).await?.close().await })
     }
 
     fn stop(&self, signal: Signal) {
-        let process = self.slot().take();
+        let process = self.lock_process().take();
         if let Some(process) = process {
             process.signal(signal);
             process.wait(DEADLINE).expect("the server stops within its deadline");

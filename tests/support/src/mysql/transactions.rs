@@ -16,23 +16,24 @@ pub struct Transaction {
     pub session: u64,
     /// Whether the server is running a statement instead of waiting for the client.
     pub is_active: bool,
-    /// It waits for a lock that another transaction holds.
+    /// Whether it waits for a lock that another transaction holds.
     pub waits: bool,
     /// The running statement, or an empty string.
     pub statement: String,
 }
 
 impl Database {
-    /// The open transactions of the ordinary account.
+    /// Returns the open transactions of the ordinary account.
     pub async fn transactions(&self) -> Vec<Transaction> {
         self.transactions_of(self.account()).await
     }
 
-    /// The open transactions of an account.
+    /// Returns the open transactions of an account.
     pub async fn transactions_of(&self, account: &str) -> Vec<Transaction> {
         let mut root = self.root().await;
         let report = root.fetch_one("SHOW ENGINE INNODB STATUS").await.expect("InnoDB's report");
-        let waits = open(&text(&report, 2));
+        let waits = parse_open_transactions(&text(&report, 2));
+
         let sessions = format!(
             "SELECT ID, COMMAND, COALESCE(INFO, '') FROM information_schema.PROCESSLIST WHERE USER = '{account}'"
         );
@@ -54,14 +55,14 @@ fn text(row: &sqlx::mysql::MySqlRow, column: usize) -> String {
 }
 
 /// Parses a status report into the sessions with open transactions, and whether each waits for a lock.
-fn open(report: &str) -> HashMap<u64, bool> {
+fn parse_open_transactions(report: &str) -> HashMap<u64, bool> {
     let transactions = report.split("\n---TRANSACTION ").skip(1);
     let active =
         transactions.filter(|block| block.lines().next().is_some_and(|head| head.contains("ACTIVE")));
     active
         .filter_map(|block| {
-            let (_, behind) = block.split_once("thread id ")?;
-            let digits: String = behind.chars().take_while(char::is_ascii_digit).collect();
+            let (_, rest) = block.split_once("thread id ")?;
+            let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
             Some((digits.parse().ok()?, block.contains("\nLOCK WAIT ")))
         })
         .collect()
@@ -72,12 +73,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_tells_who_is_inside_a_transaction_and_who_waits() {
+    fn status_report_yields_open_transactions_and_lock_waits() {
         let report = "------------\nTRANSACTIONS\n------------\nTrx id counter 9\n\
              ---TRANSACTION 7, ACTIVE 3 sec inserting\nmysql tables in use 1, locked 1\nLOCK WAIT 3 lock struct(s), heap size 1128\n\
              MySQL thread id 11, OS thread handle 1, query id 5 127.0.0.1 u Update\nINSERT INTO t\n\
              ---TRANSACTION 6, ACTIVE 1 sec\n2 lock struct(s), heap size 1128\nMySQL thread id 12, OS thread handle 2, query id 6 127.0.0.1 u\n\
              ---TRANSACTION (0x7f), not started\n0 lock struct(s), heap size 1128\n--------\n";
-        assert_eq!(open(report), HashMap::from([(11, true), (12, false)]));
+        assert_eq!(parse_open_transactions(report), HashMap::from([(11, true), (12, false)]));
     }
 }

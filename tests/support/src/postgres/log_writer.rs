@@ -22,6 +22,7 @@ pub struct LogWriter(Pid);
 
 impl PostgresServer {
     /// Starts a server that can be made to lose asynchronous commits.
+    #[deprecated = "RENAME start_with_volatile_async_commits"]
     pub async fn start_forgetful() -> Self {
         Self::start_with(&SETTINGS).await
     }
@@ -31,17 +32,19 @@ impl PostgresServer {
         let sql =
             "SELECT pid, coalesce(wait_event, '') FROM pg_stat_activity WHERE backend_type = 'walwriter'";
         loop {
-            let look = sqlx::query_as::<_, (i32, String)>(sql);
-            let (pid, _) = look.fetch_one(&mut self.connection().await).await.expect("the log writer");
+            let query = sqlx::query_as::<_, (i32, String)>(sql);
+            let (pid, _) = query.fetch_one(&mut self.connection().await).await.expect("the log writer");
             let pid = Pid::from_raw(pid);
             kill(pid, Signal::SIGSTOP).expect("stopping the log writer");
+
             // If it was suspended while writing, it holds a lock that every session needs.
-            let look = sqlx::query_as::<_, (i32, String)>(sql);
-            let (_, at) = look.fetch_one(&mut self.connection().await).await.expect("the log writer");
-            if at == "WalWriterMain" {
+            let query = sqlx::query_as::<_, (i32, String)>(sql);
+            let (_, wait_event) =
+                query.fetch_one(&mut self.connection().await).await.expect("the log writer");
+            if wait_event == "WalWriterMain" {
                 return LogWriter(pid);
             }
-            kill(pid, Signal::SIGCONT).expect("letting the log writer go on");
+            kill(pid, Signal::SIGCONT).expect("resuming the log writer");
         }
     }
 }

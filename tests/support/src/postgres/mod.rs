@@ -33,32 +33,32 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// The server behind a `postgres://` URL. Nothing is contacted yet.
+    /// Refers to the server at a `postgres://` URL. Nothing is contacted yet.
     pub fn connect(url: &str) -> Self {
         Self { url: url.to_owned() }
     }
 
-    /// The URL of the server's database.
+    /// Returns the URL of the server's database.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// `host:port` of the URL.
+    /// Returns the `host:port` of the URL.
     pub fn address(&self) -> &str {
         crate::url::address(&self.url)
     }
 
-    /// A new connection, not pooled.
+    /// Opens an unpooled connection.
     pub async fn connection(&self) -> PgConnection {
         PgConnection::connect(&self.url).await.expect("connecting to Postgres")
     }
 
-    /// Creates a schema with a unique name that starts with `stem`.
-    pub async fn schema(&self, stem: &str) -> Schema {
-        Schema::new(self, stem).await
+    /// Creates a schema with a unique name that starts with `prefix`.
+    pub async fn schema(&self, prefix: &str) -> Schema {
+        Schema::new(self, prefix).await
     }
 
-    /// The server's version, such as `15.18`.
+    /// Returns the server's version, such as `15.18`.
     pub async fn version(&self) -> String {
         let mut connection = self.connection().await;
         let full: String = sqlx::query_scalar("SHOW server_version")

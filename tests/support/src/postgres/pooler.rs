@@ -43,7 +43,8 @@ impl Pooler {
         settings: &str,
         files: &[(&str, &str)],
     ) -> Self {
-        let (server, settings) = (postgres.url().to_owned(), settings.to_owned());
+        let server = postgres.url().to_owned();
+        let settings = settings.to_owned();
         let files: Vec<_> = files.iter().map(|(name, text)| (name.to_string(), text.to_string())).collect();
         tokio::task::spawn_blocking(move || Self::launch(&server, sessions, &settings, &files))
             .await
@@ -55,6 +56,7 @@ impl Pooler {
         let port = ports::free();
         let (host, server_port) = url::address(server).rsplit_once(':').expect("a port");
         let path = |name: &str| folder.path().join(name).display().to_string();
+
         let settings = format!(
             "[databases]\n* = host={host} port={server_port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
              auth_type = trust\nauth_file = {}\npool_mode = transaction\ndefault_pool_size = {sessions}\nmax_client_conn = 1000\nlogfile = {}\n{more_settings}\n",
@@ -67,8 +69,10 @@ impl Pooler {
             fs::write(path(name), text).expect("writing a file for PgBouncer");
         }
         if let Some(user) = account() {
-            nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");
+            nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid))
+                .expect("changing the owner of a folder");
         }
+
         let pooler = Self { port, server: server.to_owned(), process: Mutex::new(None), folder };
         pooler.run();
         pooler
@@ -84,7 +88,7 @@ impl Pooler {
         *self.process.lock().expect("the lock of PgBouncer") = None;
     }
 
-    /// Starts it again, on its port, and waits until it answers.
+    /// Restarts the pooler on the same port, and waits until it answers.
     pub async fn restart(&self) {
         self.kill9();
         tokio::task::block_in_place(|| self.run());
@@ -92,24 +96,26 @@ impl Pooler {
 
     fn run(&self) {
         let mut command = unprivileged(&crate::programs::require("pgbouncer"));
-        let said = File::create(self.folder.path().join("said")).expect("a file for what PgBouncer says");
+        let stderr =
+            File::create(self.folder.path().join("said")).expect("a file for the error output of PgBouncer");
         command.arg(self.folder.path().join("pgbouncer.ini")).current_dir(self.folder.path());
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
         let child = Guarded::spawn(command, Signal::SIGKILL).expect("starting pgbouncer");
         *self.process.lock().expect("the lock of PgBouncer") = Some(child);
+
         let begin = Instant::now();
-        while let Err(error) = self.ask() {
+        while let Err(error) = self.try_connect() {
             let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
             assert!(begin.elapsed() < DEADLINE, "PgBouncer does not answer: {error}\n{log}");
             std::thread::sleep(Duration::from_millis(20));
         }
     }
 
-    fn ask(&self) -> sqlx::Result<()> {
+    fn try_connect(&self) -> sqlx::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let options: PgConnectOptions = self.url(&self.server).parse()?;
         match runtime.block_on(async { options.extra_float_digits(None).connect().await?.close().await }) {
-            // A refused login is an answer too.
+            // A refused login also shows that the pooler is running.
             Err(sqlx::Error::Database(_)) => Ok(()),
             other => other,
         }

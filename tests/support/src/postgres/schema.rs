@@ -18,8 +18,8 @@ pub struct Schema {
 
 impl Schema {
     /// Creates the schema.
-    pub async fn new(postgres: &Postgres, stem: &str) -> Self {
-        let name = crate::unique(stem);
+    pub async fn new(postgres: &Postgres, prefix: &str) -> Self {
+        let name = crate::unique(prefix);
         let url = url::with_search_path(postgres.url(), &name);
         let pool = PgPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
         let schema = Self { name, url, pool };
@@ -27,39 +27,39 @@ impl Schema {
         schema
     }
 
-    /// The same schema on another server, which has taken over the data.
+    /// Returns the same schema on another server, which has taken over the data.
     pub fn on(&self, postgres: &Postgres) -> Self {
         let url = url::with_address(&self.url, postgres.address());
         let pool = PgPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
         Self { name: self.name.clone(), url, pool }
     }
 
-    /// The schema's name: lower case, needs no quotes.
+    /// The schema's name is in lower case and needs no quotes.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// A URL whose sessions have this schema as their search path.
+    /// Returns a URL whose sessions have this schema as their search path.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// Connections in this schema.
+    /// Returns the connection pool of this schema.
     pub fn pool(&self) -> &PgPool {
         &self.pool
     }
 
-    /// A connection in this schema that is not pooled.
+    /// Opens an unpooled connection in this schema.
     pub async fn connection(&self) -> PgConnection {
         Postgres::connect(&self.url).connection().await
     }
 
-    /// Runs statements, several if separated by semicolons.
+    /// Runs one or more statements, separated by semicolons.
     pub async fn execute(&self, sql: &str) {
         self.rows(sql).await;
     }
 
-    /// The one value of a query with one row and one column.
+    /// Returns the value of a query with one row and one column.
     pub async fn value<T>(&self, sql: &str) -> T
     where
         T: for<'r> sqlx::Decode<'r, Database> + Type<Database> + Send + Unpin,
@@ -68,7 +68,7 @@ impl Schema {
         row.try_get(0).unwrap_or_else(|e| panic!("{sql}: {e}"))
     }
 
-    /// The values of the first column.
+    /// Returns the values of the first column.
     pub async fn column<T>(&self, sql: &str) -> Vec<T>
     where
         T: for<'r> sqlx::Decode<'r, Database> + Type<Database> + Send + Unpin,
@@ -80,7 +80,7 @@ impl Schema {
             .collect()
     }
 
-    /// All rows of a query.
+    /// Returns all rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<PgRow> {
         let mut connection = self.pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
@@ -90,7 +90,7 @@ impl Schema {
         rows
     }
 
-    /// `count(*)` of a table.
+    /// Returns the number of rows in a table.
     pub async fn count(&self, table: &str) -> i64 {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }

@@ -38,6 +38,7 @@ impl SecuredPostgres {
         fs::write(path("ca.pem"), authority.certificate()).expect("writing a certificate");
         fs::write(path("hba.conf"), RULES).expect("writing the access rules");
         write_identity(&folder, identity);
+
         let server = PostgresServer::launch(vec![
             ("ssl".into(), "on".into()),
             ("ssl_ca_file".into(), path("ca.pem")),
@@ -45,10 +46,11 @@ impl SecuredPostgres {
             ("ssl_key_file".into(), path("server.key")),
             ("hba_file".into(), path("hba.conf")),
         ]);
+
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         runtime.block_on(async {
             use sqlx::Executor;
-            server.connection().await.execute(GROUPS).await.expect("making the groups");
+            server.connection().await.execute(GROUPS).await.expect("creating the groups");
         });
         Self { server, folder }
     }
@@ -79,9 +81,10 @@ fn write_identity(folder: &Workdir, identity: &Identity) {
     fs::write(folder.path().join("server.pem"), &identity.certificate).expect("writing a certificate");
     let key = folder.path().join("server.key");
     fs::write(&key, &identity.key).expect("writing a key");
+
     // The server refuses a key that others can read, and must be able to read it itself.
-    fs::set_permissions(&key, Permissions::from_mode(0o600)).expect("closing a key");
+    fs::set_permissions(&key, Permissions::from_mode(0o600)).expect("restricting access to a key");
     if let Some(user) = super::server::account() {
-        nix::unistd::chown(&key, Some(user.uid), Some(user.gid)).expect("giving a key away");
+        nix::unistd::chown(&key, Some(user.uid), Some(user.gid)).expect("changing the owner of a key");
     }
 }

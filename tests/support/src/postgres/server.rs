@@ -66,15 +66,16 @@ impl PostgresServer {
             let folder = conda::programs_with("postgresql", "18", &["pgvector", "postgis"], otherwise);
             let postgres = folder.join("postgres");
             let template = template(&postgres);
-            Self::launch_program(postgres, None, settings, |folder| lay_out_from(&template, folder))
+            Self::launch_program(postgres, None, settings, |folder| copy_template(&template, folder))
         };
         tokio::task::spawn_blocking(launch).await.expect("starting Postgres")
     }
 
     /// Like [`Self::start_with`], on this disk.
     pub async fn start_on(disk: &Disk, settings: &[(&str, &str)]) -> Self {
-        let (disk, settings) = (Some(disk.library()), owned(settings));
-        let launch = move || Self::launch_on(disk, settings, lay_out);
+        let disk = Some(disk.library());
+        let settings = owned(settings);
+        let launch = move || Self::launch_on(disk, settings, create_data_folder);
         tokio::task::spawn_blocking(launch).await.expect("starting Postgres")
     }
 
@@ -84,26 +85,27 @@ impl PostgresServer {
     }
 
     pub(super) fn launch(settings: Vec<(String, String)>) -> Self {
-        Self::launch_on(None, settings, lay_out)
+        Self::launch_on(None, settings, create_data_folder)
     }
 
-    /// Starts a server on a data folder that `lay_out` creates.
+    /// Starts a server on a data folder that `create_data_folder` creates.
     pub(super) fn launch_on(
         disk: Option<PathBuf>,
         settings: Vec<(String, String)>,
-        lay_out: impl FnOnce(&Workdir),
+        create_data_folder: impl FnOnce(&Workdir),
     ) -> Self {
-        Self::launch_program(program("postgres"), disk, settings, lay_out)
+        Self::launch_program(program("postgres"), disk, settings, create_data_folder)
     }
 
     fn launch_program(
         program: PathBuf,
         disk: Option<PathBuf>,
         settings: Vec<(String, String)>,
-        lay_out: impl FnOnce(&Workdir),
+        create_data_folder: impl FnOnce(&Workdir),
     ) -> Self {
         let folder = Workdir::new("postgres");
-        lay_out(&folder);
+        create_data_folder(&folder);
+
         let port = ports::free();
         let url = format!("postgres://postgres@127.0.0.1:{port}/postgres");
         let postgres = Postgres::connect(&url);
@@ -112,22 +114,22 @@ impl PostgresServer {
         Self { postgres, instance: Arc::new(instance) }
     }
 
-    /// What the server has logged.
+    /// Returns what the server has logged.
     pub fn log(&self) -> String {
         self.instance.log()
     }
 
-    /// The process id of the postmaster.
+    /// Returns the process id of the postmaster.
     ///
     /// # Panics
     /// When the server has been stopped.
     pub fn pid(&self) -> u32 {
-        self.instance.slot().as_ref().expect("the server was stopped").pid()
+        self.instance.lock_process().as_ref().expect("the server was stopped").pid()
     }
 
-    /// `kill -9` of the postmaster; its backends end when they notice, which a restart waits for.
+    /// Kills the postmaster with SIGKILL. Its backends exit when they notice, and a restart waits for that.
     pub fn kill9(&self) {
-        *self.instance.slot() = None;
+        *self.instance.lock_process() = None;
     }
 
     /// Suspends the postmaster with SIGSTOP. Open sessions continue, but no new ones start.
@@ -135,26 +137,26 @@ impl PostgresServer {
         self.signal(Signal::SIGSTOP);
     }
 
-    /// SIGCONT for the postmaster.
+    /// Resumes the postmaster with SIGCONT.
     pub fn thaw(&self) {
         self.signal(Signal::SIGCONT);
     }
 
-    /// Has the server read its settings, rules and certificates again.
+    /// Makes the server reload its settings, access rules and certificates.
     pub(super) fn reload(&self) {
         self.signal(Signal::SIGHUP);
     }
 
     fn signal(&self, signal: Signal) {
-        self.instance.slot().as_ref().expect("the server was stopped").signal(signal);
+        self.instance.lock_process().as_ref().expect("the server was stopped").signal(signal);
     }
 
-    /// An immediate stop: all processes end at once and nothing is flushed, as in a crash.
+    /// Performs an immediate shutdown. All processes exit at once and nothing is flushed, as in a crash.
     pub async fn stop_immediate(&self) {
         self.blocking(|instance| instance.stop(Signal::SIGQUIT)).await;
     }
 
-    /// A fast stop: sessions are ended, open transactions rolled back, then a checkpoint.
+    /// Performs a fast shutdown, which ends all sessions, rolls back their transactions and checkpoints.
     pub async fn stop_fast(&self) {
         self.blocking(|instance| instance.stop(Signal::SIGINT)).await;
     }
@@ -196,7 +198,7 @@ impl Deref for PostgresServer {
 }
 
 impl Instance {
-    fn slot(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
         self.process.lock().expect("the server's lock")
     }
 
@@ -206,17 +208,18 @@ impl Instance {
 
     pub(super) fn start(&self) {
         let begin = Instant::now();
-        *self.slot() = Some(self.spawn());
+        *self.lock_process() = Some(self.spawn());
         loop {
             // After kill -9, the old backends briefly keep the shared memory, which makes a new postmaster
             // exit. This is a separate statement, because the lock is taken again below.
-            let ended = self.slot().as_ref().and_then(Guarded::ended);
+            let ended = self.lock_process().as_ref().and_then(Guarded::ended);
             if let Some(status) = ended {
                 assert!(begin.elapsed() < DEADLINE, "postgres ended with {status}:\n{}", self.log());
                 std::thread::sleep(Duration::from_millis(100));
-                *self.slot() = Some(self.spawn());
+                *self.lock_process() = Some(self.spawn());
             }
-            match self.ask() {
+
+            match self.try_connect() {
                 Ok(()) => return,
                 Err(e) if begin.elapsed() > DEADLINE => {
                     panic!("postgres does not answer: {e}\n{}", self.log())
@@ -235,11 +238,13 @@ impl Instance {
         self.stop(Signal::SIGINT);
         let kept = std::env::temp_dir().join(crate::unique("oncesink-kept"));
         fs::rename(self.folder.path(), &kept).expect("moving the data folder");
+
         let mut command = self.command(&kept);
         command.process_group(0);
         drop(command.spawn().expect("starting postgres"));
+
         let begin = Instant::now();
-        while let Err(error) = self.ask() {
+        while let Err(error) = self.try_connect() {
             assert!(begin.elapsed() < DEADLINE, "the kept server does not answer: {error}");
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -251,6 +256,7 @@ impl Instance {
             .append(true)
             .open(folder.join("server.log"))
             .expect("opening the server's log");
+
         let mut command = unprivileged(&self.program);
         command.envs(self.disk.iter().map(|library| ("LD_PRELOAD", library)));
         command.arg("-D").arg(folder.join("data"));
@@ -260,12 +266,13 @@ impl Instance {
         for setting in tuned.chain(given) {
             command.arg("-c").arg(setting);
         }
+
         command.stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the server's log")).stderr(log);
         command
     }
 
-    fn ask(&self) -> sqlx::Result<()> {
+    fn try_connect(&self) -> sqlx::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         runtime.block_on(async {
             let mut connection = PgConnection::connect(&self.url).await?;
@@ -278,7 +285,7 @@ impl Instance {
     }
 
     pub(super) fn stop(&self, signal: Signal) {
-        let process = self.slot().take();
+        let process = self.lock_process().take();
         if let Some(process) = process {
             process.signal(signal);
             process.wait(DEADLINE).expect("postgres stops within its deadline");
@@ -296,28 +303,31 @@ impl Drop for Instance {
 /// started.
 const WITH_PASSWORD: &str = "oncesink_with_password";
 
-/// Lays out an initialised data folder that belongs to the server's account.
-fn lay_out(folder: &Workdir) {
-    lay_out_from(&template(&program("postgres")), folder);
+/// Creates an initialised data folder that belongs to the server's account.
+fn create_data_folder(folder: &Workdir) {
+    copy_template(&template(&program("postgres")), folder);
 }
 
-fn lay_out_from(template: &Path, folder: &Workdir) {
+fn copy_template(template: &Path, folder: &Workdir) {
     let data = folder.path().join("data");
+
     let mut copy = Command::new("cp");
     copy.arg("-r").arg(template).arg(&data);
     run(copy);
+
     // The first matching rule applies.
     let rules = data.join("pg_hba.conf");
     let trust = fs::read_to_string(&rules).expect("reading the access rules");
-    let demand = format!("host all +{WITH_PASSWORD} 127.0.0.1/32 scram-sha-256\n");
-    fs::write(&rules, demand + &trust).expect("writing the access rules");
+    let password_rule = format!("host all +{WITH_PASSWORD} 127.0.0.1/32 scram-sha-256\n");
+    fs::write(&rules, password_rule + &trust).expect("writing the access rules");
+
     if let Some(user) = account() {
         let mut own = Command::new("chown");
         own.arg("-R").arg(format!("{}:{}", user.uid, user.gid)).arg(folder.path());
         run(own);
     }
     // The server refuses a folder that others can read.
-    fs::set_permissions(&data, Permissions::from_mode(0o700)).expect("closing the data folder");
+    fs::set_permissions(&data, Permissions::from_mode(0o700)).expect("restricting access to the data folder");
 }
 
 const TUNING: &[(&str, &str)] = &[
@@ -335,7 +345,7 @@ const TUNING: &[(&str, &str)] = &[
     ("log_line_prefix", "%m [%p] %a "),
 ];
 
-/// The account that the server runs under; none when this process is unprivileged already.
+/// Returns the account that the server runs under, or `None` if this process is already unprivileged.
 pub(super) fn account() -> Option<User> {
     geteuid().is_root().then(|| {
         let by_name = |name| User::from_name(name).expect("reading the accounts");
@@ -346,6 +356,7 @@ pub(super) fn account() -> Option<User> {
 pub(super) fn unprivileged(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.current_dir("/");
+
     if let Some(user) = account() {
         command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
     }
@@ -356,9 +367,10 @@ pub(super) fn unprivileged(program: &Path) -> Command {
 /// programs.
 pub const POSTGRES_SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES_SERVER";
 
-const OTHERWISE: &str = "name a running server by ONCESINK_TEST_POSTGRES, or by ONCESINK_TEST_POSTGRES_SERVER the folder of another one's programs";
+const INSTALL_ADVICE: &str = "set ONCESINK_TEST_POSTGRES to the URL of a running server, or set \
+                              ONCESINK_TEST_POSTGRES_SERVER to a folder of server programs";
 
-/// A program of the chosen server.
+/// Returns the path of a program of the chosen server.
 pub(crate) fn program(name: &str) -> PathBuf {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(chosen).join(name)
@@ -373,18 +385,19 @@ fn chosen() -> PathBuf {
     let name = std::env::var(POSTGRES_SERVER_VARIABLE).unwrap_or_default();
     if name.is_empty() {
         let newest = installed.pop_last().map(|(_, folder)| folder);
-        return newest.unwrap_or_else(|| conda::programs("postgresql", DEFAULT_VERSION, OTHERWISE));
+        return newest.unwrap_or_else(|| conda::programs("postgresql", DEFAULT_VERSION, INSTALL_ADVICE));
     }
+
     let Ok(major) = name.parse() else {
         let folder = PathBuf::from(&name);
-        let right = folder.join("postgres").exists();
+        let has_server = folder.join("postgres").exists();
         assert!(
-            right,
+            has_server,
             "{POSTGRES_SERVER_VARIABLE} is {name}: write a major version such as 18, or a folder with postgres"
         );
         return folder;
     };
-    installed.remove(&major).unwrap_or_else(|| conda::programs("postgresql", &name, OTHERWISE))
+    installed.remove(&major).unwrap_or_else(|| conda::programs("postgresql", &name, INSTALL_ADVICE))
 }
 
 /// Returns the folders of the system's servers by major version. Debian keeps them out of the search path.
@@ -401,17 +414,21 @@ fn installed() -> BTreeMap<u32, PathBuf> {
     versions.collect()
 }
 
-/// An initialised data folder, made once for each version of the server.
+/// Returns an initialised data folder, which is created once for each version of the server.
 fn template(postgres: &Path) -> PathBuf {
     let version = Command::new(postgres).arg("--version").output().expect("running postgres").stdout;
     let version = String::from_utf8_lossy(&version);
     let number = version.split_whitespace().nth(2).expect("a version");
-    cache::entry(&format!("postgres-{number}"), |place| {
+
+    cache::entry(&format!("postgres-{number}"), |destination| {
         // The server's account needs write access, so this folder cannot be in the cache.
         let folder = Workdir::new("initdb");
+
         if let Some(user) = account() {
-            nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");
+            nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid))
+                .expect("changing the owner of a folder");
         }
+
         let mut initdb = unprivileged(&postgres.with_file_name("initdb"));
         initdb.args([
             "--no-sync",
@@ -422,8 +439,9 @@ fn template(postgres: &Path) -> PathBuf {
         ]);
         initdb.arg("--pgdata").arg(folder.path().join("data"));
         run(initdb);
+
         let mut copy = Command::new("cp");
-        copy.arg("-r").arg(folder.path().join("data")).arg(place);
+        copy.arg("-r").arg(folder.path().join("data")).arg(destination);
         run(copy);
     })
 }

@@ -31,8 +31,9 @@ impl PostgresServer {
 
     /// Disconnects a standby, so that it receives no further commits.
     pub async fn fall_behind(&self) {
-        self.order("ALTER SYSTEM SET primary_conninfo = ''").await;
-        self.order("SELECT pg_reload_conf()").await;
+        self.execute_statement("ALTER SYSTEM SET primary_conninfo = ''").await;
+        self.execute_statement("SELECT pg_reload_conf()").await;
+
         let streams = "SELECT count(*) FROM pg_stat_wal_receiver";
         crate::eventually_within(
             std::time::Duration::from_secs(60),
@@ -40,7 +41,7 @@ impl PostgresServer {
                 sqlx::query_scalar::<_, i64>(streams)
                     .fetch_one(&mut self.connection().await)
                     .await
-                    .expect("a look")
+                    .expect("counting the WAL receivers")
             },
             |streams| *streams == 0,
         )
@@ -59,7 +60,7 @@ impl PostgresServer {
         .await;
     }
 
-    async fn order(&self, sql: &str) {
+    async fn execute_statement(&self, sql: &str) {
         sqlx::Executor::execute(&mut self.connection().await, sql)
             .await
             .unwrap_or_else(|error| panic!("{sql}: {error}"));
@@ -69,8 +70,10 @@ impl PostgresServer {
 /// Copies the data of a running server, and configures the copy as a standby.
 fn copy(port: u16, folder: &Workdir) {
     if let Some(user) = account() {
-        nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");
+        nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid))
+            .expect("changing the owner of a folder");
     }
+
     let data = folder.path().join("data");
     let mut copy = unprivileged(&program("pg_basebackup"));
     copy.args([
@@ -82,6 +85,7 @@ fn copy(port: u16, folder: &Workdir) {
     ]);
     copy.arg(format!("--port={port}")).arg("--pgdata").arg(&data);
     run(copy);
+
     // The server refuses a folder that others can read.
-    fs::set_permissions(&data, Permissions::from_mode(0o700)).expect("closing the data folder");
+    fs::set_permissions(&data, Permissions::from_mode(0o700)).expect("restricting access to the data folder");
 }

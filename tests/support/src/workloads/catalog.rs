@@ -93,16 +93,17 @@ fn inserts(backlog: &mut Backlog, rejection: Option<Rejection>) {
     backlog.add_table(&format!("{ACCOUNT}{check}"));
     backlog.map_with(r#"mode = "insert""#);
     let last_tenth = backlog.size as u64 * 9 / 10;
+
     while let Some(n) = backlog.next_number() {
         match rejection {
-            Some(Rejection::Check) if backlog.dice.chance(1) => write_rejected(backlog, n),
+            Some(Rejection::Check) if backlog.random.chance(1) => write_rejected(backlog, n),
             Some(Rejection::Unique) if n >= last_tenth => write_rejected(backlog, n - last_tenth),
             _ => write_account(backlog, n, n, ""),
         }
     }
 }
 
-/// Writes whole rows by key. With a rejection, 1 % of the records are bad. Each of those has a key of its
+/// Writes complete rows by key. With a rejection, 1 % of the records are bad. Each of those has a key of its
 /// own, so that merging cannot hide it.
 fn upserts(backlog: &mut Backlog, rejection: Option<Rejection>) {
     let (constraint, options) = match rejection {
@@ -116,11 +117,12 @@ fn upserts(backlog: &mut Backlog, rejection: Option<Rejection>) {
     if rejection.is_some() {
         backlog.add_earlier_rows((0..=KEYS).map(|id| (id, account(id, 0).1)));
     }
+
     while let Some(n) = backlog.next_number() {
-        if rejection.is_some() && backlog.dice.chance(1) {
+        if rejection.is_some() && backlog.random.chance(1) {
             write_rejected(backlog, KEYS + 1 + n);
         } else {
-            let id = backlog.dice.within(0..KEYS);
+            let id = backlog.random.within(0..KEYS);
             write_account(backlog, id, n, "");
         }
     }
@@ -138,7 +140,7 @@ enum Stream {
     SoftDeletes,
 }
 
-/// Debezium events, with nine updates for each delete and its tombstone.
+/// Generates Debezium events, with nine updates for each delete and its tombstone.
 fn changes(backlog: &mut Backlog, stream: Stream) {
     let tables = if stream == Stream::ManyTables { 50 } else { 1 };
     let (definition, options) = match stream {
@@ -148,14 +150,17 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
         Stream::Plain | Stream::Toast | Stream::ManyTables => ("", ""),
     };
     (0..tables).for_each(|_| backlog.add_table(&format!("{ACCOUNT}, note text{definition}")));
+
     if stream == Stream::Cascade {
         backlog.setup.push("CREATE INDEX by_parent ON t0 (parent)".to_owned());
     }
     backlog.map_with(&format!(r#"format = "debezium"{options}"#));
+
     while let Some(n) = backlog.next_number() {
-        let (table, id) = (backlog.dice.place(tables), backlog.dice.within(0..KEYS / tables as u64));
+        let table = backlog.random.place(tables);
+        let id = backlog.random.within(0..KEYS / tables as u64);
         let rows = &mut backlog.tables[table];
-        if backlog.dice.chance(10) && n + 1 < backlog.size as u64 {
+        if backlog.random.chance(10) && n + 1 < backlog.size as u64 {
             match stream {
                 Stream::Cascade => delete_with_descendants(rows, id),
                 Stream::SoftDeletes => rows.get_mut(&id).into_iter().for_each(|row| row[4] = cell(true)),
@@ -165,14 +170,16 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
             backlog.push(table, id, None);
             continue;
         }
+
         let (mut members, mut row) = account(id, n);
-        if let Some(stored) = rows.get(&id).filter(|_| stream == Stream::Toast && backlog.dice.chance(50)) {
+        if let Some(stored) = rows.get(&id).filter(|_| stream == Stream::Toast && backlog.random.chance(50)) {
             members += r#","note":"__debezium_unavailable_value""#;
             row.push(stored[3].clone());
         } else {
             members += &format!(r#","note":"note {n}""#);
             row.push(Some(format!("note {n}")));
         }
+
         if stream == Stream::Cascade {
             let parent = parent_of(id).filter(|parent| rows.contains_key(parent)).and_then(cell);
             members += &format!(r#","parent":{}"#, parent.as_deref().unwrap_or("null"));
@@ -180,6 +187,7 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
         } else if stream == Stream::SoftDeletes {
             row.push(cell(false));
         }
+
         rows.insert(id, row);
         backlog.push(table, id, Some(format!(r#"{{"op":"u","before":null,"after":{{{members}}}}}"#)));
     }
@@ -212,7 +220,7 @@ enum Write {
     Sum,
 }
 
-/// Records with integer fields that are each present in half of them.
+/// Generates records with integer fields that are each present in half of them.
 fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
     let clause = default.map_or(String::new(), |value| format!(" DEFAULT {value}"));
     let columns = Vec::from_iter((0..OPTIONAL_FIELDS).map(|field| format!("f{field} integer{clause}")));
@@ -225,13 +233,15 @@ fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
         Write::Newer => r#"newer = "n""#,
         Write::Sum => "columns.n.add = true",
     });
+
     let new_row = |id: u64| [vec![cell(id), None], vec![default.and_then(cell); OPTIONAL_FIELDS]].concat();
     if write == Write::Update {
         backlog.add_earlier_rows((0..KEYS).map(|id| (id, new_row(id))));
     }
+
     while let Some(n) = backlog.next_number() {
-        let id = if write == Write::Insert { n } else { backlog.dice.within(0..KEYS) };
-        let n = if write == Write::Newer && backlog.dice.chance(10) { n / 2 } else { n };
+        let id = if write == Write::Insert { n } else { backlog.random.within(0..KEYS) };
+        let n = if write == Write::Newer && backlog.random.chance(10) { n / 2 } else { n };
         let row = backlog.tables[0].entry(id).or_insert_with(|| new_row(id));
         let is_written = match write {
             Write::InsertIgnore => row[1].is_none(),
@@ -241,10 +251,11 @@ fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
         if is_written {
             row[1] = cell(if write == Write::Sum { number(&row[1]) + n } else { n });
         }
+
         let mut members = format!(r#""id":{id},"n":{n}"#);
         for (field, stored) in row[2..].iter_mut().enumerate() {
-            if backlog.dice.chance(50) {
-                let value = backlog.dice.within(0..1000);
+            if backlog.random.chance(50) {
+                let value = backlog.random.within(0..1000);
                 members += &format!(r#","f{field}":{value}"#);
                 if is_written {
                     *stored = cell(value);
@@ -259,9 +270,10 @@ fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
 fn partial_upserts(backlog: &mut Backlog, constraint: &str, options: &str) {
     backlog.add_table(&format!("{ACCOUNT} {constraint}"));
     backlog.map_with(options);
+
     while let Some(n) = backlog.next_number() {
-        let id = backlog.dice.within(0..KEYS);
-        if let Some(row) = backlog.tables[0].get_mut(&id).filter(|_| backlog.dice.chance(50)) {
+        let id = backlog.random.within(0..KEYS);
+        if let Some(row) = backlog.tables[0].get_mut(&id).filter(|_| backlog.random.chance(50)) {
             row[1] = cell(n);
             backlog.push(0, id, Some(format!(r#"{{"id":{id},"amount":{n}}}"#)));
         } else {
@@ -283,9 +295,10 @@ fn statements(backlog: &mut Backlog, has_upserts: bool) {
     } else {
         format!("table = {{ {SQL} }}")
     };
+
     while let Some(n) = backlog.next_number() {
-        let id = backlog.dice.within(0..KEYS);
-        if has_upserts && backlog.dice.chance(50) {
+        let id = backlog.random.within(0..KEYS);
+        if has_upserts && backlog.random.chance(50) {
             write_account(backlog, id, n, r#","type":"set""#);
         } else {
             let kind = if has_upserts { r#","type":"add""# } else { "" };
@@ -305,8 +318,9 @@ fn orders(backlog: &mut Backlog) {
     backlog.mapping = format!(
         r#"table = [{{ table = "t0", {UPSERT} }}, {{ table = "t1", delete = "tombstone", {lines} }}]"#
     );
+
     while let Some(n) = backlog.next_number() {
-        let id = backlog.dice.within(0..KEYS);
+        let id = backlog.random.within(0..KEYS);
         let lines = [0, 1, 2].map(|nr| {
             backlog.tables[1].insert(id * 3 + nr, vec![cell(id), cell(nr), cell(n + nr)]);
             format!(r#"{{"item":{}}}"#, n + nr)

@@ -31,7 +31,7 @@ impl Workload {
             records: Vec::with_capacity(size),
             dead_letters: 0,
             size,
-            dice: Dice::new(1),
+            random: Dice::new(1),
             setup: Vec::new(),
             tables: Vec::new(),
         };
@@ -70,7 +70,7 @@ pub struct Backlog {
     /// The number of records that the database rejects.
     pub dead_letters: usize,
     size: usize,
-    dice: Dice,
+    random: Dice,
     setup: Vec<String>,
     /// The expected rows of the tables `t0`, `t1` and so on, in the order of their primary keys.
     tables: Vec<BTreeMap<u64, Row>>,
@@ -107,6 +107,7 @@ impl Backlog {
             }
             assert_eq!(found.len(), expected.len(), "the number of rows in t{table}");
         }
+
         let found = session.texts("SELECT count(*) FROM oncesink_dead_letters").await;
         assert_eq!(found, [[Some(self.dead_letters.to_string())]], "the number of dead letters");
     }
