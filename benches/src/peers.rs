@@ -99,7 +99,7 @@ impl Peers<'_> {
             address(schema.url()),
             schema.name(),
         );
-        Connect::at_its_best(self.kafka, &[connector])
+        Connect::tuned_for_throughput(self.kafka, &[connector])
     }
 
     /// Asks its group: counting the rows would take a core from it.
@@ -107,7 +107,7 @@ impl Peers<'_> {
         let group = self.kafka.group_offsets(&format!("connect-{}", self.insert.group()));
         eventually(PATIENCE, async || {
             tokio::time::sleep(Duration::from_millis(500)).await;
-            assert!(connect.works(), "{}", connect.log());
+            assert!(connect.is_healthy(), "{}", connect.log());
             let offsets = group.of(&self.insert.topic, self.insert.orders.partitions).await?;
             (offsets.iter().sum::<i64>() == self.rows as i64).then_some(())
         })
@@ -141,7 +141,7 @@ impl Peers<'_> {
         self.insert.fresh().await;
         let connect = self.connect();
         eventually(PATIENCE, async || {
-            assert!(connect.works(), "{}", connect.log());
+            assert!(connect.is_healthy(), "{}", connect.log());
             self.has_begun().await.then_some(())
         })
         .await;

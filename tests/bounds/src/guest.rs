@@ -36,7 +36,7 @@ pub(crate) async fn connections(arena: &Arena) -> Vec<Bound> {
         }
 
         let _process = fleet.run().await;
-        let backlog = fleet.observe(fleet.rows_reach(&topics, 3000)).await;
+        let backlog = fleet.observe(fleet.wait_for_rows(&topics, 3000)).await;
         let steady = fleet.observe(fleet.stream(&topics, 3, 200)).await;
         tokio::time::sleep(Duration::from_secs(60)).await;
         let idle = fleet.observe(tokio::time::sleep(Duration::from_secs(6))).await;

@@ -100,7 +100,7 @@ async fn interrupt_snapshot(kafka: &Kafka, source: &Database, connector: &str) -
     let only_one_table =
         "snapshot.mode=initial_only\nsnapshot.include.collection.list=sales.voucher\nslot.name=first";
     let connect = Connect::start(kafka, &[format!("{connector}\n{only_one_table}")]);
-    let look = async || match connect.works() {
+    let look = async || match connect.is_healthy() {
         true => (kafka.high_watermark(TOPIC, 0).await >= 40).then_some(Ok(())),
         false => Some(Err(format!("Debezium has failed:\n{:.6000}", connect.log()))),
     };
@@ -153,7 +153,7 @@ async fn copy_with_kills(
     try_join_all(replicas.iter().map(Replica::prepare)).await?;
     let mut sinks = Vec::from_iter(replicas.iter().map(Replica::start));
     for sink in &sinks {
-        sink.until(async |_| sink.complaints("a new snapshot starts").contains("voucher")).await?;
+        sink.until(async |_| sink.warnings_and_errors("a new snapshot starts").contains("voucher")).await?;
     }
     for round in 1..=ROUNDS {
         send_mark(source, replicas, &sinks).await.map_err(|why| format!("{why}\n{:.6000}", connect.log()))?;
@@ -171,7 +171,7 @@ async fn copy_with_kills(
 /// Waits until Connect has stored a position after the snapshot, so that a restart does not repeat it.
 async fn wait_for_snapshot(source: &Database, connect: &Connect) -> Result<(), String> {
     let wait_for = async |query: &str| {
-        let look = async || match connect.works() {
+        let look = async || match connect.is_healthy() {
             true => source.integers(query).await.pop().map(Ok),
             false => Some(Err(format!("Debezium has failed:\n{:.6000}", connect.log()))),
         };

@@ -45,7 +45,7 @@ pub(crate) async fn run(kafka: &Kafka, servers: &Servers) {
 async fn request(connect: &Connect, connector: &str, action: &str) {
     static TURN: Mutex<()> = Mutex::const_new(());
     let _turn = TURN.lock().await;
-    let answered = tokio::time::timeout(REQUEST_PATIENCE, connect.order(connector, action)).await;
+    let answered = tokio::time::timeout(REQUEST_PATIENCE, connect.send_command(connector, action)).await;
     assert!(answered.is_ok(), "Connect did not answer the request to {action} {connector}");
 }
 

@@ -122,7 +122,7 @@ impl<'a> Source<'a> {
     }
 
     async fn wait_for_mark(&self, mark: i64, connect: &Connect) -> Result<(), String> {
-        let came = eventually(Duration::MAX, async || match connect.works() {
+        let came = eventually(Duration::MAX, async || match connect.is_healthy() {
             true => (self.marks().await > mark).then_some(true),
             false => Some(false),
         });

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::driver::{self, Crew, Missed, faults};
+use oncesink_test_support::driver::{self, InstanceGroup, StepError, faults};
 use oncesink_test_support::tcp_ports;
 
 use crate::contender::{Contender, Kind};
@@ -19,13 +19,13 @@ const TAKEN_OVER: i64 = 1_500;
 /// The instances of a contender.
 pub(crate) struct Instances<'a> {
     pub(crate) contender: &'a Contender,
-    pub(crate) crew: Crew<&'a Contender>,
+    pub(crate) crew: InstanceGroup<&'a Contender>,
 }
 
 impl<'a> Instances<'a> {
     /// Starts three static members.
     pub(crate) fn start(contender: &'a Contender) -> Self {
-        Self { contender, crew: Crew::new(contender, &["a", "b", "c"]) }
+        Self { contender, crew: InstanceGroup::new(contender, &["a", "b", "c"]) }
     }
 
     /// Returns the partitions that an instance owns.
@@ -55,7 +55,7 @@ impl<'a> Instances<'a> {
     }
 
     /// Panics with the state of the database and the logs if a step has failed.
-    pub(crate) async fn require(&self, step: Result<(), Missed>) {
+    pub(crate) async fn require(&self, step: Result<(), StepError>) {
         if step.is_err() {
             eprintln!("{} has written {:?}", self.contender.kind, self.contender.written().await);
             for query in self.contender.dialect().diagnostics {
@@ -72,7 +72,7 @@ impl<'a> Instances<'a> {
         }
         self.crew.process(index).kill9();
         if self.crew.running[index].name.is_empty() {
-            self.crew.dismiss(index);
+            self.crew.remove_exited(index);
         } else {
             self.crew.restart(index);
         }
@@ -114,7 +114,7 @@ impl<'a> Instances<'a> {
     /// Stops an instance, and waits until others have its partitions.
     pub(crate) async fn leave(&mut self, index: usize) {
         self.check_exit(self.crew.stop(index).await);
-        self.crew.dismiss(index);
+        self.crew.remove_exited(index);
         self.all_owned().await;
     }
 
@@ -123,7 +123,7 @@ impl<'a> Instances<'a> {
     }
 
     /// Only the command must exit with 0. A control exits with 1 when it loses the response to a COMMIT.
-    fn check_exit(&self, exit: Result<(), Missed>) {
+    fn check_exit(&self, exit: Result<(), StepError>) {
         if self.contender.kind == Kind::Oncesink {
             self.crew.require(exit);
         }

@@ -19,9 +19,12 @@ async fn recipe(stem: &str) -> CommandPipeline {
 async fn a_recipe_table_is_never_overwritten() {
     let fixture = recipe("recipe").await;
     for line in ["migrate", "check", "run --until-end"] {
-        fixture.run(line).await.failed(3, "oncesink migrate --adopt next|processed --group G");
+        fixture.run(line).await.assert_failure(3, "oncesink migrate --adopt next|processed --group G");
     }
-    fixture.run("migrate --adopt next --group nobody").await.failed(1, "no sink has group \"nobody\"");
+    fixture
+        .run("migrate --adopt next --group nobody")
+        .await
+        .assert_failure(1, "no sink has group \"nobody\"");
     assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
 }
 
@@ -30,7 +33,7 @@ async fn next_and_processed_differ_by_one() {
     for (meaning, offsets) in [("next", ["3", "4"]), ("processed", ["4", "5"])] {
         let fixture = recipe(meaning).await;
         let line = format!("migrate --adopt {meaning} --group {}", fixture.group());
-        let said = fixture.run(&line).await.done();
+        let said = fixture.run(&line).await.assert_success();
         assert!(said.contains("copied 2 rows"), "{said}");
         let stored: Vec<String> =
             fixture.schema.column("SELECT last_offset::text FROM kafka_offsets ORDER BY partition_id").await;

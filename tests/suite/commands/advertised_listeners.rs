@@ -6,7 +6,7 @@ use oncesink::kafka::MockCluster;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::harness::{PATIENCE, ended};
+use crate::harness::{TIMEOUT, command_output};
 
 /// Hands everything on to a broker, and changes the addresses that it tells its clients: another port of the same host.
 async fn relay(broker: String, told: u16) -> String {
@@ -48,8 +48,8 @@ async fn the_brokers_own_setting_is_named() {
     let file = format!(
         "[kafka]\nbrokers = \"{address}\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"sqlite\", url = \"sqlite:x.db\" }}\n"
     );
-    let said = ended(super::advice::launch(&file, &["check"]).run(PATIENCE).await);
-    said.failed(
+    let said = command_output(super::advice::launch(&file, &["check"]).run(TIMEOUT).await);
+    said.assert_failure(
         3,
         &format!(
             "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"

@@ -5,8 +5,8 @@ use oncesink_test_support::process::{Launch, Line, Process};
 use oncesink_test_support::{eventually, eventually_within};
 
 use crate::harness::{
-    CommandOutput, MockPipeline, PATIENCE, Sqlite, TestDatabase, TestDatabaseServer, TestPipeline, ended,
-    on_both,
+    CommandOutput, MockPipeline, Sqlite, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline,
+    command_output, on_both,
 };
 
 on_both!(
@@ -30,7 +30,7 @@ pub(super) async fn carry_out(config: &str, command: &str) -> CommandOutput {
         .file("oncesink.toml", config)
         .env("binary", env!("CARGO_BIN_EXE_oncesink"))
         .args(["-c", &script]);
-    ended(shell.run(PATIENCE).await)
+    command_output(shell.run(TIMEOUT).await)
 }
 
 /// The commands that a line of the log proposes, as a person copies them.
@@ -47,11 +47,11 @@ fn proposed(line: &Line) -> Vec<String> {
 }
 
 async fn refused(process: &Process) -> Line {
-    process.wait_for_line(|line| line.text.contains("refused: sink differs"), PATIENCE).await
+    process.wait_for_line(|line| line.text.contains("refused: sink differs"), TIMEOUT).await
 }
 
 async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("renamed_table", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("renamed_table", 2).await;
     pipeline.produce(50).await;
     pipeline.run_until_end().await;
     let table = format!("{}_v2", pipeline.topic);
@@ -66,59 +66,66 @@ async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: TestDatabase
         let commands = proposed(&line);
         let [go_on, start_over] = commands.as_slice() else { panic!("{line:?}") };
         assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", pipeline.topic));
-        let (code, said) = launch(config, &["check"]).run(PATIENCE).await;
+        let (code, said) = launch(config, &["check"]).run(TIMEOUT).await;
         assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
         // Meant for an empty table, which this is not.
         let stands = 100 + 20 * (round - 1);
-        carry_out(config, start_over).await.failed(1, &format!("up to {stands} records a second time"));
-        carry_out(config, go_on).await.done();
+        carry_out(config, start_over)
+            .await
+            .assert_failure(1, &format!("up to {stands} records a second time"));
+        carry_out(config, go_on).await.assert_success();
         let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
         eventually_within(
-            PATIENCE,
+            TIMEOUT,
             || pipeline.schema.count(&distinct),
-            |count| *count == pipeline.expected(),
+            |count| *count == pipeline.expected_rows(),
         )
         .await;
         assert_eq!(
             pipeline.schema.count(&format!("\"{table}\"")).await,
-            pipeline.expected(),
+            pipeline.expected_rows(),
             "none is there twice"
         );
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0);
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     }
 }
 
 async fn a_reset_does_not_double_rows_without_a_word<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("reset_again", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("reset_again", 2).await;
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
     let (config, topic) = (pipeline.config(), pipeline.topic.clone());
-    let reset =
-        async |line: &str| ended(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await);
+    let reset = async |line: &str| {
+        command_output(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(TIMEOUT).await)
+    };
     for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
         let refused = reset(&format!("reset {place} --to earliest --reason x")).await;
         assert!(refused.err.contains("--write-again"), "{}", refused.err);
-        refused.failed(1, &format!("up to {again} records a second time"));
+        refused.assert_failure(1, &format!("up to {again} records a second time"));
     }
-    reset(&format!("reset {topic}/1 --to 15 --reason x")).await.failed(1, "up to 5 records");
-    assert_eq!((pipeline.stored(0).await, pipeline.stored(1).await), (20, 20), "nothing was changed");
+    reset(&format!("reset {topic}/1 --to 15 --reason x")).await.assert_failure(1, "up to 5 records");
+    assert_eq!(
+        (pipeline.stored_offset(0).await, pipeline.stored_offset(1).await),
+        (20, 20),
+        "nothing was changed"
+    );
     // Forwards, or where it stands, nothing comes again.
-    reset(&format!("reset {topic} --to latest --reason x")).await.done();
+    reset(&format!("reset {topic} --to latest --reason x")).await.assert_success();
 
-    reset(&format!("reset {topic}/1 --to 15 --write-again --reason x")).await.done();
+    reset(&format!("reset {topic}/1 --to 15 --write-again --reason x")).await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count(&format!("\"{topic}\"")).await, 45);
     // Where the rows were removed, the verb does not ask.
     pipeline.schema.execute(&format!("DELETE FROM \"{topic}\"")).await;
-    reset(&format!("reset {topic} --to earliest --reason x")).await.done();
+    reset(&format!("reset {topic} --to earliest --reason x")).await.assert_success();
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 /// A number that the database gives is another one each time, so nothing is ignored.
 async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("ignores_nothing", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("ignores_nothing", 1).await;
     let topic = pipeline.topic.clone();
     let serial = if P::KIND == "sqlite" { "integer" } else { "serial" };
     let table = |seq: &str| {
@@ -133,15 +140,17 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase
     // A row from elsewhere is no reason to refuse.
     pipeline.run_until_end().await;
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
-    ended(pipeline.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records a second time");
+    command_output(pipeline.command(&reset).run(TIMEOUT).await)
+        .assert_failure(1, "up to 5 records a second time");
     let renamed =
         pipeline.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
-    ended(launch(&renamed, &["run", "--until-end"]).run(PATIENCE).await).failed(3, "holds rows already");
+    command_output(launch(&renamed, &["run", "--until-end"]).run(TIMEOUT).await)
+        .assert_failure(3, "holds rows already");
     assert_eq!(pipeline.schema.count(&topic).await, 6);
 
     pipeline.schema.execute(&table("NOT NULL UNIQUE")).await;
     for _ in 0..2 {
-        ended(pipeline.command(&reset).run(PATIENCE).await).done();
+        command_output(pipeline.command(&reset).run(TIMEOUT).await).assert_success();
         pipeline.run_until_end().await;
         assert_eq!(pipeline.schema.count(&topic).await, 6);
     }
@@ -158,7 +167,7 @@ mod keyless {
 
 /// The offsets say something about the log that they were stored for, and nothing about another one.
 async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("kept_elsewhere", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("kept_elsewhere", 2).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
     let keep = format!("reset {} --to stored --reason x", pipeline.topic);
@@ -172,8 +181,8 @@ async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
             .schema
             .execute(&format!("UPDATE kafka_offsets SET {other} = 'other' WHERE partition_id = 1"))
             .await;
-        let refused = ended(launch(&pipeline.config(), &keep).run(PATIENCE).await);
-        refused.failed(1, "belong to another cluster, or to a deleted topic of the same name");
+        let refused = command_output(launch(&pipeline.config(), &keep).run(TIMEOUT).await);
+        refused.assert_failure(1, "belong to another cluster, or to a deleted topic of the same name");
         let stands = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
         assert_eq!(pipeline.schema.count(&stands).await, 1, "nothing was changed");
         pipeline
@@ -182,35 +191,35 @@ async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
             .await;
         pipeline.schema.execute("DROP TABLE kept").await;
     }
-    ended(launch(&pipeline.config(), &keep).run(PATIENCE).await).done();
+    command_output(launch(&pipeline.config(), &keep).run(TIMEOUT).await).assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
     let pipeline = MockPipeline::<Sqlite>::new("renamed", 50).await;
-    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("run --until-end").await.assert_success();
     pipeline.schema.file.execute("ALTER TABLE orders RENAME TO orders_v2").await;
     pipeline.produce(50..60);
     let config = pipeline.config().replace("[sinks.s]\n", "[sinks.s]\ntable.table = \"orders_v2\"\n");
     let process = launch(&config, &["run"]).start();
     let commands = proposed(&refused(&process).await);
-    let status = async || ended(launch(&config, &["status"]).run(PATIENCE).await).done();
+    let status = async || command_output(launch(&config, &["status"]).run(TIMEOUT).await).assert_success();
     let told = async || status().await.contains(&commands[0]).then_some(());
-    eventually(PATIENCE, told).await;
-    carry_out(&config, &commands[1]).await.failed(1, "up to 50 records a second time");
-    carry_out(&config, &commands[0]).await.done();
+    eventually(TIMEOUT, told).await;
+    carry_out(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
+    carry_out(&config, &commands[0]).await.assert_success();
     eventually_within(
-        PATIENCE,
+        TIMEOUT,
         || pipeline.schema.file.count("(SELECT DISTINCT seq FROM orders_v2)"),
         |rows| *rows == 60,
     )
     .await;
     assert_eq!(pipeline.schema.file.count("orders_v2").await, 60);
     let clean = async || (!status().await.contains("sink differs")).then_some(());
-    eventually(PATIENCE, clean).await;
+    eventually(TIMEOUT, clean).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 /// Before a bad record, without a row, and behind what has expired.
@@ -232,24 +241,24 @@ async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
     for partition in 0..3 {
         let place = format!("{topic}/{partition}");
         let stops = move |line: &Line| line.text.contains(&place) && line.text.contains(" stopped: ");
-        commands.push(proposed(&process.wait_for_line(stops, PATIENCE).await));
+        commands.push(proposed(&process.wait_for_line(stops, TIMEOUT).await));
     }
     let [bad, missing, gone] = commands.as_slice() else { unreachable!() };
     let config = pipeline.config();
     // Nothing was fixed: it stops at the same record again.
-    carry_out(&config, &bad[0]).await.done();
+    carry_out(&config, &bad[0]).await.assert_success();
     let skipped = async || (carry_out(&config, &bad[1]).await.code == 0).then_some(());
-    eventually(PATIENCE, skipped).await;
+    eventually(TIMEOUT, skipped).await;
     // Who is asked for an offset looks how far the rows go.
-    carry_out(&config, &missing[0].replace("OFFSET", "10")).await.done();
-    carry_out(&config, &gone[0]).await.done();
+    carry_out(&config, &missing[0].replace("OFFSET", "10")).await.assert_success();
+    carry_out(&config, &gone[0]).await.assert_success();
 
     let table = format!("\"{topic}\"");
     let distinct = format!("(SELECT DISTINCT partition_id, seq FROM {table}) AS d");
-    eventually_within(PATIENCE, || pipeline.schema.count(&distinct), |rows| *rows == 45).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&distinct), |rows| *rows == 45).await;
     assert_eq!(pipeline.schema.count(&table).await, 45);
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -261,13 +270,13 @@ async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_comman
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
     pipeline.produce(5).await;
     let process = pipeline.run();
-    let line = process.wait_for_line(|line| line.text.contains("refused: topic id differs"), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("refused: topic id differs"), TIMEOUT).await;
     let commands = proposed(&line);
     assert_eq!(commands.len(), 1, "{commands:?}");
-    carry_out(&pipeline.config(), &commands[0]).await.done();
-    pipeline.all_once().await;
+    carry_out(&pipeline.config(), &commands[0]).await.assert_success();
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -277,13 +286,13 @@ async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubl
     pipeline.run_until_end().await;
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let config = pipeline.config();
-    let told = carry_out(&config, "oncesink status").await.done();
+    let told = carry_out(&config, "oncesink status").await.assert_success();
     let line = told.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&told);
     assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{told}");
     let reset = &line[line.find("oncesink ").expect(line)..];
-    carry_out(&config, &reset.replace("OFFSET", "10")).await.done();
+    carry_out(&config, &reset.replace("OFFSET", "10")).await.assert_success();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
-    pipeline.all_once().await;
-    assert!(!carry_out(&config, "oncesink status").await.done().contains("stopped"));
+    pipeline.wait_for_all_rows().await;
+    assert!(!carry_out(&config, "oncesink status").await.assert_success().contains("stopped"));
 }

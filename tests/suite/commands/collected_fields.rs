@@ -23,7 +23,7 @@ const REPAIR: &str = "oncesink verify --repair --yes --reason backfill";
 impl<H: TestDatabase> GeneratedPipeline<H> {
     async fn load(&self, values: &[&str]) -> String {
         self.produce(values).await;
-        self.folder.says(RUN, 0, "").await
+        self.folder.assert_output(RUN, 0, "").await
     }
 
     async fn execute(&self, sql: &str) {
@@ -32,12 +32,13 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
 
     async fn promote(&self, fields: &[&str]) {
         let options = String::from_iter(fields.iter().map(|field| format!(" --promote \"{field}\"")));
-        let output = self.folder.says(&format!("oncesink check{options} 2> log"), 0, "\n-- Sink ").await;
+        let output =
+            self.folder.assert_output(&format!("oncesink check{options} 2> log"), 0, "\n-- Sink ").await;
         self.database.execute(&output[output.find("\n-- Sink ").unwrap()..]).await;
     }
 
     pub(super) async fn assert_equal(&self) {
-        self.folder.says("oncesink verify", 0, "equal").await;
+        self.folder.assert_output("oncesink verify", 0, "equal").await;
     }
 
     async fn upserting() -> Self {
@@ -63,7 +64,11 @@ async fn promoted_fields_have_the_values_that_the_sink_would_write<H: TestDataba
     ]).await;
     pipeline
         .folder
-        .says("oncesink check", 0, "collects a.b, count, customer.email, day, it's!, kept, off_camera")
+        .assert_output(
+            "oncesink check",
+            0,
+            "collects a.b, count, customer.email, day, it's!, kept, off_camera",
+        )
         .await;
 
     pipeline
@@ -89,12 +94,12 @@ async fn promoted_fields_have_the_values_that_the_sink_would_write<H: TestDataba
         1
     );
     assert_eq!(pipeline.rows_where("other_fields IS NOT NULL").await, 2);
-    pipeline.folder.says("oncesink check", 0, "collects kept, ship.to.zip;").await;
+    pipeline.folder.assert_output("oncesink check", 0, "collects kept, ship.to.zip;").await;
 }
 
 async fn a_field_is_promoted_in_a_table_without_offsets<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::with_sample(1, &[SAMPLE]).await;
-    pipeline.folder.says(&format!("{} --create --no-offsets", pipeline.init), 0, "created").await;
+    pipeline.folder.assert_output(&format!("{} --create --no-offsets", pipeline.init), 0, "created").await;
     pipeline.load(&[r#"{"coupon":"X","z":[1, 2],"b":1}"#, r#"{"coupon":"X","b":2}"#]).await;
     pipeline.execute("ALTER TABLE {table} ADD COLUMN coupon varchar(5)").await;
 
@@ -110,7 +115,7 @@ async fn a_promotion_that_could_lose_a_value_is_refused<H: TestDatabase>() {
     pipeline.execute("ALTER TABLE {table} ADD COLUMN price bigint; ALTER TABLE {table} ADD COLUMN paid boolean DEFAULT false").await;
 
     let command = "oncesink check --promote price --promote paid --promote kafka_offset --promote typo";
-    let output = pipeline.folder.says(command, 3, "no value of \"typo\"").await;
+    let output = pipeline.folder.assert_output(command, 3, "no value of \"typo\"").await;
     for reason in
         ["\"price\": SQL cannot move", "\"paid\": some rows also", "\"kafka_offset\": it cannot be matched"]
     {
@@ -133,13 +138,13 @@ async fn partial_upserts_are_merged_verified_and_repaired<H: TestDatabase>() {
     pipeline.assert_equal().await;
 
     pipeline.execute("ALTER TABLE {table} ADD COLUMN phone text").await;
-    pipeline.folder.says(REPAIR, 0, "").await;
+    pipeline.folder.assert_output(REPAIR, 0, "").await;
     pipeline.assert_equal().await;
     assert_eq!(pipeline.rows_where("email = 'e' AND phone = 'p' AND customer_tel = '1'").await, 1);
 
     // No record accounts for this field, so a repair must leave it.
     pipeline.execute(r#"UPDATE {table} SET other_fields = '{"imported":1}'"#).await;
-    pipeline.folder.says(&format!("! {REPAIR}"), 0, "2 different").await;
+    pipeline.folder.assert_output(&format!("! {REPAIR}"), 0, "2 different").await;
     assert_eq!(pipeline.rows_where("concat(other_fields) LIKE '%imported%'").await, 2);
 }
 
@@ -149,7 +154,7 @@ async fn one_repair_moves_a_field_to_its_new_column<H: TestDatabase>() {
     pipeline.load(&[r#"{"off_camera":true}"#, r#"{"off_camera":true,"out":1}"#, r#"{"out":2}"#]).await;
     pipeline.execute("ALTER TABLE {table} ADD COLUMN off_camera boolean").await;
 
-    pipeline.folder.says(REPAIR, 0, "").await;
+    pipeline.folder.assert_output(REPAIR, 0, "").await;
 
     pipeline.assert_equal().await;
     assert_eq!(pipeline.rows_where("off_camera AND other_fields IS NULL").await, 1);
@@ -169,7 +174,7 @@ async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
 
     let warnings = ["replaces all fields", "customer_tel", "To exclude cardNumber", "Use time_format"];
     for command in ["oncesink check", RUN] {
-        let output = pipeline.folder.says(command, 0, "").await;
+        let output = pipeline.folder.assert_output(command, 0, "").await;
         assert!(warnings.iter().all(|warning| output.contains(warning)), "{output}");
     }
 
@@ -177,6 +182,6 @@ async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
         "['customer.tel', 'card_number']",
         "['customer_tel', 'cardNumber']\nconvert_like = 'confluent-jdbc'\ncolumns.other_fields.optional = true",
     );
-    let output = pipeline.folder.says("oncesink check", 0, "").await;
+    let output = pipeline.folder.assert_output("oncesink check", 0, "").await;
     assert!(!warnings.iter().any(|warning| output.contains(warning)), "{output}");
 }

@@ -33,7 +33,7 @@ async fn with_misfits<H: TestDatabase>(cases: &[Misfit]) -> GeneratedPipeline<H>
     }
 
     pipeline.produce(&Vec::from_iter(stored.iter().map(String::as_str))).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline.produce(&Vec::from_iter(waiting.iter().map(String::as_str))).await;
     pipeline
 }
@@ -59,12 +59,12 @@ async fn every_widening_keeps_the_stored_values<H: TestDatabase>() {
     ])
     .await;
 
-    let output = pipeline.folder.says("oncesink check 2> log", 3, "\n-- Sink ").await;
+    let output = pipeline.folder.assert_output("oncesink check 2> log", 3, "\n-- Sink ").await;
     let (results, sql) = output.split_at(output.find("\n-- Sink ").unwrap());
     assert!(!results.contains("ALTER TABLE") && !sql.contains("no wider type"), "{output}");
     pipeline.database.execute(sql).await;
 
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline.assert_equal().await;
     if pipeline.database.url().starts_with("mysql") {
         assert_eq!(pipeline.rows_where("c0 = 'ab' AND c0 <> 'AB'").await, 1);
@@ -87,7 +87,7 @@ async fn a_widened_column_keeps_its_default<H: TestDatabase>() {
         pipeline.database.execute(&format!("CREATE TRIGGER keep {trigger}")).await;
     }
 
-    let output = pipeline.folder.says("oncesink check 2> log", 3, "\n-- Sink ").await;
+    let output = pipeline.folder.assert_output("oncesink check 2> log", 3, "\n-- Sink ").await;
     assert!(!is_mysql || output.contains("bigint NOT NULL DEFAULT"), "{output}");
     let sql = &output[output.find("\n-- Sink ").unwrap()..];
     if sql.contains("SQLite") {
@@ -96,7 +96,7 @@ async fn a_widened_column_keeps_its_default<H: TestDatabase>() {
     }
     pipeline.database.execute(sql).await;
 
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     assert_eq!(pipeline.rows_where("c0 = 'longer' AND c1 = 7").await, 1);
     assert_eq!(pipeline.rows_where("c0 = 'it''s' AND c1 = 70000").await, 1);
 }
@@ -111,13 +111,13 @@ async fn every_conversion_is_a_comment_and_keeps_the_stored_values<H: TestDataba
     ])
     .await;
 
-    let output = pipeline.folder.says("oncesink check 2> log", 3, "see the advice below").await;
+    let output = pipeline.folder.assert_output("oncesink check 2> log", 3, "see the advice below").await;
     assert!(output.find("dead letters").is_some_and(|at| Some(at) < output.find("ALTER TABLE")), "{output}");
     for line in output.lines().filter(|line| line.contains("ALTER TABLE")) {
         pipeline.database.execute(line.strip_prefix("-- ").expect(line)).await;
     }
 
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline.assert_equal().await;
 }
 
@@ -135,8 +135,10 @@ async fn no_statement_is_printed_that_would_change_stored_values<H: TestDatabase
     ])
     .await;
 
-    let output =
-        pipeline.folder.says("oncesink check; oncesink preview; true", 0, "see the advice below").await;
+    let output = pipeline
+        .folder
+        .assert_output("oncesink check; oncesink preview; true", 0, "see the advice below")
+        .await;
     for advice in ["dead letters", "time_format = \"...\" for c1", "as = \"date\" for c2"] {
         assert!(output.contains(advice) && !output.contains("ALTER TABLE"), "{output}");
     }
@@ -149,10 +151,10 @@ async fn no_statement_is_printed_that_would_change_stored_values<H: TestDatabase
 
 async fn a_marker_in_csv_is_answered_with_the_option_null<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::created(1, &["id,pressure", "1,999.7", "2,1034.4"]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline.produce(&["3,NA", "4,\\N"]).await;
 
-    let output = pipeline.folder.says("oncesink check", 3, "null = \"NA\"").await;
+    let output = pipeline.folder.assert_output("oncesink check", 3, "null = \"NA\"").await;
     assert!(!output.contains("ALTER TABLE"), "{output}");
     assert_eq!(output.matches("does not fit column").count(), 1, "{output}");
 }

@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, ended, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, command_output, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -29,7 +29,7 @@ fn event(kind: &str, id: i64, old_id: Option<i64>) -> String {
 }
 
 async fn verify_follows_maxwells_deletes_and_notices_damage<P: TestDatabase>() {
-    let pipeline = TestPipeline::<P>::of("maxwell", 1).await;
+    let pipeline = TestPipeline::<P>::create("maxwell", 1).await;
     pipeline.schema.execute(TABLE).await;
     let events = (0..300)
         .map(|id| event("insert", id, None))
@@ -37,20 +37,20 @@ async fn verify_follows_maxwells_deletes_and_notices_damage<P: TestDatabase>() {
         .chain((100..150).map(|id| event("update", id + 1_000, Some(id))));
     pipeline.kafka.produce(&pipeline.topic, events.map(|event| Record::to(0).value(event))).await;
     let run = async |arguments: &[&str]| {
-        ended(
-            pipeline.command(arguments).file("oncesink.toml", &configuration(&pipeline)).run(PATIENCE).await,
+        command_output(
+            pipeline.command(arguments).file("oncesink.toml", &configuration(&pipeline)).run(TIMEOUT).await,
         )
     };
 
-    run(&["run", "--until-end"]).await.done();
+    run(&["run", "--until-end"]).await.assert_success();
     assert_eq!(pipeline.schema.count("boats").await, 200);
     assert_eq!(pipeline.schema.count("boats WHERE id < 150").await, 0);
-    assert!(run(&["verify"]).await.done().contains("equal"));
+    assert!(run(&["verify"]).await.assert_success().contains("equal"));
 
     for damage in ["UPDATE boats SET name = 'x' WHERE id = 1100", "INSERT INTO boats VALUES (7, 'insert')"] {
         pipeline.schema.execute(damage).await;
-        run(&["verify"]).await.failed(1, "different");
-        run(&["verify", "--repair", "--yes"]).await.done();
+        run(&["verify"]).await.assert_failure(1, "different");
+        run(&["verify", "--repair", "--yes"]).await.assert_success();
     }
     assert_eq!(pipeline.schema.count("boats WHERE id = 7 OR name = 'x'").await, 0);
 }
@@ -62,7 +62,7 @@ async fn test_prints_the_deletes() {
     let command = pipeline.command(&["test", "--records", "records.jsonl", "--print"]);
     let command = command.file("oncesink.toml", &configuration(&pipeline)).file("oncesink.sql", TABLE);
 
-    let printed = ended(command.file("records.jsonl", &records).run(PATIENCE).await).done();
+    let printed = command_output(command.file("records.jsonl", &records).run(TIMEOUT).await).assert_success();
 
     let effects = Vec::from_iter(printed.lines().map(|line| line.parse::<serde_json::Value>().unwrap()));
     assert_eq!(effects[0]["delete"], json!({ "id": 1 }), "{printed}");

@@ -8,7 +8,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use serde_json::json;
 
-use crate::harness::{CommandOutput, PATIENCE, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestPipeline, command_output};
 
 fn command(directory: &Path, arguments: &[&str]) -> Launch {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0");
@@ -16,7 +16,7 @@ fn command(directory: &Path, arguments: &[&str]) -> Launch {
 }
 
 async fn run(directory: &Path, arguments: &[&str]) -> CommandOutput {
-    ended(command(directory, arguments).run(PATIENCE).await)
+    command_output(command(directory, arguments).run(TIMEOUT).await)
 }
 
 fn sink_file(name: &str, kafka: &str) -> String {
@@ -47,10 +47,11 @@ async fn files_of_import_and_init_run_together() {
             "topics": topic,
         }});
         let import = command(directory.path(), &["import", "connector.json", "--brokers", &pipeline.brokers]);
-        ended(import.file("connector.json", &connector.to_string()).run(PATIENCE).await).done();
+        command_output(import.file("connector.json", &connector.to_string()).run(TIMEOUT).await)
+            .assert_success();
     }
     let init = ["init", &topics[2], "--brokers", &pipeline.brokers, "--target", &pipeline.url, "--create"];
-    run(directory.path(), &init).await.done();
+    run(directory.path(), &init).await.assert_success();
 
     // The test's own schema is in its URL, and these connectors have never run.
     let sinks =
@@ -60,13 +61,17 @@ async fn files_of_import_and_init_run_together() {
                 .env(&format!("{prefix}__TARGET__URL"), &pipeline.url)
                 .env(&format!("{prefix}__START"), "earliest")
         });
-    ended(sinks.run(PATIENCE).await).done();
+    command_output(sinks.run(TIMEOUT).await).assert_success();
 
     for topic in &topics {
         assert_eq!(pipeline.schema.count(topic).await, 5, "{topic}");
     }
     let test = command(directory.path(), &["test", "--sink", &topics[2], "--records", "r.jsonl", "--print"]);
-    assert!(ended(test.file("r.jsonl", r#"{"id":1}"#).run(PATIENCE).await).done().contains("insert"));
+    assert!(
+        command_output(test.file("r.jsonl", r#"{"id":1}"#).run(TIMEOUT).await)
+            .assert_success()
+            .contains("insert")
+    );
 }
 
 #[tokio::test]
@@ -83,7 +88,7 @@ async fn imported_sinks_get_variables_of_their_own() {
     }});
 
     let import = command(directory.path(), &["import", "connector.json", "--brokers", "127.0.0.1:1"]);
-    ended(import.file("connector.json", &connector.to_string()).run(PATIENCE).await).done();
+    command_output(import.file("connector.json", &connector.to_string()).run(TIMEOUT).await).assert_success();
 
     let written = fs::read_to_string(directory.path().join("orders.toml")).unwrap();
     assert!(written.contains("${env:ORDERS_DATABASE_PASSWORD}"), "{written}");
@@ -94,7 +99,7 @@ async fn imported_sinks_get_variables_of_their_own() {
 async fn links_are_followed_and_other_entries_are_ignored() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path();
-    run(path, &["config"]).await.failed(2, "no file whose name ends in .toml");
+    run(path, &["config"]).await.assert_failure(2, "no file whose name ends in .toml");
 
     fs::create_dir(path.join("..data")).unwrap();
     for (name, kafka) in
@@ -107,11 +112,11 @@ async fn links_are_followed_and_other_entries_are_ignored() {
         fs::write(path.join(ignored), "not TOML").unwrap();
     }
 
-    let shown = run(path, &["config"]).await.done();
+    let shown = run(path, &["config"]).await.assert_success();
     assert!(shown.contains("[sinks.a]") && shown.contains("[sinks.b]"), "{shown}");
 
     symlink("gone", path.join("c.toml")).unwrap();
-    run(path, &["config"]).await.failed(2, "c.toml: cannot be read");
+    run(path, &["config"]).await.assert_failure(2, "c.toml: cannot be read");
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use oncesink_test_support::process::Launch;
 
 use super::fixture::{CommandPipeline, run};
-use crate::harness::ended;
+use crate::harness::command_output;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -26,7 +26,7 @@ async fn all_mistakes_are_named_at_once() {
 async fn the_bundled_sinks_own_keys_are_read_too() {
     for verb in ["check", "run", "migrate", "status"] {
         let ended = run(&BAD.replace("topcis", "topics"), verb).await;
-        ended.failed(2, "oncesink.toml:5: unknown option \"colums\" in [sinks.o.target]");
+        ended.assert_failure(2, "oncesink.toml:5: unknown option \"colums\" in [sinks.o.target]");
     }
 }
 
@@ -40,13 +40,15 @@ async fn machines_get_one_object() {
 
 #[tokio::test]
 async fn a_missing_file_says_what_to_do() {
-    run(BAD, "--config elsewhere.toml check").await.failed(2, "elsewhere.toml: cannot be read: No such file");
+    run(BAD, "--config elsewhere.toml check")
+        .await
+        .assert_failure(2, "elsewhere.toml: cannot be read: No such file");
 }
 
 #[tokio::test]
 async fn a_wrong_command_line_is_2() {
-    run(BAD, "skip t/0 --reason x").await.failed(2, "--expect");
-    run(BAD, "frobnicate").await.failed(2, "frobnicate");
+    run(BAD, "skip t/0 --reason x").await.assert_failure(2, "--expect");
+    run(BAD, "frobnicate").await.assert_failure(2, "frobnicate");
 }
 
 const GOOD: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopics = [\"t\", \"^in\\\\..*\"]\ntarget = { kind = \"postgres\", url = \"postgres://app:hunter2@h/d\" }\n";
@@ -61,7 +63,7 @@ async fn the_resolved_configuration_can_be_read_again() {
             .args(line.split(' '))
             .run(PATIENCE)
     };
-    let printed = ended(resolve(GOOD, "config --resolved").await).done();
+    let printed = command_output(resolve(GOOD, "config --resolved").await).assert_success();
     for line in [
         "brokers = \"127.0.0.1:1\"\n",
         "url = \"postgres://app:***@h/d\"\n",
@@ -72,18 +74,22 @@ async fn the_resolved_configuration_can_be_read_again() {
     ] {
         assert!(format!("{printed}\n").contains(line), "{line}{printed}");
     }
-    let again = ended(launch(&printed).args(["config", "--resolved"]).run(PATIENCE).await).done();
+    let again =
+        command_output(launch(&printed).args(["config", "--resolved"]).run(PATIENCE).await).assert_success();
     let values = |text: &str| -> Vec<String> {
         text.lines().map(|line| line.split(" #").next().unwrap_or(line).trim().to_owned()).collect()
     };
     assert_eq!(values(&again), values(&printed));
-    let machines = ended(resolve(GOOD, "config --resolved --json").await).done();
+    let machines = command_output(resolve(GOOD, "config --resolved --json").await).assert_success();
     let keys: serde_json::Value = serde_json::from_str(&machines).unwrap();
     let rows = keys.as_array().unwrap().iter().find(|key| key["path"][3] == "rows").unwrap();
     assert_eq!((&rows["value"], &rows["from"]), (&5000.into(), &"ONCESINK_SINKS__O__BATCH__ROWS".into()));
     assert!(!format!("{printed}{machines}").contains("hunter2"));
-    assert_eq!(run(GOOD, "config").await.done(), run(GOOD, "config --resolved").await.done());
-    run(BAD, "config --resolved").await.failed(2, "unknown option \"topcis\"");
+    assert_eq!(
+        run(GOOD, "config").await.assert_success(),
+        run(GOOD, "config --resolved").await.assert_success()
+    );
+    run(BAD, "config --resolved").await.assert_failure(2, "unknown option \"topcis\"");
 }
 
 #[tokio::test]
@@ -109,7 +115,8 @@ async fn variables_that_are_wrong_name_the_nearest_key() {
         ("ONCESINK_SINK__O__DRAIN", "unknown option \"sink\" at the top level; did you mean \"sinks\"?"),
     ] {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", GOOD).env(name, "x");
-        ended(launch.args(["check"]).run(PATIENCE).await).failed(2, &format!("{name}: {said}"));
+        command_output(launch.args(["check"]).run(PATIENCE).await)
+            .assert_failure(2, &format!("{name}: {said}"));
     }
 }
 
@@ -122,11 +129,12 @@ async fn commands_that_help_bear_the_file_that_was_named() {
             .args(args.iter().copied())
     };
     let named = ["--config", "my shop.toml", "check"];
-    let said = ended(launch(&named).run(PATIENCE).await);
-    said.failed(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
-    ended(launch(&["migrate", "--config", "my shop.toml"]).run(PATIENCE).await).done();
+    let said = command_output(launch(&named).run(PATIENCE).await);
+    said.assert_failure(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
+    command_output(launch(&["migrate", "--config", "my shop.toml"]).run(PATIENCE).await).assert_success();
     fixture.stopped_at(0, 3).await;
-    let status = ended(launch(&["--config", "my shop.toml", "status"]).run(PATIENCE).await).done();
+    let status =
+        command_output(launch(&["--config", "my shop.toml", "status"]).run(PATIENCE).await).assert_success();
     let place = format!("o {}/0", fixture.topic);
     for command in [
         format!("oncesink resume {place} --config 'my shop.toml'"),
@@ -138,7 +146,7 @@ async fn commands_that_help_bear_the_file_that_was_named() {
     fixture
         .run("--config oncesink.toml status")
         .await
-        .done()
+        .assert_success()
         .lines()
         .for_each(|line| assert!(!line.contains("--config")));
 }

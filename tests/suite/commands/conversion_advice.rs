@@ -32,11 +32,12 @@ async fn the_option_that_an_error_names_converts_the_value() {
         let record = format!(r#"{{"c":{value}}}"#);
         let folder = folder_with(&column, "", &record);
         folder.write("rows.jsonl", r#"{"table":"t","insert":{}}"#);
-        let error = folder.says("oncesink test --records records.jsonl --rows rows.jsonl", 1, option).await;
+        let error =
+            folder.assert_output("oncesink test --records records.jsonl --rows rows.jsonl", 1, option).await;
         let is_statement_first = error.find("ALTER TABLE").is_some_and(|at| Some(at) < error.find(option));
         assert_eq!(is_statement_first, column_type == "bigint", "{error}");
         let options = format!("columns.c = {{ {} }}", option.replace("...", "dd/MM/yyyy"));
-        folder_with(&column, &options, &record).says(PRINT, 0, stored).await;
+        folder_with(&column, &options, &record).assert_output(PRINT, 0, stored).await;
     }
 }
 
@@ -44,14 +45,16 @@ async fn the_option_that_an_error_names_converts_the_value() {
 async fn as_json_parses_a_string_for_one_column() {
     const OPTION: &str = "columns.c = { as = \"json\" }";
     let record = r#"{"c":"{\"a\":1}","d":"[2]"}"#;
-    folder_with("c jsonb, d jsonb", OPTION, record).says(PRINT, 0, r#"{"c":{"a":1},"d":"[2]"}"#).await;
-    folder_with("c jsonb", OPTION, r#"{"c":"{"}"#).says(PRINT, 0, "invalid_json").await;
-    folder_with("c text", OPTION, record).says(PRINT, 2, "cannot be used for column").await;
+    folder_with("c jsonb, d jsonb", OPTION, record)
+        .assert_output(PRINT, 0, r#"{"c":{"a":1},"d":"[2]"}"#)
+        .await;
+    folder_with("c jsonb", OPTION, r#"{"c":"{"}"#).assert_output(PRINT, 0, "invalid_json").await;
+    folder_with("c text", OPTION, record).assert_output(PRINT, 2, "cannot be used for column").await;
 }
 
 #[tokio::test]
 async fn a_text_column_keeps_its_strings_when_it_is_converted_to_json() {
-    let mut pipeline = TestPipeline::<Schema>::of("json", 1).await;
+    let mut pipeline = TestPipeline::<Schema>::create("json", 1).await;
     pipeline.sink_lines = "table.table = 'notes'".to_owned();
     TestDatabase::execute(&pipeline.schema, "CREATE TABLE notes (c text)").await;
     let kafka = Servers::shared().await.kafka();
@@ -59,8 +62,10 @@ async fn a_text_column_keeps_its_strings_when_it_is_converted_to_json() {
     pipeline.run_until_end().await;
     kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"c":[1]}"#)]).await;
     let folder = Folder::new();
-    let output =
-        folder.write("oncesink.toml", pipeline.config()).says("oncesink check 2> log", 3, "-- Sink").await;
+    let output = folder
+        .write("oncesink.toml", pipeline.config())
+        .assert_output("oncesink check 2> log", 3, "-- Sink")
+        .await;
     TestDatabase::execute(&pipeline.schema, &output[output.find("ALTER TABLE").unwrap()..]).await;
     pipeline.run_until_end().await;
     assert_eq!(
@@ -113,9 +118,13 @@ async fn a_time_zone_is_imported_by_the_rule_of_each_connector() {
         );
         folder.write("sink.properties", properties);
         folder
-            .says("rm oncesink.toml && oncesink import sink.properties --brokers kafka:9092", 0, "zone")
+            .assert_output(
+                "rm oncesink.toml && oncesink import sink.properties --brokers kafka:9092",
+                0,
+                "zone",
+            )
             .await;
-        let printed = folder.says(&format!("{PRINT} 2> log"), 0, "").await;
+        let printed = folder.assert_output(&format!("{PRINT} 2> log"), 0, "").await;
         let printed: serde_json::Value = serde_json::from_str(&printed).expect(&printed);
         assert_eq!(printed["insert"], expected, "{connector} {zone} {scheme}");
     }
@@ -123,15 +132,17 @@ async fn a_time_zone_is_imported_by_the_rule_of_each_connector() {
 
 #[tokio::test]
 async fn check_warns_if_convert_like_does_not_apply_the_zone() {
-    let mut pipeline = TestPipeline::<Schema>::of("zone", 1).await;
+    let mut pipeline = TestPipeline::<Schema>::create("zone", 1).await;
     TestDatabase::execute(&pipeline.schema, "CREATE TABLE t (wall timestamp)").await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(noon())]).await;
     for (more, warns) in [("", true), (", connector_zone = 'UTC'", false)] {
         pipeline.sink_lines = format!(
             "table = {{ table = 't', unknown_fields = 'ignore', convert_like = 'confluent-jdbc', zone = '+07:00'{more} }}"
         );
-        let output =
-            Folder::new().write("oncesink.toml", pipeline.config()).says("oncesink check", 0, "").await;
+        let output = Folder::new()
+            .write("oncesink.toml", pipeline.config())
+            .assert_output("oncesink check", 0, "")
+            .await;
         assert_eq!(output.contains("Set connector_zone"), warns, "{output}");
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::{Launch, Line, Stream};
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 fn demo(args: &[&str]) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).arg("demo").args(args.iter().copied())
@@ -42,7 +42,7 @@ fn processes_in(folder: &Path) -> Vec<PathBuf> {
 #[ignore = "slow"]
 async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
     let process = demo(&["--orders", "3000", "--kills", "5"]).start();
-    let code = process.wait_exit(PATIENCE).await;
+    let code = process.wait_exit(TIMEOUT).await;
     let out = text(&process.lines(), Stream::Out);
     assert_eq!(code, 0, "{}", process.text());
     assert_eq!(
@@ -76,7 +76,7 @@ async fn sqlite_a_file_that_no_demo_made_is_left_alone() {
     for name in ["demo.db", "demo-naive.db", "demo.toml", "demo.log"] {
         let launch = demo(&[]).file(name, text);
         let process = launch.start();
-        assert_eq!(process.wait_exit(PATIENCE).await, 3, "{}", process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 3, "{}", process.text());
         assert!(process.text().contains(&format!("{name} already exists and was not created by the demo")));
         let names: Vec<_> =
             fs::read_dir(process.folder()).expect("a folder").filter_map(Result::ok).collect();
@@ -91,14 +91,14 @@ async fn sqlite_the_children_end_with_the_demo() {
         let process = demo(&["--orders", "60000"]).start();
         let folder = process.folder().canonicalize().expect("a folder");
         // The demo and both sides.
-        eventually_within(PATIENCE, || async { processes_in(&folder).len() }, |count| *count >= 3).await;
+        eventually_within(TIMEOUT, || async { processes_in(&folder).len() }, |count| *count >= 3).await;
         if terminated {
             // Not SIGINT, which whatever a shell started in the background ignores.
             process.terminate();
         } else {
             process.kill9();
         }
-        eventually_within(PATIENCE, || async { processes_in(&folder).len() }, |count| *count == 0).await;
+        eventually_within(TIMEOUT, || async { processes_in(&folder).len() }, |count| *count == 0).await;
     }
 }
 
@@ -110,6 +110,6 @@ async fn variables_that_configure_a_real_sink_do_not_reach_the_demo() {
         .env("ONCESINK_KAFKA__SECURITY__PROTOCOL", "SASL_PLAINTEXT")
         .env("ONCESINK_SINKS__ORDERS__TARGET__URL", "sqlite:mine.db");
     let process = launch.start();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert!(!process.folder().join("mine.db").exists());
 }

@@ -9,15 +9,15 @@ const DEMO: &str = "oncesink demo --records mine.jsonl --orders 3000 --kills 5";
 async fn own_records_land_once_through_kills() {
     let folder = Folder::new();
     folder.write("mine.jsonl", "\u{feff}{\"demo_id\":1,\"rowid\":1,\"boat\":{\"name\":\"Alma\"}}\r\n\r\nnull\r\n[{\"boat\":null},\n{}]");
-    folder.says(DEMO, 0, "3 of its 4 records, repeated to make 3,000").await;
+    folder.assert_output(DEMO, 0, "3 of its 4 records, repeated to make 3,000").await;
     let query = "oncesink demo query 'SELECT count(*), count(DISTINCT demo_id), count(boat_name), sum(demo_id_2) FROM records' --json";
-    folder.says(query, 0, "[[3000,3000,1000,1000]]").await;
+    folder.assert_output(query, 0, "[[3000,3000,1000,1000]]").await;
 }
 
 #[tokio::test]
 async fn a_file_that_will_not_do_is_named_before_anything_starts() {
     let folder = Folder::new();
-    folder.says(DEMO, 2, "mine.jsonl: cannot be read").await;
+    folder.assert_output(DEMO, 2, "mine.jsonl: cannot be read").await;
     for (content, says) in [
         ("\n", "mine.jsonl is empty"),
         ("{\0}\0", "the file is UTF-16"),
@@ -26,7 +26,7 @@ async fn a_file_that_will_not_do_is_named_before_anything_starts() {
         ("{}", "no record has a row with fields"),
         (&format!("{{\"a\":\"{}\"}}", "x".repeat(50_000)), "smaller than 40 kB"),
     ] {
-        folder.write("mine.jsonl", content).says(DEMO, 2, says).await;
-        assert_eq!(folder.files(), 1);
+        folder.write("mine.jsonl", content).assert_output(DEMO, 2, says).await;
+        assert_eq!(folder.file_count(), 1);
     }
 }

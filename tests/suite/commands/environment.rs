@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{MockPipeline, PATIENCE, Sqlite, ended};
+use crate::harness::{MockPipeline, Sqlite, TIMEOUT, command_output};
 
 const FILE: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = { kind = \"postgres\", url = \"postgres://app@db\" }\n";
 
@@ -37,22 +37,23 @@ async fn a_file_that_is_no_utf_8_or_only_looks_right_is_named_as_such() {
             "oncesink.toml:4: invalid TOML: a no-break space or a similar character at column 7",
         ),
     ] {
-        ended(on(&bytes, &["config", "--resolved"]).run(PATIENCE).await).failed(2, said);
+        command_output(on(&bytes, &["config", "--resolved"]).run(TIMEOUT).await).assert_failure(2, said);
     }
     let marked = format!("\u{feff}{}", FILE.replace('\n', "\r\n"));
-    ended(on(marked.as_bytes(), &["config", "--resolved"]).run(PATIENCE).await).done();
+    command_output(on(marked.as_bytes(), &["config", "--resolved"]).run(TIMEOUT).await).assert_success();
 }
 
 #[tokio::test]
 async fn what_the_shell_decides_about_the_database_is_shown() {
     let resolved =
         |database: &str| on(FILE.as_bytes(), &["config", "--resolved"]).env("PGDATABASE", database);
-    let shown = ended(resolved("elsewhere").run(PATIENCE).await).done();
+    let shown = command_output(resolved("elsewhere").run(TIMEOUT).await).assert_success();
     assert!(
         shown.contains("url = \"postgres://app@db\"                # database \"elsewhere\" from PGDATABASE"),
         "{shown}"
     );
-    let shown = ended(on(FILE.as_bytes(), &["config", "--resolved", "--json"]).run(PATIENCE).await).done();
+    let shown = command_output(on(FILE.as_bytes(), &["config", "--resolved", "--json"]).run(TIMEOUT).await)
+        .assert_success();
     assert!(shown.contains("names no database: the one with the user's name is used"), "{shown}");
 }
 
@@ -62,45 +63,45 @@ async fn a_run_to_the_end_beside_a_running_sink_takes_a_free_port() {
     // Whoever has the port, it is taken.
     let _taken = TcpListener::bind("127.0.0.1:9719");
     let config = pipeline.config().replace("[http]\nlisten = \"127.0.0.1:0\"\n", "");
-    let run = |config: &str| on(config.as_bytes(), &["run", "--until-end"]).run(PATIENCE);
-    ended(run(&config).await).done();
-    pipeline.rows_reach(10).await;
+    let run = |config: &str| on(config.as_bytes(), &["run", "--until-end"]).run(TIMEOUT);
+    command_output(run(&config).await).assert_success();
+    pipeline.wait_for_rows(10).await;
     let named = format!("http.listen = \"127.0.0.1:9719\"\n{config}");
-    ended(run(&named).await).failed(3, "http.listen: cannot listen on 127.0.0.1:9719");
+    command_output(run(&named).await).assert_failure(3, "http.listen: cannot listen on 127.0.0.1:9719");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sighup_ends_nothing() {
     let pipeline = MockPipeline::<Sqlite>::new("sighup", 10).await;
     let process = pipeline.shell("exec $oncesink run").start();
-    pipeline.rows_reach(10).await;
+    pipeline.wait_for_rows(10).await;
     process.hang_up();
-    process.wait_for_line(|line| line.text.contains("SIGHUP: reloading certificates"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("SIGHUP: reloading certificates"), TIMEOUT).await;
     process.hang_up();
     pipeline.produce(10..20);
-    pipeline.rows_reach(20).await;
+    pipeline.wait_for_rows(20).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn resume_takes_several_places_or_a_whole_sink_and_says_what_is_true() {
     let pipeline = MockPipeline::<Sqlite>::new("resume_all", 3).await;
-    pipeline.cli("run --until-end").await.done();
-    pipeline.cli("resume s").await.failed(1, "s: no partition is stopped");
-    pipeline.cli("resume").await.failed(1, "s: no partition is stopped");
-    pipeline.cli("resume orders").await.failed(1, "s: no partition of orders is stopped");
+    pipeline.cli("run --until-end").await.assert_success();
+    pipeline.cli("resume s").await.assert_failure(1, "s: no partition is stopped");
+    pipeline.cli("resume").await.assert_failure(1, "s: no partition is stopped");
+    pipeline.cli("resume orders").await.assert_failure(1, "s: no partition of orders is stopped");
     let stop = "UPDATE kafka_offsets SET state = 'stopped'";
     for line in
         ["resume s", "resume", "resume orders/0", "resume orders orders/0", "resume s orders/0 orders"]
     {
         pipeline.schema.file.execute(stop).await;
-        assert_eq!(pipeline.cli(line).await.done(), "s: orders/0 resumes at offset 3", "{line}");
+        assert_eq!(pipeline.cli(line).await.assert_success(), "s: orders/0 resumes at offset 3", "{line}");
     }
     pipeline.schema.file.execute(stop).await;
-    pipeline.cli("resume orders/0 orders/1").await.failed(1, "orders/1 has no stored offset");
+    pipeline.cli("resume orders/0 orders/1").await.assert_failure(1, "orders/1 has no stored offset");
     let state = || pipeline.schema.file.value::<String>("SELECT state FROM kafka_offsets");
     assert_eq!(state().await, "stopped", "a verb that is refused has changed nothing");
-    pipeline.cli("resume s").await.done();
-    eventually_within(PATIENCE, state, |state| state == "waiting").await;
+    pipeline.cli("resume s").await.assert_success();
+    eventually_within(TIMEOUT, state, |state| state == "waiting").await;
 }

@@ -82,27 +82,27 @@ fn the_manual_prunes_exactly_the_kinds_that_only_inform() {
 }
 
 async fn pruning_keeps_what_commands_depend_on<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("pruning", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("pruning", 1).await;
     pipeline.sink_lines = "start = 'latest'\non_bad_record = 'dead-letter'".to_owned();
     let topic = pipeline.topic.clone();
     pipeline.produce(3).await;
     pipeline.run_until_end().await;
     pipeline.produce(3).await;
-    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.done();
+    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.assert_success();
     pipeline.produce(3).await;
     pipeline.kafka.produce(&topic, [Record::to(0).value("not JSON")]).await;
     pipeline.run_until_end().await;
-    pipeline.cli(&format!("dead-letters discard {topic} --reason test")).await.done();
-    pipeline.cli("pause --reason test").await.done();
-    let verdict = pipeline.cli("verify").await.done();
+    pipeline.cli(&format!("dead-letters discard {topic} --reason test")).await.assert_success();
+    pipeline.cli("pause --reason test").await.assert_success();
+    let verdict = pipeline.cli("verify").await.assert_success();
     let events = pipeline.schema.count("oncesink_events").await;
 
     let everything_old = pruning_statement().replace("2026-01-01", "2999-01-01");
     pipeline.schema.execute(&everything_old).await;
     assert_eq!(pipeline.schema.count("oncesink_events").await, events - 1);
-    assert_eq!(pipeline.cli("verify").await.done(), verdict);
+    assert_eq!(pipeline.cli("verify").await.assert_success(), verdict);
     // Only the event of the pause covers a topic's new partition.
     pipeline.kafka.grow(&topic, 2).await;
-    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.done();
+    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.assert_success();
     assert_eq!(pipeline.schema.number("SELECT count(*) FROM kafka_offsets WHERE state = 'paused'").await, 2);
 }

@@ -5,7 +5,7 @@ use std::ops::Deref;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{CommandOutput, PATIENCE, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestPipeline, command_output};
 
 pub(crate) const PARTITIONS: i32 = 2;
 /// The number of records in each partition.
@@ -98,5 +98,5 @@ impl CommandPipeline {
 /// Runs a command line with `file` as the configuration.
 pub(crate) async fn run(file: &str, line: &str) -> CommandOutput {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file);
-    ended(launch.args(line.split(' ')).run(PATIENCE).await)
+    command_output(launch.args(line.split(' ')).run(TIMEOUT).await)
 }

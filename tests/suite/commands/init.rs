@@ -21,7 +21,7 @@ async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Reco
     let topic = kafka.topic("init", 1).await;
     kafka.produce(&topic, records).await;
     folder
-        .says(
+        .assert_output(
             &format!(
                 "oncesink init {topic} --brokers {} --target '{}' --create",
                 kafka.bootstrap(),
@@ -32,9 +32,9 @@ async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Reco
         )
         .await;
     assert!(!kafka.has_group(&super::next_day::group(&folder)).await);
-    let checked = folder.says("oncesink check", 0, "sampled").await;
+    let checked = folder.assert_output("oncesink check", 0, "sampled").await;
     assert!(!checked.contains("WARN"), "{checked}");
-    folder.says("oncesink run --until-end", 0, "").await;
+    folder.assert_output("oncesink run --until-end", 0, "").await;
     topic
 }
 
@@ -128,7 +128,7 @@ async fn without_names_every_topic_is_taken_or_told() {
         ("_own", &[ONE]),
     ]);
     let said = Folder::new()
-        .says(
+        .assert_output(
             &format!("{init} --create"),
             0,
             "created topic_1_a_b\ncreated topic_1_a_b_2\ncreated topic_kafka_offsets\nnext",
@@ -146,7 +146,7 @@ async fn events_of_several_tables_are_not_merged_by_key() {
     let [one, other] =
         ["a", "b"].map(|table| format!(r#"{{"op":"c","after":{ONE},"source":{{"table":"{table}"}}}}"#));
     let ((_cluster, init), folder) = (cluster(&[("all", &[&one, &other])]), Folder::new());
-    folder.says(&init, 0, "since they come from several tables").await;
+    folder.assert_output(&init, 0, "since they come from several tables").await;
     assert!(!folder.read("oncesink.sql").contains("PRIMARY KEY"));
 }
 
@@ -155,13 +155,13 @@ async fn no_file_and_no_table_is_overwritten() {
     let (_cluster, init) = cluster(&[("orders", &[ONE])]);
     for name in ["oncesink.toml", "oncesink.sql"] {
         let folder = Folder::new();
-        folder.write(name, "mine").says(&init, 1, &format!("{name} already exists")).await;
-        assert_eq!((folder.read(name).as_str(), folder.files()), ("mine", 1));
+        folder.write(name, "mine").assert_output(&init, 1, &format!("{name} already exists")).await;
+        assert_eq!((folder.read(name).as_str(), folder.file_count()), ("mine", 1));
     }
     let (home, folder) = (Schema::make("init").await, Folder::new());
     home.execute("CREATE TABLE orders AS SELECT 1 AS mine").await;
-    folder.says(&format!("{init} --target '{}' --create", home.url()), 3, "already exists").await;
-    assert_eq!((home.count("orders").await, folder.files()), (1, 0));
+    folder.assert_output(&format!("{init} --target '{}' --create", home.url()), 3, "already exists").await;
+    assert_eq!((home.count("orders").await, folder.file_count()), (1, 0));
 }
 
 #[tokio::test]
@@ -170,12 +170,13 @@ async fn no_password_is_written_or_said() {
         (cluster(&[("orders", &[ONE])]), Folder::new(), Schema::make("init").await);
     let url = home.account("hunter2").await;
     home.execute(&format!("GRANT CREATE ON SCHEMA {0} TO s_{0}", home.name())).await;
-    let mut said =
-        folder.says(&format!("{init} --target '{}'", url.replace("hunter2", "1/hunter2")), 2, "%2F").await;
-    said += &folder.says(&format!("{init} --target '{url}' --create"), 0, "created orders").await;
+    let mut said = folder
+        .assert_output(&format!("{init} --target '{}'", url.replace("hunter2", "1/hunter2")), 2, "%2F")
+        .await;
+    said += &folder.assert_output(&format!("{init} --target '{url}' --create"), 0, "created orders").await;
     said += &folder.read("oncesink.toml");
     assert!(!said.contains("hunter2") && said.contains("export DATABASE_PASSWORD"), "{said}");
-    folder.says("DATABASE_PASSWORD=hunter2 oncesink migrate", 0, "nothing to do").await;
+    folder.assert_output("DATABASE_PASSWORD=hunter2 oncesink migrate", 0, "nothing to do").await;
 }
 
 #[tokio::test]
@@ -190,11 +191,15 @@ async fn bad_input_is_named_and_leaves_no_file() {
         ("--target shop.db", 2, "--target: write a URL like postgres://"),
         ("orders --config no/a.toml", 3, "no/a.toml: cannot be written"),
     ] {
-        folder.says(&format!("{init} {words}"), code, says).await;
+        folder.assert_output(&format!("{init} {words}"), code, says).await;
     }
     let brokers = Servers::shared().await.kafka().bootstrap();
     folder
-        .says(&format!("oncesink init never-made --brokers {brokers}"), 3, "never-made does not exist")
+        .assert_output(
+            &format!("oncesink init never-made --brokers {brokers}"),
+            3,
+            "never-made does not exist",
+        )
         .await;
-    assert_eq!(folder.files(), 0);
+    assert_eq!(folder.file_count(), 0);
 }

@@ -35,7 +35,7 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     kafka.create_topics(&topics, &[("retention.ms", "-1")]).await;
     kafka.produce_to_each(&records).await;
     let said = folder
-        .says(
+        .assert_output(
             &format!(
                 "oncesink init '^{stem}-.*' --brokers {} --target '{}' --create",
                 kafka.bootstrap(),
@@ -50,7 +50,7 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     for line in said.lines().filter(|line| line.contains("-> table")) {
         assert_eq!(line.contains("-debezium-"), line.contains(": change events"), "{line}");
     }
-    let previewed = statements(&folder.says("oncesink preview --ddl", 0, "").await);
+    let previewed = statements(&folder.assert_output("oncesink preview --ddl", 0, "").await);
     assert_eq!(previewed.len(), said.matches("-> table").count());
     let differing: Vec<_> = statements(&folder.read("oncesink.sql"))
         .into_iter()
@@ -74,8 +74,8 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     assert!(proposed.contains("connect_omitted_fields"), "{proposed}");
     let is_declared = |column: &&str| !column.starts_with("\"d\"") && !column.starts_with("`d`");
     assert!(proposed.split(',').filter(is_declared).eq(previewed.split(',')), "{proposed}\n{previewed}");
-    folder.says("oncesink check", 0, "").await;
-    folder.says("oncesink run --until-end", 0, "").await;
+    folder.assert_output("oncesink check", 0, "").await;
+    folder.assert_output("oncesink run --until-end", 0, "").await;
     // What no table could take: broken JSON, truncates, and updates that lack a value and their row.
     let others = "SELECT concat(topic, '@', record_offset, ': ', reason) FROM oncesink_dead_letters WHERE reason NOT IN ('invalid_json', 'missing_row') AND topic NOT LIKE '%truncate%'";
     assert_eq!(home.texts(others).await, [""; 0], "{said}");

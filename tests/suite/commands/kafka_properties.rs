@@ -1,6 +1,6 @@
 //! Accepted Kafka properties also work in the client. Those that can never work are configuration errors.
 
-use crate::harness::{PATIENCE, TestPipeline, ended};
+use crate::harness::{TIMEOUT, TestPipeline, command_output};
 
 /// Each is beyond a limit of librdkafka: of its queue, and of `max.poll.interval.ms`.
 #[tokio::test(flavor = "multi_thread")]
@@ -10,7 +10,7 @@ async fn much_memory_for_one_writer_and_a_long_session_move_rows() {
     pipeline.sink_lines = "memory = \"16 GiB\"\nwriters = 1".into();
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -18,6 +18,7 @@ async fn a_login_by_token_without_a_way_to_one_is_a_mistake_of_the_file() {
     let mut pipeline = TestPipeline::new("no_token", 1).await;
     pipeline.kafka_lines = "security.protocol = \"SASL_SSL\"\nsasl.mechanism = \"OAUTHBEARER\"".into();
     for verb in ["check", "run"] {
-        ended(pipeline.command(&[verb]).run(PATIENCE).await).failed(2, "OAUTHBEARER needs a token");
+        command_output(pipeline.command(&[verb]).run(TIMEOUT).await)
+            .assert_failure(2, "OAUTHBEARER needs a token");
     }
 }

@@ -49,7 +49,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
 
     pub(super) async fn created(partitions: i32, sample: &[&str]) -> Self {
         let pipeline = Self::with_sample(partitions, sample).await;
-        pipeline.folder.says(&format!("{} --create", pipeline.init), 0, "created").await;
+        pipeline.folder.assert_output(&format!("{} --create", pipeline.init), 0, "created").await;
         pipeline
     }
 
@@ -70,7 +70,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
 
     /// Runs the SQL that `check` prints, and returns it.
     async fn apply_printed_ddl(&self, exit_code: i32) -> String {
-        let output = self.folder.says("oncesink check 2> log", exit_code, "\n-- Sink ").await;
+        let output = self.folder.assert_output("oncesink check 2> log", exit_code, "\n-- Sink ").await;
         let sql = &output[output.find("\n-- Sink ").unwrap()..];
         self.database.execute(sql).await;
         sql.to_owned()
@@ -106,7 +106,7 @@ async fn new_fields_are_kept<H: TestDatabase>() {
             r#"{"amount":59.9700000000001}"#,
         ])
         .await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     let kept = [
         r#"{"coupon":"X"}"#,
         r#"{"customer":{"email":"a@b"}}"#,
@@ -124,14 +124,15 @@ async fn new_fields_are_kept<H: TestDatabase>() {
 async fn a_column_for_a_kept_field_is_filled_by_a_repair<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::created(1, &[r#"{"customer":{"id":7}}"#]).await;
     pipeline.produce(&[r#"{"customer":{"id":8,"email":"a@b"}}"#]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline
         .database
         .execute(&format!("ALTER TABLE {} ADD COLUMN customer_email text", pipeline.topic))
         .await;
-    let report = pipeline.folder.says("! oncesink verify", 0, "0 missing, 0 extra, 1 different").await;
+    let report =
+        pipeline.folder.assert_output("! oncesink verify", 0, "0 missing, 0 extra, 1 different").await;
     assert!(report.contains("customer_email"), "{report}");
-    pipeline.folder.says("oncesink verify --repair --yes --reason backfill", 0, "").await;
+    pipeline.folder.assert_output("oncesink verify --repair --yes --reason backfill", 0, "").await;
     assert_eq!(pipeline.rows_where("customer_email = 'a@b'").await, 1);
 }
 
@@ -146,25 +147,25 @@ async fn one_check_prints_all_the_ddl_that_the_waiting_records_need<H: TestDatab
     later[200] = r#"{"weight":1}"#;
     later[299] = r#"{"weight":1.5}"#;
     pipeline.produce(&later).await;
-    let log = pipeline.folder.says(RUN, 4, "round = true").await;
+    let log = pipeline.folder.assert_output(RUN, 4, "round = true").await;
     assert!(log.find("ALTER TABLE").is_some_and(|at| Some(at) < log.find("round = true")), "{log}");
 
     let sql = pipeline.apply_printed_ddl(3).await;
     assert!(!sql.contains("CREATE") && !sql.contains("address"), "{sql}");
     // The conversion of the date to text is only a comment.
     pipeline.database.execute(sql.lines().last().unwrap().strip_prefix("-- ").expect(&sql)).await;
-    pipeline.folder.says(&format!("oncesink resume && {RUN}"), 0, "").await;
+    pipeline.folder.assert_output(&format!("oncesink resume && {RUN}"), 0, "").await;
     let changed =
         "price = 19.5 OR (coupon = 'X' AND version LIKE '%acacia') OR customer_email = 'a@b' OR weight > 0";
     assert_eq!(pipeline.rows_where(changed).await, 5);
     assert_eq!(pipeline.rows_where("price = 20 AND version = '2020-03-02'").await, 296);
-    let answer = pipeline.folder.says("oncesink check --json 2> log", 0, "").await;
+    let answer = pipeline.folder.assert_output("oncesink check --json 2> log", 0, "").await;
     assert_eq!(serde_json::from_str::<Value>(&answer).unwrap()["ddl"], json!([]));
 }
 
 async fn a_new_topic_and_a_new_mapped_column_get_their_statements<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::created(1, &[r#"{"id":1}"#]).await;
-    pipeline.folder.says(&pipeline.init, 1, "oncesink check prints its CREATE TABLE").await;
+    pipeline.folder.assert_output(&pipeline.init, 1, "oncesink check prints its CREATE TABLE").await;
     pipeline.edit("flatten =", "columns.seen_at = \"timestamp\"\nflatten =");
     let kafka = Servers::shared().await.kafka();
     // The two new topics share a table.
@@ -177,7 +178,7 @@ async fn a_new_topic_and_a_new_mapped_column_get_their_statements<H: TestDatabas
     }
     let sql = pipeline.apply_printed_ddl(3).await;
     assert_eq!(sql.matches("CREATE TABLE").count(), 1, "{sql}");
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     assert_eq!(pipeline.database.count("refunds WHERE cents = 5 OR (cents = 0.5 AND why = 'late')").await, 2);
     assert_eq!(pipeline.rows_where("seen_at IS NOT NULL").await, 1);
 }
@@ -189,11 +190,11 @@ async fn the_numbers_of_csv_are_numbers<H: TestDatabase>() {
         "177.3;10115;\"13\";FALSE;\n.5;80331;\"14\";;",
     ];
     let pipeline = GeneratedPipeline::<H>::created(1, &lines).await;
-    let previewed = pipeline.folder.says("oncesink preview --ddl", 0, "").await;
+    let previewed = pipeline.folder.assert_output("oncesink preview --ddl", 0, "").await;
     let statements = super::proposed_tables::statements;
     assert_eq!(statements(&previewed), statements(&pipeline.folder.read("oncesink.sql")));
     pipeline.produce(&["1;2;A7;true;late"]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     let query = format!("SELECT zip FROM {} ORDER BY total DESC", pipeline.topic);
     assert_eq!(pipeline.database.texts(&query).await, ["10115", "007", "2", "80331"]);
     assert_eq!(pipeline.rows_where("paid").await, 2);
@@ -203,23 +204,25 @@ async fn the_numbers_of_csv_are_numbers<H: TestDatabase>() {
 async fn a_line_of_data_is_not_taken_for_a_csv_header() {
     let pipeline = GeneratedPipeline::<Schema>::with_sample(1, &["Oda,Ulm", "Ben,Bonn"]).await;
     let init = &pipeline.init;
-    pipeline.folder.says(init, 0, "--csv-fields names them").await;
+    pipeline.folder.assert_output(init, 0, "--csv-fields names them").await;
     assert!(!pipeline.folder.read("oncesink.toml").contains("header ="));
     Folder::new()
-        .says(&format!("{init} --csv-fields name,city && cat oncesink.sql"), 0, "\"city\" text")
+        .assert_output(&format!("{init} --csv-fields name,city && cat oncesink.sql"), 0, "\"city\" text")
         .await;
-    Folder::new().says(&format!("{init} --csv-fields a,b,c"), 3, "the 3 values of --csv-fields").await;
+    Folder::new()
+        .assert_output(&format!("{init} --csv-fields a,b,c"), 3, "the 3 values of --csv-fields")
+        .await;
     pipeline.produce(&["a line of a log"]).await;
-    Folder::new().says(init, 3, "format = \"csv\" or \"text\"").await;
+    Folder::new().assert_output(init, 3, "format = \"csv\" or \"text\"").await;
 }
 
 async fn each_database_gets_its_own_group_and_keeps_it<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::with_sample(1, &[r#"{"id":1,"note":null}"#]).await;
     let GeneratedPipeline { database, folder, topic, init } = &pipeline;
-    folder.says(init, 0, "wrote").await;
+    folder.assert_output(init, 0, "wrote").await;
     let other_folder = Folder::new();
     let other_database = H::make("day").await;
-    other_folder.says(&init.replace(database.url(), other_database.url()), 0, "wrote").await;
+    other_folder.assert_output(&init.replace(database.url(), other_database.url()), 0, "wrote").await;
     assert_ne!(group(folder), group(&other_folder));
 
     // These files are like those of an older version, which had one group name and no further columns.
@@ -227,13 +230,13 @@ async fn each_database_gets_its_own_group_and_keeps_it<H: TestDatabase>() {
     pipeline.edit(&group(folder), &old_group);
     folder.write("oncesink.toml", folder.read("oncesink.toml").split("flatten =").next().unwrap());
     folder.write("oncesink.sql", format!("CREATE TABLE {topic} (id bigint, note text);"));
-    folder.says(&format!("{init} --create && {RUN}"), 0, "ran oncesink.sql").await;
+    folder.assert_output(&format!("{init} --create && {RUN}"), 0, "ran oncesink.sql").await;
 
     pipeline.produce(&[r#"{"id":2,"note":null}"#]).await;
-    folder.says(&format!("rm oncesink.toml oncesink.sql && {init}"), 0, "wrote").await;
+    folder.assert_output(&format!("rm oncesink.toml oncesink.sql && {init}"), 0, "wrote").await;
     assert_eq!(group(folder), old_group);
     pipeline.produce(&[r#"{"id":3,"note":"plain"}"#]).await;
-    folder.says(RUN, 0, "").await;
+    folder.assert_output(RUN, 0, "").await;
     assert_eq!(database.count(topic).await, 3);
     assert_eq!(pipeline.rows_where("note = 'plain'").await, 1);
 }
@@ -247,17 +250,17 @@ async fn one_cause_in_many_partitions_is_shown_once_with_one_command() {
     Servers::shared().await.kafka().produce(&pipeline.topic, records).await;
     let resume = format!("oncesink resume {}", pipeline.topic);
 
-    let log = pipeline.folder.says(RUN, 4, &format!("run: {resume}\"")).await;
+    let log = pipeline.folder.assert_output(RUN, 4, &format!("run: {resume}\"")).await;
     let stops = Vec::from_iter(log.lines().filter(|line| line.contains(" stopped: ")));
     assert_eq!(stops.len(), 12, "{log}");
     assert_eq!(stops.concat().matches(CAUSE).count(), 1, "{log}");
     assert!(stops[0].contains("unknown_fields") && stops[0].contains("oncesink check"), "{log}");
 
-    let status = pipeline.folder.says("oncesink status", 0, &format!("run: {resume}\n")).await;
+    let status = pipeline.folder.assert_output("oncesink status", 0, &format!("run: {resume}\n")).await;
     assert_eq!(status.matches(CAUSE).count(), 1, "{status}");
     assert_eq!(status.matches("oncesink resume").count(), 2, "{status}");
     pipeline.apply_printed_ddl(3).await;
-    pipeline.folder.says(&format!("{resume} && {RUN}"), 0, "").await;
+    pipeline.folder.assert_output(&format!("{resume} && {RUN}"), 0, "").await;
     assert_eq!(pipeline.rows_where("coupon = 'X'").await, 12);
 }
 
@@ -275,7 +278,7 @@ async fn check_explains_a_statement_that_it_cannot_propose() {
 
     pipeline.produce(&[r#"{"id":2,"coupon":"X"}"#]).await;
     pipeline.apply_printed_ddl(3).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     assert_eq!(pipeline.rows_where("voucher = 'X'").await, 1);
 }
 
@@ -283,7 +286,7 @@ async fn check_explains_a_statement_that_it_cannot_propose() {
 async fn check_accepts_a_mapped_field_that_only_the_waiting_records_lack() {
     let pipeline = GeneratedPipeline::<Schema>::created(1, &[r#"{"id":1,"customer":{"id":7}}"#]).await;
     pipeline.edit("flatten = \"_\"", "columns.customer_id = \"value.customer.id\"");
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     pipeline.produce(&[r#"{"id":2}"#]).await;
-    pipeline.folder.says("oncesink check", 0, "value.customer.id in 1 of 2").await;
+    pipeline.folder.assert_output("oncesink check", 0, "value.customer.id in 1 of 2").await;
 }

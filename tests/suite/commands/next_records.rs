@@ -2,11 +2,11 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{CommandOutput, PATIENCE, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestPipeline, command_output};
 
 async fn run(pipeline: &TestPipeline, line: &str) -> CommandOutput {
     let line = line.replace('%', &pipeline.topic);
-    ended(pipeline.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await)
+    command_output(pipeline.command(&Vec::from_iter(line.split(' '))).run(TIMEOUT).await)
 }
 
 fn bad() -> Record {
@@ -18,30 +18,30 @@ async fn the_record_that_stopped_a_partition_is_shown_and_fails_the_check() {
     let mut pipeline = TestPipeline::new("next", 1).await;
     pipeline.produce(100).await;
     pipeline.run_until_end().await;
-    let newest = run(&pipeline, "preview --limit 1").await.done();
+    let newest = run(&pipeline, "preview --limit 1").await.assert_success();
     assert!(newest.contains("/0@99 ") && newest.contains("no record is waiting"), "{newest}");
 
     pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
     pipeline.produce(3).await;
     assert_eq!(run(&pipeline, "run --until-end").await.code, 4);
-    let next = run(&pipeline, "preview").await.done();
+    let next = run(&pipeline, "preview").await.assert_success();
     assert!(next.starts_with(&format!("{}/0@100 ", pipeline.topic)) && next.contains("486,34 EUR"), "{next}");
-    run(&pipeline, "check").await.failed(3, "/0 cannot continue, because its next record is bad");
+    run(&pipeline, "check").await.assert_failure(3, "/0 cannot continue, because its next record is bad");
 
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    let checked = run(&pipeline, "check").await.done();
+    let checked = run(&pipeline, "check").await.assert_success();
     let offsets = checked.lines().find(|line| line.starts_with("offsets")).expect(&checked);
     assert!(offsets.contains(" WARN ") && offsets.contains("1 partition is stopped"), "{checked}");
 
     for line in ["preview %/0@7", "preview ledger %/0@7"] {
-        let one = run(&pipeline, line).await.done();
+        let one = run(&pipeline, line).await.assert_success();
         assert!(one.contains("seq = 7") && one.matches("/0@").count() == 1, "{one}");
     }
-    assert_eq!(run(&pipeline, "preview %/0@7 --limit 3").await.done().matches("/0@").count(), 3);
-    run(&pipeline, "preview %/0@104").await.failed(1, "the committed records end before offset 104");
-    run(&pipeline, "preview %/1@0").await.failed(1, "the topic has 1 partition");
-    run(&pipeline, "preview other/0@0").await.failed(1, "no sink reads topic \"other\"");
-    run(&pipeline, "preview %/0").await.failed(2, "Write TOPIC/PARTITION@OFFSET");
+    assert_eq!(run(&pipeline, "preview %/0@7 --limit 3").await.assert_success().matches("/0@").count(), 3);
+    run(&pipeline, "preview %/0@104").await.assert_failure(1, "the committed records end before offset 104");
+    run(&pipeline, "preview %/1@0").await.assert_failure(1, "the topic has 1 partition");
+    run(&pipeline, "preview other/0@0").await.assert_failure(1, "no sink reads topic \"other\"");
+    run(&pipeline, "preview %/0").await.assert_failure(2, "Write TOPIC/PARTITION@OFFSET");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,7 +49,7 @@ async fn check_warns_about_bad_records_at_the_end_of_a_backlog() {
     let mut pipeline = TestPipeline::new("next_end", 1).await;
     pipeline.produce(100).await;
     pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
-    let checked = run(&pipeline, "check").await.done();
+    let checked = run(&pipeline, "check").await.assert_success();
     assert!(
         checked.contains(" WARN ") && checked.contains("bad among the newest records: 1 of 20"),
         "{checked}"

@@ -74,7 +74,7 @@ async fn a_policy_counts_only_if_it_can_allow_a_row_for_the_role() {
     assert_eq!(missing_policies(&pipeline).await, "DELETE");
 
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(r#"{"n":1}"#)]).await;
-    pipeline.cli("run --until-end").await.failed(0, "has no DELETE policy");
+    pipeline.cli("run --until-end").await.assert_failure(0, "has no DELETE policy");
     assert_eq!(pipeline.schema.count("t").await, 1);
 
     pipeline.schema.execute(&format!("ALTER ROLE {role} BYPASSRLS")).await;
@@ -84,19 +84,20 @@ async fn a_policy_counts_only_if_it_can_allow_a_row_for_the_role() {
 #[tokio::test(flavor = "multi_thread")]
 async fn check_finds_a_missing_privilege_on_plpgsql() {
     let schema = schema_in_new_database("plpgsql").await;
-    let mut pipeline = TestPipeline::at(Servers::shared().await.kafka(), schema, "plpgsql", 1).await;
+    let mut pipeline =
+        TestPipeline::with_database(Servers::shared().await.kafka(), schema, "plpgsql", 1).await;
     let Account { url, name } = Account::on_postgres(&pipeline.schema).await;
     pipeline.url = url;
     pipeline.schema.execute(&format!("GRANT SELECT, INSERT ON \"{}\" TO {name}", pipeline.topic)).await;
     pipeline.schema.execute("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC").await;
     pipeline.produce(3).await;
-    pipeline.cli("check").await.failed(0, "GRANT USAGE ON LANGUAGE plpgsql");
+    pipeline.cli("check").await.assert_failure(0, "GRANT USAGE ON LANGUAGE plpgsql");
 
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     run_printed_fixes(&pipeline).await;
-    let output = pipeline.cli("check").await.done();
+    let output = pipeline.cli("check").await.assert_success();
     assert!(!output.contains("WARN"), "{output}");
 }
 
@@ -114,7 +115,7 @@ async fn check_finds_a_type_in_a_schema_that_the_role_may_not_use() {
     // An array does not need the schema.
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"many":["calm"]}"#)]).await;
     pipeline.run_until_end().await;
-    pipeline.cli("check").await.failed(0, "the type of column one is in a schema");
+    pipeline.cli("check").await.assert_failure(0, "the type of column one is in a schema");
 
     run_printed_fixes(&pipeline).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"one":"calm"}"#)]).await;
@@ -134,7 +135,7 @@ async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDat
         _ => format!("CREATE TRIGGER {name} BEFORE {event} ON t FOR EACH ROW SET NEW.n = {n}"),
     }
     };
-    let mut pipeline = TestPipeline::<P>::of("insert_trigger", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("insert_trigger", 1).await;
     pipeline
         .schema
         .execute("CREATE TABLE t (id integer PRIMARY KEY, n integer NOT NULL, name text NOT NULL)")
@@ -142,18 +143,18 @@ async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDat
     pipeline.schema.execute(&trigger("touch", "update", 2)).await;
     pipeline.schema.execute(&trigger("on_insert", "insert", 1)).await;
     pipeline.sink_lines = "table.table = 't'".into();
-    assert!(!pipeline.cli("check").await.done().contains(WARNING));
+    assert!(!pipeline.cli("check").await.assert_success().contains(WARNING));
     pipeline.sink_lines = UPSERT.into();
-    pipeline.cli("check").await.failed(0, WARNING);
-    pipeline.cli("run --until-end").await.failed(0, WARNING);
+    pipeline.cli("check").await.assert_failure(0, WARNING);
+    pipeline.cli("run --until-end").await.assert_failure(0, WARNING);
     pipeline.schema.execute(&trigger("on_update", "update", 1)).await;
-    assert!(!pipeline.cli("check").await.done().contains(WARNING));
+    assert!(!pipeline.cli("check").await.assert_success().contains(WARNING));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
     const WARNING: &str = "without firing BEFORE INSERT triggers";
-    let mut pipeline = TestPipeline::<Mysql>::of("hidden_triggers", 1).await;
+    let mut pipeline = TestPipeline::<Mysql>::create("hidden_triggers", 1).await;
     let Account { url, name } = Account::on_mysql(&pipeline.schema.database).await;
     pipeline.url = url;
     pipeline.sink_lines = UPSERT.into();

@@ -12,14 +12,14 @@ use super::fixture::{CommandPipeline, PARTITIONS, RECORDS, run};
 async fn rows_are_shown_on_postgres_and_nothing_is_written() {
     let fixture = CommandPipeline::new("preview").await;
     let (topic, table) = (&fixture.topic, format!("{}.{}", fixture.schema.name(), fixture.topic));
-    let shown = fixture.run("preview --limit 3").await.done();
+    let shown = fixture.run("preview --limit 3").await.assert_success();
     let record = |place: &str, n: i64| {
         format!("{topic}/{place}  key none\n  {{\"n\":{n}}}\n  -> {table}\n       n = {n}")
     };
     assert_eq!(shown, [record("0@0", 0), record("0@1", 1), record("1@0", 0)].join("\n"));
 
     let all: serde_json::Value =
-        serde_json::from_str(&fixture.run("preview o --limit 1000 --json").await.done()).unwrap();
+        serde_json::from_str(&fixture.run("preview o --limit 1000 --json").await.assert_success()).unwrap();
     let records = all["records"].as_array().unwrap();
     assert_eq!(records.len() as i64, RECORDS * i64::from(PARTITIONS));
     assert_eq!(records[7]["becomes"]["row"]["n"], 2);
@@ -29,7 +29,7 @@ async fn rows_are_shown_on_postgres_and_nothing_is_written() {
     let made: bool = fixture.schema.value("SELECT to_regclass('kafka_offsets') IS NOT NULL").await;
     assert!(!made, "preview needs no table of ours, and makes none");
     assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
-    fixture.run("preview x").await.failed(1, "there is no sink \"x\"");
+    fixture.run("preview x").await.assert_failure(1, "there is no sink \"x\"");
 }
 
 #[tokio::test]
@@ -50,7 +50,7 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
     );
     let ended = run(&file, "preview --limit 100").await;
     assert!(!ended.err.contains(secret), "a value reached the log: {}", ended.err);
-    let shown = ended.done();
+    let shown = ended.assert_success();
     let table = format!("{}.{}", fixture.schema.name(), fixture.topic);
     for expected in [
         format!("{}/0@0  key none\n  {{\"n\":0}}\n  -> bad record (no_key): key column", fixture.topic),
@@ -63,7 +63,7 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
     ] {
         assert!(shown.contains(&expected), "{expected}\nin\n{shown}");
     }
-    let skipping = run(&file.replace("tombstone", "none"), "preview --limit 100").await.done();
+    let skipping = run(&file.replace("tombstone", "none"), "preview --limit 100").await.assert_success();
     assert!(skipping.contains("  no value\n  -> skipped"), "{skipping}");
 }
 
@@ -81,13 +81,14 @@ async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
     };
     let file =
         |table: String| fixture.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
-    let shown =
-        run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1").await.done();
+    let shown = run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1")
+        .await
+        .assert_success();
     assert!(
         shown.contains("n = 0\n       total = 2\n") && shown.ends_with("n = 0\n       total += 2"),
         "{shown}"
     );
-    let shown = run(&file(section(true)), "preview --limit 1 --json").await.done();
+    let shown = run(&file(section(true)), "preview --limit 1 --json").await.assert_success();
     assert!(shown.contains(r#""becomes":{"row":{"n":0,"total":2}},"adds":["total"]"#), "{shown}");
 }
 
@@ -101,7 +102,7 @@ async fn rows_are_shown_on_sqlite() {
     let target = format!("kind = \"sqlite\", url = \"sqlite://{}\"", path.display());
     let config = fixture.file();
     let (before, _) = config.split_once("kind = ").unwrap();
-    let shown = run(&format!("{before}{target} }}\n"), "preview --limit 1").await.done();
+    let shown = run(&format!("{before}{target} }}\n"), "preview --limit 1").await.assert_success();
     assert!(shown.ends_with(&format!("  -> {}\n       n = 0", fixture.topic)), "{shown}");
     let _ = std::fs::remove_file(path);
 }
@@ -110,7 +111,7 @@ async fn rows_are_shown_on_sqlite() {
 async fn check_tells_how_records_fit_their_table() {
     let fixture = CommandPipeline::migrated("mapping").await;
     let (topic, schema) = (&fixture.topic, fixture.schema.name());
-    let well = fixture.run("check").await.done();
+    let well = fixture.run("check").await.assert_success();
     let line = well.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping");
     let words: Vec<&str> = line.split_whitespace().collect();
     assert_eq!(words[1..5].join(" "), format!("{topic} -> {schema}.{topic} ok"));
@@ -122,7 +123,7 @@ async fn check_tells_how_records_fit_their_table() {
 
     // Some are bad: told, and no reason against a start. All are: the table is not the one that was meant.
     fixture.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
-    let well = fixture.run("check").await.done();
+    let well = fixture.run("check").await.assert_success();
     assert!(
         well.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
         "{well}"
@@ -132,7 +133,7 @@ async fn check_tells_how_records_fit_their_table() {
     let line =
         bad.out.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping").to_owned();
     assert!(line.contains(" FIX "), "{line}");
-    bad.failed(3, &format!("11 records sampled, 11 of them bad (oncesink preview shows them); first {topic}/0@0: field \"n\" has no column"));
+    bad.assert_failure(3, &format!("11 records sampled, 11 of them bad (oncesink preview shows them); first {topic}/0@0: field \"n\" has no column"));
 }
 
 #[tokio::test]
@@ -143,10 +144,10 @@ async fn a_change_event_is_shown_without_its_schema() {
         format!(r#"{{"schema":{{"type":"struct","name":"Outer","fields":[]}},"payload":{payload}}}"#)
     };
     fixture.kafka.produce(&fixture.topic, [Record::to(1).key(envelope(key)).value(envelope(event))]).await;
-    let shown = fixture.run("preview --limit 100").await.done();
+    let shown = fixture.run("preview --limit 100").await.assert_success();
     assert!(shown.contains(&format!("/1@5  key {key}\n  {event}\n")) && !shown.contains("Outer"), "{shown}");
 
-    let json = fixture.run("preview --limit 100 --json").await.done();
+    let json = fixture.run("preview --limit 100 --json").await.assert_success();
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     let (plain, last) = (&json["records"][0], &json["records"][10]);
     assert_eq!([&last["value"], &last["decoded_value"]], [envelope(event).as_str(), event]);
@@ -161,6 +162,6 @@ async fn decimals_and_dates_are_shown_as_their_schema_defines_them() {
         {"field":"day","type":"int32","name":"org.apache.kafka.connect.data.Date"}]},
         "payload":{"price":"EJo=","day":20787}}"#;
     fixture.kafka.produce(&fixture.topic, [Record::to(1).value(value)]).await;
-    let shown = fixture.run("preview --limit 100").await.done();
+    let shown = fixture.run("preview --limit 100").await.assert_success();
     assert!(shown.contains(r#"{"price":42.50,"day":"2026-11-30"}"#), "{shown}");
 }

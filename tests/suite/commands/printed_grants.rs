@@ -3,11 +3,12 @@
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, ended};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 /// The tables are there already: only the grants of what is printed.
 async fn grants<P: TestDatabase>(pipeline: &TestPipeline<P>) -> String {
-    let printed = ended(pipeline.command(&["migrate", "--print"]).run(PATIENCE).await).done();
+    let printed =
+        command_output(pipeline.command(&["migrate", "--print"]).run(TIMEOUT).await).assert_success();
     printed.lines().filter(|line| line.starts_with("GRANT ")).collect()
 }
 
@@ -15,7 +16,7 @@ async fn grants<P: TestDatabase>(pipeline: &TestPipeline<P>) -> String {
 async fn nothing_more_is_asked_for<P: TestDatabase>(mut pipeline: TestPipeline<P>) {
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"".into();
     pipeline.produce(5).await;
-    ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+    command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no JSON")]).await;
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
@@ -31,7 +32,7 @@ async fn the_printed_grants_are_enough_on_postgres() {
         .execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT ON \"{table}\" TO {role}"))
         .await;
     pipeline.url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
-    pipeline.target_keys = format!(", offsets = \"{}.kafka_offsets\"", pipeline.schema.name());
+    pipeline.target_options = format!(", offsets = \"{}.kafka_offsets\"", pipeline.schema.name());
     pipeline.schema.execute(&grants(&pipeline).await).await;
     nothing_more_is_asked_for(pipeline).await;
 }
@@ -51,7 +52,7 @@ async fn the_grants_in_the_manual_are_enough_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_grants_are_enough_on_mysql() {
-    let mut pipeline = TestPipeline::<Mysql>::of("printed_grants", 1).await;
+    let mut pipeline = TestPipeline::<Mysql>::create("printed_grants", 1).await;
     let (url, account) = pipeline.schema.database.unprivileged_account().await;
     let own = format!("GRANT SELECT, INSERT ON `{}` TO {account}", pipeline.topic);
     pipeline.schema.database.execute_as_root(&own).await;

@@ -48,21 +48,21 @@ async fn a_schema_gives_the_same_table_everywhere<H: TestDatabase>() {
     let folder = Folder::with_password_of(home.url());
     let value = json!({ "schema": { "type": "struct", "fields": fields }, "payload": payload });
     let (topic, init) = topic_with(&home, &[value]).await;
-    folder.says(&format!("{init} --offsets"), 0, "wrote").await;
+    folder.assert_output(&format!("{init} --offsets"), 0, "wrote").await;
     let proposed = statements(&folder.read("oncesink.sql"));
     if H::KIND == "postgres" {
         let columns = r#""id" uuid,"amount" numeric(12,2),"tags" text[],"absent" integer,"buyer_age" smallint,"weight" real,"#;
         assert!(proposed[0].contains(columns), "{proposed:?}");
     }
-    assert_eq!(statements(&folder.says("oncesink preview --ddl", 0, "").await), proposed);
+    assert_eq!(statements(&folder.assert_output("oncesink preview --ddl", 0, "").await), proposed);
 
     folder.write("oncesink.toml", folder.read("oncesink.toml") + "create = true\n");
-    folder.says("oncesink migrate", 0, "").await;
-    let printed = statements(&folder.says("oncesink migrate --print", 0, "").await);
+    folder.assert_output("oncesink migrate", 0, "").await;
+    let printed = statements(&folder.assert_output("oncesink migrate --print", 0, "").await);
     // The sink qualifies the table with its schema.
     let columns = proposed[0].split_once('(').expect("columns").1;
     assert!(printed.iter().any(|one| one.ends_with(columns)), "{columns} is not in {printed:?}");
-    folder.says("oncesink run --until-end", 0, "").await;
+    folder.assert_output("oncesink run --until-end", 0, "").await;
     assert_eq!(
         home.texts(&format!("SELECT concat(amount, ' ', buyer_age) FROM {topic}")).await,
         ["12.34 40"]
@@ -75,24 +75,26 @@ async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
     });
     let home = H::make("same").await;
     let (topic, init) = topic_with(&home, &[value]).await;
-    let said = Folder::new().says(&init, 0, "--snake-case").await;
+    let said = Folder::new().assert_output(&init, 0, "--snake-case").await;
     assert!(said.contains("as = \"epoch-ms\""), "{said}");
 
     let (folder, init) = (Folder::with_password_of(home.url()), format!("{init} --snake-case --offsets"));
-    let said = folder.says(&init, 0, "wrote").await;
+    let said = folder.assert_output(&init, 0, "wrote").await;
     // The MySQL server of the tests does not use UTC.
     assert!(said.lines().all(|line| !line.contains("hint") || line.contains("session_time_zone")), "{said}");
     assert_eq!(
-        statements(&folder.says("oncesink preview --ddl", 0, "").await),
+        statements(&folder.assert_output("oncesink preview --ddl", 0, "").await),
         statements(&folder.read("oncesink.sql"))
     );
 
     // With --create, the same command runs the reviewed file, and another command is refused.
     folder.write("oncesink.sql", folder.read("oncesink.sql") + "CREATE TABLE reviewed (n integer);\n");
-    folder.says(&format!("{} --create", init.replace("--offsets", "--no-offsets")), 1, "differs from").await;
-    folder.says(&format!("{init} --create"), 0, "ran oncesink.sql").await;
+    folder
+        .assert_output(&format!("{} --create", init.replace("--offsets", "--no-offsets")), 1, "differs from")
+        .await;
+    folder.assert_output(&format!("{init} --create"), 0, "ran oncesink.sql").await;
     assert_eq!(home.count("reviewed").await, 0);
-    folder.says("oncesink run --until-end", 0, "").await;
+    folder.assert_output("oncesink run --until-end", 0, "").await;
     let row = "concat(order_id, customer_first_name, a_b + a_b_2, kafka_partition, kafka_offset)";
     assert_eq!(home.texts(&format!("SELECT {row} FROM {topic}")).await, ["1Oda500"]);
 }

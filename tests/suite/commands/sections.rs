@@ -3,12 +3,12 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, on_all};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(what_only_the_database_shows_is_refused_at_the_start_with_its_line);
 
 async fn pipeline<P: TestDatabase>(stem: &str, lines: &str, values: &[&str]) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, 1).await;
+    let mut pipeline = TestPipeline::<P>::create(stem, 1).await;
     pipeline.sink_lines = lines.to_owned();
     pipeline.schema.execute("CREATE TABLE a (id bigint PRIMARY KEY, n bigint, s varchar(9))").await;
     pipeline
@@ -21,7 +21,7 @@ async fn pipeline<P: TestDatabase>(stem: &str, lines: &str, values: &[&str]) -> 
 /// The exit code and all that is printed.
 async fn said<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> (i32, String) {
     let process = pipeline.command(&line.split(' ').collect::<Vec<_>>()).start();
-    (process.wait_exit(PATIENCE).await, process.text())
+    (process.wait_exit(TIMEOUT).await, process.text())
 }
 
 async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: TestDatabase>() {
@@ -80,7 +80,7 @@ async fn another_group_does_not_add_the_same_amounts_again_unasked() {
             .env("ONCESINK_SINKS__LEDGER__GROUP", &format!("other-{}", pipeline.topic))
             .start();
         assert!(
-            renamed.wait_exit(PATIENCE).await != 0 && renamed.text().contains("into_rows"),
+            renamed.wait_exit(TIMEOUT).await != 0 && renamed.text().contains("into_rows"),
             "{}",
             renamed.text()
         );
@@ -101,7 +101,7 @@ async fn a_procedure_that_commits_commits_nothing_on_mysql() {
         .await;
     let (code, text) = said(&pipeline, "run --until-end").await;
     assert_ne!(code, 0, "{text}");
-    assert_eq!((pipeline.schema.count("a").await, pipeline.stored(0).await), (0, 0), "{text}");
+    assert_eq!((pipeline.schema.count("a").await, pipeline.stored_offset(0).await), (0, 0), "{text}");
 }
 
 /// As many rows as records, and yet the n-th row is not the n-th record's.

@@ -6,14 +6,14 @@ use oncesink_test_support::process::Launch;
 use serde_json::{Value, json};
 
 use super::fixture::CommandPipeline;
-use crate::harness::{Folder, PATIENCE};
+use crate::harness::{Folder, TIMEOUT};
 
 /// Runs a shell command on a pseudo-terminal of 80 columns, and returns its output.
 async fn on_terminal(folder: &Folder, command: &str, code: i32) -> String {
     let line = format!(
         "env -u NO_COLOR TERM=xterm script -qec 'stty rows 24 cols 80; {command}' /dev/null </dev/null"
     );
-    folder.says(&line, code, "").await.replace('\r', "")
+    folder.assert_output(&line, code, "").await.replace('\r', "")
 }
 
 fn assert_fits(text: &str) {
@@ -32,7 +32,7 @@ async fn help_wraps_between_words() {
         let help = format!("NO_COLOR=1 oncesink {command} --help");
         let shown = on_terminal(&folder, &help, 0).await;
         assert_fits(&shown);
-        assert_eq!(words(&shown), words(&folder.says(&help, 0, "Examples:").await));
+        assert_eq!(words(&shown), words(&folder.assert_output(&help, 0, "Examples:").await));
     }
 }
 
@@ -45,7 +45,7 @@ async fn check_and_status_wrap_and_verdicts_have_colour() {
     for verdict in ["\x1b[32mok\x1b[0m", "\x1b[33mWARN\x1b[0m", "\x1b[31mFIX\x1b[0m"] {
         assert!(coloured.contains(verdict), "{coloured}");
     }
-    fixture.run("migrate").await.done();
+    fixture.run("migrate").await.assert_success();
     fixture.stopped_at(0, 5).await;
     let plain = on_terminal(&folder, "NO_COLOR=1 oncesink check", 3).await;
     assert_fits(&plain);
@@ -66,7 +66,7 @@ async fn the_text_log_has_times_and_the_json_log_has_the_position_of_a_stop() {
     let (fixture, folder) = (CommandPipeline::migrated("log").await, Folder::new());
     folder.write("oncesink.toml", fixture.file() + "table.columns.n = \"value.n\"\n");
     fixture.kafka.produce(&fixture.topic, [Record::to(1).value("{\"n\":\"x\"}")]).await;
-    let log = folder.says("oncesink run --until-end", 4, "").await;
+    let log = folder.assert_output("oncesink run --until-end", 4, "").await;
     let lines: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
     let with = |words: &str| lines.iter().find(|line| line["message"].as_str().unwrap().contains(words));
     let stop = with("/1@5 stopped").expect(&log);
@@ -94,9 +94,11 @@ async fn a_hint_does_not_repeat_a_sink_that_is_named_after_its_topic() {
     folder.write("oncesink.toml", fixture.file().replace("[sinks.o]", &format!("[sinks.{topic}]")) + &other);
     fixture.stopped_at(1, 3).await;
     let resume = format!("oncesink resume {topic}/1");
-    folder.says("oncesink status", 0, &format!("run: {resume}\n")).await;
-    assert_eq!(folder.says(&resume, 0, "").await, format!("{topic}/1 resumes at offset 3\n"));
-    folder.says(&format!("oncesink reset {topic} --to latest --reason x"), 0, "from offset 3 to 5").await;
+    folder.assert_output("oncesink status", 0, &format!("run: {resume}\n")).await;
+    assert_eq!(folder.assert_output(&resume, 0, "").await, format!("{topic}/1 resumes at offset 3\n"));
+    folder
+        .assert_output(&format!("oncesink reset {topic} --to latest --reason x"), 0, "from offset 3 to 5")
+        .await;
 }
 
 #[tokio::test]
@@ -105,7 +107,7 @@ async fn a_run_to_the_end_shows_a_bar_on_a_terminal_and_always_ends_with_a_total
     folder.write("oncesink.toml", fixture.file());
     let shown = on_terminal(&folder, "oncesink run --until-end", 0).await;
     assert!(shown.contains("processing [") && shown.contains("processing: 10 records in total"), "{shown}");
-    let log = folder.says("oncesink run --until-end", 0, "processing: 0 records in total").await;
+    let log = folder.assert_output("oncesink run --until-end", 0, "processing: 0 records in total").await;
     assert!(!log.contains('\x1b'), "{log}");
 }
 
@@ -113,12 +115,12 @@ async fn a_run_to_the_end_shows_a_bar_on_a_terminal_and_always_ends_with_a_total
 async fn a_slow_run_to_the_end_logs_its_progress() {
     let fixture = CommandPipeline::migrated("progress").await;
     let launch = || Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &fixture.file());
-    fixture.run("run --until-end").await.done();
+    fixture.run("run --until-end").await.assert_success();
     fixture.kafka.produce(&fixture.topic, (0..3).map(|_| Record::to(1).value("{\"n\":9}"))).await;
     // The new rows wait for a transaction that has inserted the same value.
     let mut blocker = Session::open(fixture.schema.url()).await.unwrap();
     fixture.schema.execute(&format!("CREATE UNIQUE INDEX ON {} (n) WHERE n = 9", fixture.topic)).await;
     blocker.execute(&format!("BEGIN; INSERT INTO {} VALUES (9)", fixture.topic)).await.unwrap();
     let process = launch().args(["run", "--until-end"]).start();
-    process.wait_for_line(|line| line.text.contains("processing: 0 of 3 records"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("processing: 0 of 3 records"), TIMEOUT).await;
 }

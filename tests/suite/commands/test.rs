@@ -54,7 +54,7 @@ async fn every_difference_fails_and_no_spelling_does() {
         ("oncesink.toml", "value.paid", "value.payed", 1, "value.payed is in none of 2"),
         ("oncesink.sql", "12,2", "3,2", 1, "because   field \"balance\""),
     ] {
-        documented(file, from, to).says(TEST, code, says).await;
+        documented(file, from, to).assert_output(TEST, code, says).await;
     }
 }
 
@@ -74,10 +74,10 @@ async fn bad_input_is_named() {
         ("oncesink.toml", "'payments'", "'a', 'b'", "--topic; it reads a, b"),
         ("records.jsonl", "\n", ",\n", "records.jsonl:1: invalid JSON"),
     ] {
-        documented(file, from, to).says(TEST, 2, says).await;
+        documented(file, from, to).assert_output(TEST, 2, says).await;
     }
     documented("rows.jsonl", "", "")
-        .says(&format!("{TEST} --whole"), 2, "with --whole, each line must be")
+        .assert_output(&format!("{TEST} --whole"), 2, "with --whole, each line must be")
         .await;
 }
 
@@ -105,6 +105,6 @@ async fn dumps_are_read_and_each_database_judges_by_its_own_types() {
             [r#"{"upsert":{"key":"ab","id":1},"table":"t"} {"bad":"too_long","column":"key"}"#, last]
                 .concat(),
         );
-        folder.says(&format!("{TEST} --whole"), 0, "ok: 3 records").await;
+        folder.assert_output(&format!("{TEST} --whole"), 0, "ok: 3 records").await;
     }
 }

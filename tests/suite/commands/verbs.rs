@@ -6,16 +6,16 @@ use super::fixture::{CommandPipeline, PARTITIONS, RECORDS};
 async fn check_names_the_missing_table_and_migrate_makes_it() {
     let fixture = CommandPipeline::new("check").await;
     let schema = fixture.schema.name().to_owned();
-    fixture.run("check").await.failed(3, "no such table. Run: oncesink migrate");
-    let printed = fixture.run("migrate --print").await.done();
+    fixture.run("check").await.assert_failure(3, "no such table. Run: oncesink migrate");
+    let printed = fixture.run("migrate --print").await.assert_success();
     assert!(printed.contains("CREATE TABLE") && printed.contains("COMMIT;"), "{printed}");
-    fixture.run("check").await.failed(3, "no such table");
+    fixture.run("check").await.assert_failure(3, "no such table");
 
-    let made = fixture.run("migrate").await.done();
+    let made = fixture.run("migrate").await.assert_success();
     assert_eq!(made, format!("created {schema}.kafka_offsets (version 2)"));
-    assert!(fixture.run("migrate").await.done().ends_with(": nothing to do"));
+    assert!(fixture.run("migrate").await.assert_success().ends_with(": nothing to do"));
 
-    let well = fixture.run("check").await.done();
+    let well = fixture.run("check").await.assert_success();
     let records = RECORDS * i64::from(PARTITIONS);
     assert!(
         well.contains(&format!("topic {}: {PARTITIONS} partitions, up to {records} records", fixture.topic)),
@@ -23,7 +23,7 @@ async fn check_names_the_missing_table_and_migrate_makes_it() {
     );
     assert!(well.contains("o: exactly once into "), "{well}");
     assert!(!well.contains("FIX"), "{well}");
-    let status = fixture.run("status").await.done();
+    let status = fixture.run("status").await.assert_success();
     assert_eq!(status.matches("  no process  ").count(), PARTITIONS as usize, "{status}");
 }
 
@@ -31,15 +31,15 @@ async fn check_names_the_missing_table_and_migrate_makes_it() {
 async fn check_names_a_missing_target_table() {
     let fixture = CommandPipeline::migrated("target").await;
     fixture.schema.execute(&format!("DROP TABLE {}", fixture.topic)).await;
-    fixture.run("check").await.failed(3, &fixture.topic.clone());
-    fixture.run("run --until-end").await.failed(3, &fixture.topic.clone());
+    fixture.run("check").await.assert_failure(3, &fixture.topic.clone());
+    fixture.run("run --until-end").await.assert_failure(3, &fixture.topic.clone());
 }
 
 #[tokio::test]
 async fn status_tells_offsets_and_lag() {
     let fixture = CommandPipeline::migrated("status").await;
     fixture.stopped_at(1, 3).await;
-    let text = fixture.run("status").await.done();
+    let text = fixture.run("status").await.assert_success();
     let row: Vec<&str> = text.lines().nth(1).unwrap().split_whitespace().collect();
     let place = format!("{}/1", fixture.topic);
     let (before, after) = row.split_at(5);
@@ -48,7 +48,7 @@ async fn status_tells_offsets_and_lag() {
     assert!(age.parse::<u32>().unwrap() < 120, "{age}");
     let remedy = format!("oncesink skip o {place} --expect 3 --reason");
     assert!(text.contains(&remedy), "{remedy} in {text}");
-    let machine = fixture.run("status --json").await.done();
+    let machine = fixture.run("status --json").await.assert_success();
     for part in ["\"stored_offset\":3", "\"lag_records\":2", "\"state\":\"stopped\"", "\"owner_epoch\":4"] {
         assert!(machine.contains(part), "{part} in {machine}");
     }
@@ -58,21 +58,21 @@ async fn status_tells_offsets_and_lag() {
 async fn skip_wants_the_present_offset() {
     let fixture = CommandPipeline::migrated("skip").await;
     fixture.stopped_at(0, 3).await;
-    fixture.run("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
-    fixture.run("skip @/1 --expect 2 --reason no").await.failed(1, "has no stored offset");
+    fixture.run("skip @/0 --expect 2 --reason no").await.assert_failure(1, "is at offset 3, not at 2");
+    fixture.run("skip @/1 --expect 2 --reason no").await.assert_failure(1, "has no stored offset");
     fixture
         .run("skip x @/0 --expect 3 --reason no")
         .await
-        .failed(1, "there is no sink \"x\". The configured sinks are: o");
-    fixture.run("skip @ --expect 3 --reason no").await.failed(2, "specify one partition");
+        .assert_failure(1, "there is no sink \"x\". The configured sinks are: o");
+    fixture.run("skip @ --expect 3 --reason no").await.assert_failure(2, "specify one partition");
     assert_eq!(fixture.row(0).await, "3 4 stopped");
     assert!(fixture.events().await.is_empty());
 
-    let said = fixture.run("skip o @/0 --expect 3 --reason known").await.done();
+    let said = fixture.run("skip o @/0 --expect 3 --reason known").await.assert_success();
     assert!(said.starts_with(&format!("o: skipped {}/0@3", fixture.topic)), "{said}");
     assert_eq!(fixture.row(0).await, "4 5 waiting");
     assert_eq!(fixture.events().await, ["skipped 0 3 4 known"]);
-    fixture.run("skip @/0 --expect 3 --reason again").await.failed(1, "is at offset 4, not at 3");
+    fixture.run("skip @/0 --expect 3 --reason again").await.assert_failure(1, "is at offset 4, not at 3");
 }
 
 #[tokio::test]
@@ -80,13 +80,13 @@ async fn resume_ends_a_stop_once() {
     let fixture = CommandPipeline::migrated("resume").await;
     fixture.stopped_at(0, 3).await;
     fixture.stopped_at(1, 2).await;
-    fixture.run("resume @/0").await.done();
+    fixture.run("resume @/0").await.assert_success();
     assert_eq!(fixture.row(0).await, "3 5 waiting");
-    fixture.run("resume @/0").await.failed(1, "neither stopped nor paused");
-    fixture.run("resume @ --reason fixed").await.done();
+    fixture.run("resume @/0").await.assert_failure(1, "neither stopped nor paused");
+    fixture.run("resume @ --reason fixed").await.assert_success();
     assert_eq!(fixture.row(1).await, "2 5 waiting");
     assert_eq!(fixture.row(0).await, "3 5 waiting");
-    fixture.run("resume @").await.failed(1, "is stopped");
+    fixture.run("resume @").await.assert_failure(1, "is stopped");
     assert_eq!(fixture.events().await, ["resumed 0 3 3 resumed", "resumed 1 2 2 fixed"]);
 }
 
@@ -102,17 +102,17 @@ async fn reset_moves_one_or_all_and_takes_over_the_identity() {
         ("reset nowhere/0 --to 1 --reason x", 1, "does not read topic \"nowhere\""),
         ("reset @ --expect 3 --reason x", 2, "--expect needs one partition"),
     ] {
-        fixture.run(line).await.failed(code, said);
+        fixture.run(line).await.assert_failure(code, said);
     }
     assert_eq!((fixture.row(0).await, fixture.row(1).await), ("3 4 stopped".into(), "2 4 stopped".into()));
 
-    fixture.run("reset @/0 --to 1 --expect 3 --reason back").await.done();
+    fixture.run("reset @/0 --to 1 --expect 3 --reason back").await.assert_success();
     assert_eq!((fixture.row(0).await, fixture.row(1).await), ("1 5 waiting".into(), "2 4 stopped".into()));
-    fixture.run("reset @ --to latest --reason on").await.done();
+    fixture.run("reset @ --to latest --reason on").await.assert_success();
     assert_eq!((fixture.row(0).await, fixture.row(1).await), ("5 6 waiting".into(), "5 5 waiting".into()));
-    fixture.run("reset @ --to 1970-01-01T00:16:42Z --reason time").await.done();
+    fixture.run("reset @ --to 1970-01-01T00:16:42Z --reason time").await.assert_success();
     assert_eq!((fixture.row(0).await, fixture.row(1).await), ("2 7 waiting".into(), "2 6 waiting".into()));
-    fixture.run("reset o @ --reason policy").await.done();
+    fixture.run("reset o @ --reason policy").await.assert_success();
     assert_eq!(fixture.row(0).await, "0 8 waiting");
 
     let identity: String = fixture

@@ -12,7 +12,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 use serde::Deserialize;
 
-use crate::harness::{self, CommandOutput, PATIENCE, TestDatabase, TestPipeline, ended};
+use crate::harness::{self, CommandOutput, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 /// A connection of any database.
 #[async_trait]
@@ -142,7 +142,7 @@ pub(super) struct Bank<P = Schema> {
 
 impl<P: BankDatabase> Bank<P> {
     pub(super) async fn new(partitions: i32, cents: i64) -> Self {
-        let pipeline = TestPipeline::<P>::of("bank", partitions).await;
+        let pipeline = TestPipeline::<P>::create("bank", partitions).await;
         pipeline.schema.execute(&tables(cents)).await;
         Self { topic: pipeline.topic.clone(), pipeline, calls: Calls::default() }
     }
@@ -188,7 +188,7 @@ impl<P: BankDatabase> Bank<P> {
     pub(super) async fn cli(&self, line: &str) -> CommandOutput {
         let line = line.replace('@', &self.topic);
         let command = self.pipeline.command(&Vec::from_iter(line.split(' ')));
-        ended(command.env("ONCESINK_SINKS__LEDGER__TARGET__KIND", "payments").run(PATIENCE).await)
+        command_output(command.env("ONCESINK_SINKS__LEDGER__TARGET__KIND", "payments").run(TIMEOUT).await)
     }
 }
 
@@ -221,5 +221,5 @@ pub(super) async fn run(task: SinkTask) -> Result<(), Failure> {
 }
 
 pub(super) async fn in_time<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, work).await.expect("an end within the deadline")
+    tokio::time::timeout(TIMEOUT, work).await.expect("an end within the deadline")
 }

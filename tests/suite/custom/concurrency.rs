@@ -10,7 +10,7 @@ use tokio::sync::Barrier;
 use tracing::Instrument;
 
 use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time, pay};
-use crate::harness::{PATIENCE, on_both};
+use crate::harness::{TIMEOUT, on_both};
 
 on_both!(
     two_writers_lose_no_update,
@@ -91,15 +91,15 @@ async fn balances_are_exact_through_kills_of_two_processes<P: BankDatabase>() {
     };
     let mut processes = [start(0), start(1)];
     let owners = || pipeline.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
-    eventually_within(PATIENCE, owners, |owners| *owners == 2).await;
+    eventually_within(TIMEOUT, owners, |owners| *owners == 2).await;
     for round in 0..6 {
         bank.send((round * 500..(round + 1) * 500).map(|id| (id, id % 5, 7))).await;
-        pipeline.rows_reach_in("payments", round * 500 + 1).await;
+        pipeline.wait_for_rows_in("payments", round * 500 + 1).await;
         let instance = round as usize % 2;
         processes[instance].kill9();
         processes[instance] = start(instance);
     }
-    pipeline.rows_reach_in("kafka_offsets WHERE last_offset = 750", 4).await;
+    pipeline.wait_for_rows_in("kafka_offsets WHERE last_offset = 750", 4).await;
     for account in 0..5 {
         assert_eq!(bank.balance(account).await, 3);
     }

@@ -10,7 +10,7 @@ use oncesink::testing::HandlerOutcome;
 use oncesink_test_support::eventually_within;
 
 use super::bank::{Bank, Calls, Payment, Sql, in_time, pay};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_invalid_statement_or_a_panic_stops_the_partition_at_its_record() {
@@ -33,8 +33,8 @@ async fn an_invalid_statement_or_a_panic_stops_the_partition_at_its_record() {
         assert!(reason.contains(cause), "{reason}");
         let status = bank.cli("status").await.out;
         assert!(status.contains(&format!("--expect {offset}")), "{status}");
-        assert_eq!((bank.pipeline.stored(0).await, bank.dead_letters().await.len()), (offset, 0));
-        bank.cli(fix).await.done();
+        assert_eq!((bank.pipeline.stored_offset(0).await, bank.dead_letters().await.len()), (offset, 0));
+        bank.cli(fix).await.assert_success();
     }
     in_time(consumer.run_to_end()).await.unwrap();
     assert_eq!(bank.payments().await, 38);
@@ -43,7 +43,7 @@ async fn an_invalid_statement_or_a_panic_stops_the_partition_at_its_record() {
 
 async fn wait_for_problem(consumer: &Consumer<Postgres, Calls>, texts: [&str; 2]) {
     let problems = || async { consumer.health().problems().concat() };
-    eventually_within(PATIENCE, problems, |found| texts.iter().all(|text| found.contains(text))).await;
+    eventually_within(TIMEOUT, problems, |found| texts.iter().all(|text| found.contains(text))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -59,10 +59,10 @@ async fn a_retry_holds_only_its_own_partition() {
     let consumer = bank.consumer().on(&bank.topic, patient);
     let steps = async {
         wait_for_problem(&consumer, ["offset 2", "not open yet"]).await;
-        bank.pipeline.rows_reach_in("payments", 7).await;
-        assert_eq!((bank.pipeline.stored(0).await, bank.pipeline.stored(1).await), (2, 5));
+        bank.pipeline.wait_for_rows_in("payments", 7).await;
+        assert_eq!((bank.pipeline.stored_offset(0).await, bank.pipeline.stored_offset(1).await), (2, 5));
         bank.pipeline.schema.execute("INSERT INTO accounts VALUES (9, 100)").await;
-        bank.pipeline.rows_reach_in("payments", 10).await;
+        bank.pipeline.wait_for_rows_in("payments", 10).await;
     };
     consumer.run_until(steps).await.unwrap();
     assert_eq!(bank.balance(9).await, 99);

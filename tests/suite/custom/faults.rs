@@ -47,7 +47,7 @@ pub(super) async fn reaches<P: BankDatabase>(
     );
     let row = || async { bank.pipeline.schema.texts(&query).await.concat() };
     let matches = |row: &String| row.starts_with(&format!("{offset} {state}")) && row.contains(reason);
-    oncesink_test_support::eventually_within(crate::harness::PATIENCE, row, matches).await;
+    oncesink_test_support::eventually_within(crate::harness::TIMEOUT, row, matches).await;
 }
 
 async fn a_bug_stops_only_its_partition_at_its_record<P: BankDatabase>() {
@@ -155,7 +155,7 @@ async fn a_statement_that_hangs_is_ended_and_its_record_can_be_skipped() {
     let steps = async {
         reaches(&bank, 0, 5, "blocked", "did not finish in time").await;
         reaches(&bank, 1, 10, "", "").await;
-        bank.cli("skip @/0 --expect 5 --reason test").await.done();
+        bank.cli("skip @/0 --expect 5 --reason test").await.assert_success();
         reaches(&bank, 0, 10, "", "").await;
     };
     in_time(bank.consumer().option("timeout", "2 s").on(&bank.topic, sleepy).run_until(steps)).await.unwrap();
@@ -184,12 +184,12 @@ async fn an_error_that_may_pass_is_retried_and_can_be_skipped<P: BankDatabase>()
         reaches(&bank, 5, 10, "", "").await;
         let status = bank.cli("status").await.out;
         assert!(status.contains("HTTP 503") && status.contains("--expect 5"), "{status}");
-        bank.cli("skip @/0 --expect 5 --reason test").await.done();
-        bank.cli("pause @/1 --reason test").await.done();
-        bank.cli("resume @/1 --dead-letter").await.done();
+        bank.cli("skip @/0 --expect 5 --reason test").await.assert_success();
+        bank.cli("pause @/1 --reason test").await.assert_success();
+        bank.cli("resume @/1 --dead-letter").await.assert_success();
         reaches(&bank, 1, 10, "", "").await;
         service.is_up.store(true, Ordering::Relaxed);
-        bank.pipeline.rows_reach_in("kafka_offsets WHERE last_offset = 10", 6).await;
+        bank.pipeline.wait_for_rows_in("kafka_offsets WHERE last_offset = 10", 6).await;
     };
     bank.consumer().state(Arc::clone(&service)).on(&bank.topic, priced).run_until(steps).await.unwrap();
     assert_eq!(bank.payments().await, 58);

@@ -5,7 +5,7 @@ use oncesink::metrics::LiveMetricsSource;
 use oncesink_test_support::eventually_within;
 
 use super::bank::{Bank, pay};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_whose_future_is_dropped_is_not_ready_and_releases_its_partitions() {
@@ -14,12 +14,12 @@ async fn a_sink_whose_future_is_dropped_is_not_ready_and_releases_its_partitions
     let task = bank.task(SinkSettings { until_end: false, ..bank.settings() }, None);
     let live = task.live();
     let running = tokio::spawn(oncesink::run(vec![task], std::future::pending()));
-    bank.pipeline.rows_reach_in("payments", 1).await;
-    eventually_within(PATIENCE, || async { live.ready() }, Result::is_ok).await.unwrap();
+    bank.pipeline.wait_for_rows_in("payments", 1).await;
+    eventually_within(TIMEOUT, || async { live.ready() }, Result::is_ok).await.unwrap();
     running.abort();
     running.await.unwrap_err();
     assert!(live.ready().unwrap_err().contains("dropped"));
-    bank.pipeline.rows_reach_in("kafka_offsets WHERE state = 'ended'", 1).await;
+    bank.pipeline.wait_for_rows_in("kafka_offsets WHERE state = 'ended'", 1).await;
     assert!(live.ready().is_err() && !live.sink_series()[0].up);
 }
 
@@ -33,7 +33,7 @@ async fn a_spawned_consumer_is_ready_only_while_it_runs() {
         consumer.run_until(async { stopped.await.unwrap() }).await?;
         consumer.replay(&Default::default(), Default::default()).await
     });
-    eventually_within(PATIENCE, || async { health.ready() }, Result::is_ok).await.unwrap();
+    eventually_within(TIMEOUT, || async { health.ready() }, Result::is_ok).await.unwrap();
     stop.send(()).unwrap();
     assert_eq!(running.await.unwrap().unwrap().replayed, 0);
     assert!(health.ready().is_err() && health.healthy().is_ok());

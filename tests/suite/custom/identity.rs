@@ -3,7 +3,7 @@
 use oncesink::SinkSettings;
 
 use super::bank::{Bank, in_time, pay};
-use crate::harness::{PATIENCE, TestDatabase, ended};
+use crate::harness::{TIMEOUT, TestDatabase, command_output};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renamed_sink_is_refused() {
@@ -42,13 +42,13 @@ async fn the_built_in_connector_can_neither_replay_nor_run_for_a_custom_one() {
         let output = bank.pipeline.cli(command).await;
         let text = output.out + &output.err;
         assert!(output.code != 0 && text.contains("by the custom connector payments"), "{text}");
-        bank.cli(command).await.failed(2, "payments");
+        bank.cli(command).await.assert_failure(2, "payments");
     }
     assert_eq!(bank.pipeline.count().await, 0);
 
     bank.pipeline.sink_lines = "into_rows = 'accept'".to_owned();
     bank.pipeline.run_until_end().await;
-    bank.pipeline.cli("dead-letters replay").await.done();
+    bank.pipeline.cli("dead-letters replay").await.assert_success();
     assert_eq!(bank.pipeline.count().await, 1);
 }
 
@@ -58,17 +58,17 @@ async fn offset_commands_work_for_an_unknown_kind() {
     bank.send([(1, 0, 500), (2, 0, 10)]).await;
     let consumer = bank.consumer().on(&bank.topic, pay);
     in_time(consumer.run_to_end()).await.unwrap();
-    assert!(bank.cli("status").await.done().contains(&bank.topic));
-    assert!(bank.cli("events").await.done().contains("custom connector handler"));
-    assert!(bank.cli("dead-letters list --code rejected:no_funds").await.done().contains("/0@0"));
+    assert!(bank.cli("status").await.assert_success().contains(&bank.topic));
+    assert!(bank.cli("events").await.assert_success().contains("custom connector handler"));
+    assert!(bank.cli("dead-letters list --code rejected:no_funds").await.assert_success().contains("/0@0"));
     let misspelled =
         bank.pipeline.command(&["status"]).env("ONCESINK_SINKS__LEDGER__TARGET__KIND", "postgress");
-    ended(misspelled.run(PATIENCE).await).failed(2, "did you mean");
-    bank.cli("pause @ --reason test").await.done();
-    bank.cli("resume @").await.done();
+    command_output(misspelled.run(TIMEOUT).await).assert_failure(2, "did you mean");
+    bank.cli("pause @ --reason test").await.assert_success();
+    bank.cli("resume @").await.assert_success();
     let refused = bank.cli("reset @ --to earliest --reason test").await;
     assert!(refused.code != 0 && refused.err.contains("--write-again"), "{}", refused.err);
-    bank.cli("reset @ --to earliest --write-again --reason test").await.done();
+    bank.cli("reset @ --to earliest --write-again --reason test").await.assert_success();
     assert_eq!(bank.pipeline.schema.texts("SELECT sink FROM kafka_offsets").await, ["ledger: handler"]);
     in_time(consumer.run_to_end()).await.unwrap();
     assert_eq!(bank.dead_letters().await, ["0 rejected:no_funds", "1 unique"]);

@@ -8,7 +8,7 @@ use oncesink::sqlx::PgConnection;
 use oncesink_test_support::eventually_within;
 
 use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time};
-use crate::harness::{PATIENCE, TestDatabaseServer, on_both, on_pooler};
+use crate::harness::{TIMEOUT, TestDatabaseServer, on_both, on_pooler};
 
 on_both!(
     #[slow_on(mysql)]
@@ -38,9 +38,9 @@ async fn a_lock_timeout_does_not_become_a_dead_letter<P: BankDatabase + TestData
     P::run(&mut host, "BEGIN; UPDATE accounts SET cents = cents + 1 WHERE id = 0").await;
     bank.send([(1, 0, 10), (2, 0, 500), (3, 0, 10)]).await;
     let steps = async {
-        eventually_within(PATIENCE, || async { bank.calls() }, |calls| *calls >= 3).await;
+        eventually_within(TIMEOUT, || async { bank.calls() }, |calls| *calls >= 3).await;
         P::run(&mut host, "COMMIT").await;
-        bank.pipeline.rows_reach_in("kafka_offsets WHERE last_offset = 3", 1).await;
+        bank.pipeline.wait_for_rows_in("kafka_offsets WHERE last_offset = 3", 1).await;
     };
     bank.consumer().on(&bank.topic, careless).run_until(steps).await.unwrap();
     assert_eq!(bank.dead_letters().await, ["1 rejected:no_funds"]);

@@ -160,8 +160,8 @@ async fn bug_in_a_sink_stops_only_its_partition_at_its_record<P: BankDatabase>()
         reaches(&bank, 5, 10, "", "").await;
         assert_eq!(bank.payments().await, 39);
 
-        bank.cli("skip @/1 --expect 5 --reason test").await.done();
-        assert!(bank.pipeline.stored(1).await > 5);
+        bank.cli("skip @/1 --expect 5 --reason test").await.assert_success();
+        assert!(bank.pipeline.stored_offset(1).await > 5);
     };
     run_during(vec![task(&bank, &sink, "", "writers = 1")], steps).await;
 
@@ -210,7 +210,7 @@ async fn eight_busy_sinks_are_not_opened_again() {
     let tasks = Vec::from_iter((0..8).map(|index| task(&bank, &sink, &format!("_{index}"), "")));
     let send_round = async |round: i64| {
         bank.send([(0, 0, 0), (1, 0, 0)]).await;
-        bank.pipeline.rows_reach_in(&format!("kafka_offsets WHERE last_offset = {round}"), 16).await;
+        bank.pipeline.wait_for_rows_in(&format!("kafka_offsets WHERE last_offset = {round}"), 16).await;
     };
 
     let steps = async {

@@ -10,7 +10,7 @@ use oncesink::sqlx::{ConnectOptions, Executor, PgConnection, Row};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Pooler;
 
-use crate::harness::{PATIENCE, Pooled, TestDatabase, TestDatabaseServer, TestPipeline, ended};
+use crate::harness::{Pooled, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, command_output};
 
 /// Few enough that each of them is used by everybody.
 const SESSIONS: u32 = 4;
@@ -18,9 +18,9 @@ const SESSIONS: u32 = 4;
 /// A pipeline with a pooler of its own.
 async fn pipeline(stem: &str, sessions: u32) -> (TestPipeline<Pooled>, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
-    let mut pipeline = TestPipeline::<Pooled>::of(stem, 2).await;
+    let mut pipeline = TestPipeline::<Pooled>::create(stem, 2).await;
     pipeline.url = pooler.url(pipeline.schema.schema.url());
-    pipeline.target_keys = ", pooler = true".into();
+    pipeline.target_options = ", pooler = true".into();
     (pipeline, pooler)
 }
 
@@ -45,15 +45,15 @@ async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
         let pooler = Pooler::start_with(postgres, 10, &settings, &[]).await;
         pipeline.url = pooler.url(pipeline.schema.url());
         pipeline.produce(10).await;
-        let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+        let checked = command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
         assert!(checked.contains("through a pooler"), "{settings}: {checked}");
         pipeline.run_until_end().await;
-        pipeline.each_once().await;
+        pipeline.assert_exactly_once().await;
     }
     let pooler = Pooler::start_with(postgres, 10, "pool_mode = statement", &[]).await;
     pipeline.url = pooler.url(pipeline.schema.url());
-    ended(pipeline.command(&["run"]).run(PATIENCE).await)
-        .failed(3, "set the pooler's pool_mode to transaction");
+    command_output(pipeline.command(&["run"]).run(TIMEOUT).await)
+        .assert_failure(3, "set the pooler's pool_mode to transaction");
 }
 
 /// What a session of the pool looks like to whoever gets it next, and which one it is.
@@ -101,14 +101,14 @@ async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
     let process = pipeline.run();
     for _ in 0..5 {
         pipeline.produce(3_000).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
     process.kill9();
     let process = pipeline.run();
     pipeline.produce(1_000).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     stop.store(true, Ordering::Relaxed);
     let mut shared = 0;
     let ours: BTreeSet<i32> =
@@ -150,11 +150,11 @@ async fn what_other_clients_leave_in_the_pool_changes_nothing() {
     }
     pipeline.produce(500).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     pipeline.produce(3_000).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     assert!(!process.text().contains("rolled back"), "{}", process.text());
 }
 
@@ -167,11 +167,11 @@ async fn a_pooler_killed_under_load_costs_no_row() {
     let process = pipeline.run();
     for _ in 0..4 {
         pipeline.produce(1_500).await;
-        pipeline.rows_reach(pipeline.expected() - 2_000).await;
+        pipeline.wait_for_rows(pipeline.expected_rows() - 2_000).await;
         pooler.kill9();
         pooler.restart().await;
     }
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

@@ -64,8 +64,8 @@ async fn instants<P: TestDatabase>(pipeline: &TestPipeline<P>, column: &str) -> 
 }
 
 async fn defaults_and_triggers_use_the_zone_and_instants_stay_exact<P: TestDatabaseServer>() {
-    let mut pipeline = with_table(TestPipeline::<P>::of("zone", 1).await).await;
-    pipeline.target_keys = EIGHT_HOURS_EAST.into();
+    let mut pipeline = with_table(TestPipeline::<P>::create("zone", 1).await).await;
+    pipeline.target_options = EIGHT_HOURS_EAST.into();
     pipeline.sink_lines +=
         "table.columns = { p = 'partition', o = 'offset', sent = 'timestamp' }\ntable.by_name = true";
     produce(&pipeline, [json!({ "id": 1, "at": INSTANT })]).await;
@@ -73,21 +73,21 @@ async fn defaults_and_triggers_use_the_zone_and_instants_stay_exact<P: TestDatab
     assert_eq!(hours_ahead(&pipeline, "t", "created").await, 8);
     assert_eq!(instants(&pipeline, "at").await, [INSTANT]);
     assert_eq!(instants(&pipeline, "sent").await, [INSTANT]);
-    pipeline.cli("verify").await.done();
+    pipeline.cli("verify").await.assert_success();
 
     pipeline.schema.execute("UPDATE t SET at = '2020-01-01 00:00:00'").await;
-    pipeline.cli("verify --repair --yes --reason test").await.done();
+    pipeline.cli("verify --repair --yes --reason test").await.assert_success();
     assert_eq!(instants(&pipeline, "at").await, [INSTANT]);
 
     let trigger = P::after_insert("logs", "t", "true", "INSERT INTO audit VALUES (now());");
     pipeline.schema.execute(&trigger.replace("AFTER INSERT", "AFTER DELETE")).await;
-    pipeline.cli("reset @/0 --to 0 --delete-rows --reason test").await.done();
+    pipeline.cli("reset @/0 --to 0 --delete-rows --reason test").await.assert_success();
     assert_eq!(hours_ahead(&pipeline, "audit", "created").await, 8);
     assert_eq!(hours_ahead(&pipeline, "oncesink_events", "at").await, 0);
 }
 
 async fn the_url_can_name_the_zone_for_custom_sql<P: TestDatabase>() {
-    let mut pipeline = with_table(TestPipeline::<P>::of("zone", 1).await).await;
+    let mut pipeline = with_table(TestPipeline::<P>::create("zone", 1).await).await;
     pipeline.url += if P::KIND == "mysql" { "?time-zone=+08:00" } else { "%20-c%20TimeZone%3DAsia/Shanghai" };
     pipeline.sink_lines = String::from(
         "table.sql = 'INSERT INTO t (id, at, sent, created) VALUES (:id, :at, :sent, now())'
@@ -113,7 +113,7 @@ async fn the_url_can_name_the_zone_for_custom_sql<P: TestDatabase>() {
     assert_eq!(instants(&pipeline, "sent").await, [INSTANT]);
 
     // The option takes precedence.
-    pipeline.target_keys = ", session_time_zone = '-03:00'".into();
+    pipeline.target_options = ", session_time_zone = '-03:00'".into();
     produce(&pipeline, [record(2)]).await;
     pipeline.run_until_end().await;
     assert_eq!(hours_ahead(&pipeline, "t WHERE id = 2", "created").await, -3);
@@ -121,14 +121,14 @@ async fn the_url_can_name_the_zone_for_custom_sql<P: TestDatabase>() {
 }
 
 async fn our_own_tables_keep_utc<P: TestDatabase>() {
-    let mut pipeline = with_table(TestPipeline::<P>::of("zone", 1).await).await;
-    pipeline.target_keys = EIGHT_HOURS_EAST.into();
+    let mut pipeline = with_table(TestPipeline::<P>::create("zone", 1).await).await;
+    pipeline.target_options = EIGHT_HOURS_EAST.into();
     pipeline.sink_lines += "dedupe = 'value.id'\non_bad_record = 'dead-letter'\n";
-    pipeline.cli("migrate").await.done();
+    pipeline.cli("migrate").await.assert_success();
     produce(&pipeline, [json!({ "id": 1 }), json!({ "id": 2, "unknown": 1 })]).await;
     pipeline.run_until_end().await;
     pipeline.sink_lines += "table.unknown_fields = 'ignore'";
-    pipeline.cli("dead-letters replay --code unknown_field").await.done();
+    pipeline.cli("dead-letters replay --code unknown_field").await.assert_success();
     assert_eq!(pipeline.schema.count("t").await, 2);
     assert_eq!(hours_ahead(&pipeline, "t", "created").await, 8);
     for (table, column) in [
@@ -143,7 +143,7 @@ async fn our_own_tables_keep_utc<P: TestDatabase>() {
 }
 
 async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
-    let mut pipeline = with_table(TestPipeline::<P>::of("zone", 1).await).await;
+    let mut pipeline = with_table(TestPipeline::<P>::create("zone", 1).await).await;
     pipeline.schema.execute(&P::after_insert("logs", "t", "true", "INSERT INTO audit VALUES (now());")).await;
     // The MySQL test server has this zone by default.
     let zone = if P::KIND == "mysql" { "+05:00" } else { "Asia/Shanghai" };
@@ -155,12 +155,12 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
     let option = format!("session_time_zone = \"{zone}\"");
     let warning = format!("computed for column created, trigger logs. Set {option}");
     produce(&pipeline, [json!({ "id": 1 })]).await;
-    pipeline.cli("check").await.failed(0, &warning);
-    pipeline.cli("run --until-end").await.failed(0, "the sink's sessions use UTC");
+    pipeline.cli("check").await.assert_failure(0, &warning);
+    pipeline.cli("run --until-end").await.assert_failure(0, "the sink's sessions use UTC");
     assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
 
-    pipeline.target_keys = ", session_time_zone = 'UTC'".into();
-    let checked = pipeline.cli("check").await.done();
+    pipeline.target_options = ", session_time_zone = 'UTC'".into();
+    let checked = pipeline.cli("check").await.assert_success();
     assert!(!checked.contains("time zone"), "{checked}");
 
     let folder = Folder::with_password_of(&pipeline.url);
@@ -168,7 +168,7 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
         "oncesink init {} --brokers {} --target '{}'",
         pipeline.topic, pipeline.brokers, pipeline.url
     );
-    let output = folder.says(&init, 0, "wrote").await;
+    let output = folder.assert_output(&init, 0, "wrote").await;
     // On MySQL, a zone would make the sink reject the instants of one hour each autumn.
     for text in [output, folder.read("oncesink.toml")] {
         assert_eq!(text.contains(&option), P::KIND == "postgres", "{text}");
@@ -177,12 +177,12 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
-    let mut pipeline = with_table(TestPipeline::<Mysql>::of("zone", 1).await).await;
+    let mut pipeline = with_table(TestPipeline::<Mysql>::create("zone", 1).await).await;
     pipeline.url += "?serverTimezone=Asia/Shanghai";
     produce(&pipeline, [json!({ "id": 1 })]).await;
 
-    pipeline.cli("check").await.failed(0, "have no effect: serverTimezone");
-    pipeline.cli("run --until-end").await.failed(0, "the sink's sessions use UTC");
+    pipeline.cli("check").await.assert_failure(0, "have no effect: serverTimezone");
+    pipeline.cli("run --until-end").await.assert_failure(0, "the sink's sessions use UTC");
     assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
 }
 
@@ -190,15 +190,15 @@ async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
 #[ignore = "slow"]
 async fn the_zone_of_a_dedicated_postgres_server_is_found() {
     let server = PostgresServer::start_with(&[("log_timezone", "Asia/Tokyo")]).await;
-    let mut pipeline = with_table(TestPipeline::on(&server, "zone", 1).await).await;
+    let mut pipeline = with_table(TestPipeline::on_postgres(&server, "zone", 1).await).await;
     pipeline.schema.execute("ALTER SYSTEM SET timezone = 'America/Lima'").await;
-    pipeline.cli("check").await.failed(0, "time zone is America/Lima");
+    pipeline.cli("check").await.assert_failure(0, "time zone is America/Lima");
     // An ordinary role cannot read the server's files.
     pipeline.url = pipeline.schema.account("secret").await;
-    pipeline.cli("check").await.failed(0, "time zone is Asia/Tokyo");
+    pipeline.cli("check").await.assert_failure(0, "time zone is Asia/Tokyo");
     let database = &pipeline.schema.texts("SELECT current_database()::text").await[0];
     pipeline.schema.execute(&format!("ALTER DATABASE {database} SET timezone = 'Asia/Shanghai'")).await;
-    pipeline.cli("check").await.failed(0, "time zone is Asia/Shanghai");
+    pipeline.cli("check").await.assert_failure(0, "time zone is Asia/Shanghai");
 }
 
 /// Returns the statements that give a server the rules of Berlin, and wrongly the same rules for Paris.
@@ -226,7 +226,8 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     let database = Mysql::on(&server, "zone").await;
     database.database.execute_as_root(&time_zone_tables()).await;
     let mut pipeline =
-        with_table(TestPipeline::at(Servers::shared().await.kafka(), database, "zone", 1).await).await;
+        with_table(TestPipeline::with_database(Servers::shared().await.kafka(), database, "zone", 1).await)
+            .await;
     pipeline.sink_lines += "on_bad_record = 'dead-letter'\ntable.mode = 'upsert'\ntable.key_from = 'value'\n";
     pipeline.sink_lines += "table.delete = 'none'\n";
     for (zone, code, text) in [
@@ -234,8 +235,8 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
         ("Europe/Paris", 3, "different rules for the time zone Europe/Paris in 1976"),
         ("Europe/Berlin", 0, "the hour that repeats"),
     ] {
-        pipeline.target_keys = format!(", session_time_zone = '{zone}'");
-        pipeline.cli("check").await.failed(code, text);
+        pipeline.target_options = format!(", session_time_zone = '{zone}'");
+        pipeline.cli("check").await.assert_failure(code, text);
     }
     let unique = [
         "1970-01-01T00:00:01Z",
@@ -252,14 +253,14 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     assert!(output.contains("occurs twice") && !output.contains("ALTER TABLE"), "{output}");
     pipeline.run_until_end().await;
     assert_eq!(instants(&pipeline, "at").await, unique);
-    pipeline.cli("verify").await.done();
+    pipeline.cli("verify").await.assert_success();
 
-    let berlin = std::mem::replace(&mut pipeline.target_keys, ", session_time_zone = '+01:00'".into());
-    pipeline.cli("dead-letters replay --code inexact").await.done();
+    let berlin = std::mem::replace(&mut pipeline.target_options, ", session_time_zone = '+01:00'".into());
+    pipeline.cli("dead-letters replay --code inexact").await.assert_success();
     assert_eq!(instants(&pipeline, "at").await, all);
 
     // Records that omit the column share a batch with records that have it.
-    pipeline.target_keys = berlin;
+    pipeline.target_options = berlin;
     let partial = (0..all.len()).map(|id| match unique.get(id) {
         Some(at) => json!({ "id": id, "at": at }),
         None => json!({ "id": id, "p": 1 }),
@@ -269,7 +270,7 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     assert_eq!(instants(&pipeline, "at").await, all);
 
     pipeline.sink_lines += "table.newer = 'o'";
-    pipeline.cli("check").await.failed(3, "newer cannot keep the instants");
+    pipeline.cli("check").await.assert_failure(3, "newer cannot keep the instants");
     pipeline.sink_lines += "\ntable.exclude = ['at', 'sent']";
     let checked = pipeline.cli("check").await.out;
     assert!(!checked.contains("session_time_zone"), "{checked}");
@@ -277,11 +278,11 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unusable_zone_is_refused() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("zone", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("zone", 1).await;
     for zone in ["Mars/Olympus", "+8", "UTC'; --", ""] {
-        pipeline.target_keys = format!(", session_time_zone = {zone:?}");
-        pipeline.cli("check").await.failed(2, "target.session_time_zone: the time zone is not known");
+        pipeline.target_options = format!(", session_time_zone = {zone:?}");
+        pipeline.cli("check").await.assert_failure(2, "target.session_time_zone: the time zone is not known");
     }
-    pipeline.target_keys = EIGHT_HOURS_EAST.into();
-    pipeline.cli("run --until-end").await.failed(3, "SQLite sessions have no time zone");
+    pipeline.target_options = EIGHT_HOURS_EAST.into();
+    pipeline.cli("run --until-end").await.assert_failure(3, "SQLite sessions have no time zone");
 }

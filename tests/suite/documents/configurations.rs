@@ -3,7 +3,7 @@
 use oncesink_test_support::documents::pages;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// The blocks of these pages are for custom connectors. The tests in `example::` run them.
 const APART: [&str; 3] =
@@ -36,7 +36,7 @@ async fn every_configuration_of_the_documents_is_one() {
                 .file("order.avsc", first_block("json"))
                 .file("order.proto", first_block("protobuf"))
                 .args(["config", "--resolved"]);
-            let (code, lines) = launch.run(PATIENCE).await;
+            let (code, lines) = launch.run(TIMEOUT).await;
             assert_eq!(code, 0, "{}: {block}: {lines:?}", page.name);
             read += 1;
         }

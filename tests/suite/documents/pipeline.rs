@@ -30,7 +30,7 @@ async fn the_pipeline_works_as_written() {
     let folder = Folder::new();
     for step in session.split("$ ").skip(1) {
         let (command, shown) = step.split_once('\n').expect("a line");
-        let said = folder.says(command, 0, "").await;
+        let said = folder.assert_output(command, 0, "").await;
         assert!(shown.lines().all(|line| said.contains(line)), "{command}: {said}");
     }
     let generated = folder.read("oncesink.toml");

@@ -14,7 +14,7 @@ use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedPr
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinHandle;
 
-use crate::harness::{Folder, PATIENCE};
+use crate::harness::{Folder, TIMEOUT};
 
 const PAGE: &str = "docs/start/quickstart.md";
 const PARTITIONS: i32 = 3;
@@ -67,7 +67,7 @@ async fn a_sink_that_is_killed_while_records_arrive_writes_each_once() {
 
     let _sink = tutorial.start_sink(restart).await;
     tutorial.run(stop, 0).await;
-    let sent = tokio::time::timeout(PATIENCE, producer).await.expect("the producer stops").unwrap();
+    let sent = tokio::time::timeout(TIMEOUT, producer).await.expect("the producer stops").unwrap();
     tutorial.wait_for_rows(sent).await;
 
     for step in [count_sent, count_rows, verify] {
@@ -124,7 +124,7 @@ impl Tutorial {
 
     /// Runs a command that must succeed. It must print `count` wherever the page has an example count.
     async fn run(&self, step: &Step, count: i64) {
-        let output = self.folder.says(&self.with_test_names(&step.command), 0, "").await;
+        let output = self.folder.assert_output(&self.with_test_names(&step.command), 0, "").await;
 
         for shown in &step.output {
             let expected = match EXAMPLE_COUNTS.into_iter().find(|example| shown.contains(example)) {
@@ -139,7 +139,7 @@ impl Tutorial {
     /// Starts the page's loop, and sends its lines to Kafka. The task returns the number of lines.
     async fn start_producer(&self, step: &Step) -> JoinHandle<i64> {
         let script = step.command.strip_suffix(PIPE_TO_KAFKA).expect("a pipe to the console producer");
-        let directory = self.folder.says("pwd", 0, "").await;
+        let directory = self.folder.assert_output("pwd", 0, "").await;
 
         // If the test fails, the pipe is closed, which ends the loop.
         let mut command = tokio::process::Command::new("bash");
@@ -160,7 +160,7 @@ impl Tutorial {
             }
 
             assert!(shell.wait().await.unwrap().success());
-            tokio::task::block_in_place(|| producer.flush(PATIENCE)).unwrap();
+            tokio::task::block_in_place(|| producer.flush(TIMEOUT)).unwrap();
             i64::from(sent)
         })
     }
@@ -178,7 +178,7 @@ impl Tutorial {
 
         for shown in &step.output {
             let expected = self.with_test_names(shown);
-            sink.wait_for_line(move |line| line.text.contains(&expected), PATIENCE).await;
+            sink.wait_for_line(move |line| line.text.contains(&expected), TIMEOUT).await;
         }
 
         self.wait_for_rows(self.records().await + 1).await;
@@ -199,10 +199,10 @@ impl Tutorial {
 
     async fn wait_for_new_records(&self) {
         let before = self.records().await;
-        eventually_within(PATIENCE, || self.records(), |records| *records > before).await;
+        eventually_within(TIMEOUT, || self.records(), |records| *records > before).await;
     }
 
     async fn wait_for_rows(&self, minimum: i64) {
-        eventually_within(PATIENCE, || self.rows(), |rows| *rows >= minimum).await;
+        eventually_within(TIMEOUT, || self.rows(), |rows| *rows >= minimum).await;
     }
 }

@@ -11,12 +11,12 @@ use oncesink::schemas::{RegistrySettings, Schemas};
 use oncesink::{SinkOutcome, SinkSettings, SinkTask};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
-use oncesink_test_support::registry::{Front, Mood, Registry, framed};
+use oncesink_test_support::registry::{Registry, RegistryMode, RegistryProxy, framed};
 use oncesink_test_support::{eventually, unique};
 
 use self::payments::Payments;
 use super::example;
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 const AVRO: &str = r#"{"type": "record", "name": "Payment", "fields": [
     {"name": "id", "type": "long"},
@@ -93,7 +93,7 @@ fn program(pipeline: &TestPipeline, kind: &str, registry: Option<&str>, sink_lin
 
 /// Runs the program to the end of its topic, and returns what it printed.
 async fn run_until_end(program: Launch) -> String {
-    let (code, lines) = program.args(["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = program.args(["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     lines.iter().map(|line| format!("{}\n", line.text)).collect()
 }
@@ -130,18 +130,21 @@ async fn a_custom_sink_reads_records_with_a_schema_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_registry_outage_makes_no_bad_record_and_no_duplicate_in_a_custom_sink() {
-    let front = Front::of(Registry::shared().await);
-    front.play(Mood::Away);
+    let front = RegistryProxy::in_front_of(Registry::shared().await);
+    front.set_mode(Mood::Unavailable);
     // The sink has inserted the first record when it finds that the second one needs a schema.
     let pipeline = pipeline([json(), framed(register("AVRO", AVRO).await, &avro()), json()]).await;
     let process =
         program(&pipeline, "payments", Some(front.url()), "").env("RUST_LOG", "info").arg("run").start();
-    eventually(PATIENCE, || async { process.text().contains("HTTP 503").then_some(()) }).await;
+    eventually(TIMEOUT, || async { process.text().contains("HTTP 503").then_some(()) }).await;
     assert!(pipeline.schema.count("payments").await < 2);
-    front.play(Mood::Well);
-    pipeline.rows_reach_in("payments", 3).await;
+    front.set_mode(Mood::Healthy);
+    pipeline.wait_for_rows_in("payments", 3).await;
     assert_eq!(pipeline.schema.texts(ROWS).await, [ROW; 3]);
-    assert_eq!((pipeline.stored(0).await, pipeline.schema.count("oncesink_dead_letters").await), (3, 0));
+    assert_eq!(
+        (pipeline.stored_offset(0).await, pipeline.schema.count("oncesink_dead_letters").await),
+        (3, 0)
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -151,8 +154,7 @@ async fn an_embedded_task_is_given_its_registry() {
     let store = Postgres::new(PostgresConfig::new(pipeline.url.clone()), &settings.group).unwrap();
     let schemas = Schemas::registry(RegistrySettings::new(Registry::shared().await.url()).unwrap()).unwrap();
     let task = SinkTask::new::<Postgres, Payments>(settings, Arc::new(store), Arc::new(|| Ok(Payments {})));
-    let ended =
-        oncesink::run(vec![task.schemas(schemas).until_end(true)], tokio::time::sleep(PATIENCE)).await;
+    let ended = oncesink::run(vec![task.schemas(schemas).until_end(true)], tokio::time::sleep(TIMEOUT)).await;
     assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     assert_eq!(pipeline.schema.texts(ROWS).await, [ROW]);
 }

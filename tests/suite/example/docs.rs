@@ -9,7 +9,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
 use super::example;
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 const DOCS: &str = include_str!("../../../docs/guides/sink-trait.md");
 
@@ -88,7 +88,7 @@ async fn the_manifest_resolves_against_this_repository() {
     let path = folder.path().join("Cargo.toml");
     let manifest = path.display().to_string();
     let arguments = ["tree", "--offline", "--edges", "normal,dev,features", "--manifest-path", &manifest];
-    let (code, lines) = Launch::new(env!("CARGO")).args(arguments).run(PATIENCE).await;
+    let (code, lines) = Launch::new(env!("CARGO")).args(arguments).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     for wanted in ["oncesink-cli v", "oncesink feature \"testing\"", "serde feature \"derive\""] {
@@ -124,7 +124,7 @@ async fn the_commands_say_what_is_written() {
         let line = command.strip_prefix("cargo run -- ").expect("a run of the program");
         let launch = Launch::new(example("ledger")).file("oncesink.toml", &config);
         let launch = launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0").args(line.split(' '));
-        let (code, lines) = launch.run(PATIENCE).await;
+        let (code, lines) = launch.run(TIMEOUT).await;
         let said: Vec<String> = lines.iter().map(|line| plain(&line.text)).collect();
         assert_eq!(code, if expected.contains("FIX") { 3 } else { 0 }, "{line}: {said:?}");
         for wanted in expected.lines() {

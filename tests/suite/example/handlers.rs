@@ -12,7 +12,7 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::example;
-use crate::harness::{PATIENCE, ended};
+use crate::harness::{TIMEOUT, command_output};
 
 async fn database() -> Schema {
     let schema = Servers::shared().await.postgres().schema("handlers").await;
@@ -25,7 +25,7 @@ async fn database() -> Schema {
 
 async fn stop_cleanly(process: &Process) {
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert!(
         process.text().contains("exactly once") && !process.text().contains("ERROR"),
         "{}",
@@ -51,7 +51,7 @@ async fn the_smallest_program_writes_its_orders_and_stops_without_an_error() {
         .env("KAFKA", kafka.bootstrap())
         .env("DATABASE_URL", schema.url())
         .start();
-    eventually_within(PATIENCE, || schema.count("orders"), |count| *count == 100).await;
+    eventually_within(TIMEOUT, || schema.count("orders"), |count| *count == 100).await;
     stop_cleanly(&process).await;
 }
 
@@ -69,18 +69,19 @@ async fn the_service_reports_its_lag_and_has_the_operator_commands() {
     };
     let launch =
         || Launch::new(example("service")).env("KAFKA", kafka.bootstrap()).env("DATABASE_URL", schema.url());
-    let command = async |line: &str| ended(launch().args(line.split(' ')).run(PATIENCE).await).done();
+    let command =
+        async |line: &str| command_output(launch().args(line.split(' ')).run(TIMEOUT).await).assert_success();
     pay([80, 50]).await;
     let service = launch().env("LISTEN", "127.0.0.1:0").start();
     let http = Http::of(&service).await;
     let gauge_reaches = async |name: &str, value: f64| {
         let gauge = || async { http.scrape().await.partition(name, "payments", 0) };
-        eventually_within(PATIENCE, gauge, |found| *found == Some(value)).await;
+        eventually_within(TIMEOUT, gauge, |found| *found == Some(value)).await;
     };
     gauge_reaches("oncesink_stored_offset", 2.0).await;
     // The lag is sampled once a second, so it can still count these two payments after their commit.
     gauge_reaches("oncesink_lag_records", 0.0).await;
-    eventually_within(PATIENCE, || http.get("/readyz"), |(status, _)| *status == 200).await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 200).await;
     let (_, scrape) = http.get("/metrics").await;
     assert!(
         scrape.contains("_bucket{") && scrape.contains("reason=\"rejected:insufficient_funds\"} 1"),
@@ -105,7 +106,7 @@ async fn the_service_reports_its_lag_and_has_the_operator_commands() {
             kafka.read_committed("balances").await.iter().map(|event| event.value_text().to_owned()),
         )
     };
-    eventually_within(PATIENCE, balances, |balances| *balances == ["20", "19", "17", "67"]).await;
+    eventually_within(TIMEOUT, balances, |balances| *balances == ["20", "19", "17", "67"]).await;
     stop_cleanly(&service).await;
 }
 

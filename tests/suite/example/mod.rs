@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use oncesink_test_support::process::Launch;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// The example of this name, beside the command.
 pub(crate) fn example(name: &str) -> PathBuf {
@@ -29,7 +29,7 @@ pub(crate) fn example(name: &str) -> PathBuf {
 async fn a_connector_of_ones_own_on_sqlite_needs_no_server_and_survives_a_cut() {
     let source = std::fs::read_to_string("examples/custom_connector.rs").expect("the example");
     assert!(source.lines().count() < 100, "it should stay short: {} lines", source.lines().count());
-    let (code, lines) = Launch::new(example("custom_connector")).run(PATIENCE).await;
+    let (code, lines) = Launch::new(example("custom_connector")).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
     let said: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     let whole = "60000 movements of Some(1799970000) cents, balances of Some(1799970000)";

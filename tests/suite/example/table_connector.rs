@@ -8,17 +8,17 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
 use super::example;
-use crate::harness::{CommandOutput, PATIENCE, Sqlite, TestDatabase, TestPipeline, ended};
+use crate::harness::{CommandOutput, Sqlite, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 /// Runs the example to the end of the pipeline's topic, with these table mappings.
 async fn run(pipeline: &TestPipeline<Sqlite>, mappings: &str) -> CommandOutput {
     let file = pipeline.config().replace("kind = \"sqlite\"", "kind = \"tables\"") + mappings;
     let launch = Launch::new(example("table_connector")).file("oncesink.toml", &file);
-    ended(launch.args(["run", "--until-end"]).run(PATIENCE).await)
+    command_output(launch.args(["run", "--until-end"]).run(TIMEOUT).await)
 }
 
 async fn pipeline_with(tables: &str, values: &[&str]) -> TestPipeline<Sqlite> {
-    let mut pipeline = TestPipeline::<Sqlite>::of("outside", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("outside", 1).await;
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"\nforeign_key_wait = \"0 s\"".to_owned();
     pipeline.schema.execute(tables).await;
     pipeline.kafka.produce(&pipeline.topic, values.iter().map(|value| Record::to(0).value(*value))).await;
@@ -69,7 +69,7 @@ async fn several_mappings_convert_add_and_compare_versions() {
         [[sinks.ledger.table]]
         mode = "skip""#;
 
-    run(&pipeline, mappings).await.done();
+    run(&pipeline, mappings).await.assert_success();
 
     let texts = async |query| pipeline.schema.texts(query).await;
     assert_eq!(texts("SELECT cents || ' ' || paid FROM totals").await, ["12 2026-11-30T12:00:00.000000Z"]);
@@ -92,7 +92,7 @@ async fn unsupported_options_are_refused_and_nothing_is_written() {
         ("table = 't'\nnewer = 'name'", "newer with a text column"),
     ] {
         let output = run(&pipeline, &format!("[sinks.ledger.table]\n{options}")).await;
-        output.failed(3, &format!("[sinks.ledger.table]: this connector does not support {option};"));
+        output.assert_failure(3, &format!("[sinks.ledger.table]: this connector does not support {option};"));
     }
     assert_eq!(pipeline.schema.count("t").await, 0);
 }

@@ -3,16 +3,16 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::kafka::{KafkaCluster, Snare};
+use oncesink_test_support::kafka::{KafkaCluster, RequestFault};
 
 /// The outage is part of the fault: the open transactions must be due for an abort when the broker is back.
 const OUTAGE: Duration = Duration::from_secs(8);
 
 /// Kills the only broker, drops the requests that are held, and starts the broker again.
-pub(crate) async fn restart_during_transactions(cluster: &KafkaCluster, held: &[Snare]) {
+pub(crate) async fn restart_during_transactions(cluster: &KafkaCluster, held: &[RequestFault]) {
     let broker = &cluster.brokers()[0];
     broker.kill9();
-    held.iter().for_each(Snare::discard);
+    held.iter().for_each(RequestFault::discard);
     tokio::time::sleep(OUTAGE).await;
     broker.restart().await;
 }

@@ -3,15 +3,14 @@
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::{Launch, Line, Process};
 
-use super::{PATIENCE, TestPipeline};
+use super::{TIMEOUT, TestPipeline};
 
 /// A pipeline whose configuration also has a Kafka sink and a relay.
-#[deprecated = "RENAME AllClientsPipeline"]
-pub(crate) struct Directions {
+pub(crate) struct AllClientsPipeline {
     pub(crate) pipeline: TestPipeline,
 }
 
-impl Directions {
+impl AllClientsPipeline {
     /// Adds the Kafka sink and the relay to a pipeline, which must have one partition.
     pub(crate) async fn new(pipeline: TestPipeline) -> Self {
         let fixture = Self { pipeline };
@@ -20,10 +19,10 @@ impl Directions {
         }
 
         // The first login at a broker that has just started may take longer than a command waits.
-        let migrate = async || fixture.command("migrate").run(PATIENCE).await;
+        let migrate = async || fixture.command("migrate").run(TIMEOUT).await;
         let is_unreachable = |line: &Line| line.text.contains("Kafka does not answer");
         let (code, lines) =
-            eventually_within(PATIENCE, migrate, |(_, lines)| !lines.iter().any(is_unreachable)).await;
+            eventually_within(TIMEOUT, migrate, |(_, lines)| !lines.iter().any(is_unreachable)).await;
         assert_eq!(code, 0, "migrate: {lines:#?}");
         fixture
     }
@@ -46,9 +45,8 @@ impl Directions {
     }
 
     /// Runs a subcommand, and asserts that it succeeds.
-    #[deprecated = "RENAME run_successfully"]
-    pub(crate) async fn succeeds(&self, subcommand: &str) {
-        let (code, lines) = self.command(subcommand).run(PATIENCE).await;
+    pub(crate) async fn run_successfully(&self, subcommand: &str) {
+        let (code, lines) = self.command(subcommand).run(TIMEOUT).await;
         assert_eq!(code, 0, "{subcommand}: {lines:#?}");
     }
 
@@ -56,26 +54,25 @@ impl Directions {
     pub(crate) async fn send(&mut self) {
         let insert = format!(
             "INSERT INTO oncesink_outbox (aggregate_type, aggregate_id, event_type, payload) VALUES ('order', '1', 'paid', '{}')",
-            super::row(0, self.pipeline.expected())
+            super::row(0, self.pipeline.expected_rows())
         );
         self.pipeline.schema.execute(&insert).await;
         self.pipeline.produce(1).await;
     }
 
     /// Sends a record and an event, and waits until everything sent so far has reached each target once.
-    #[deprecated = "RENAME send_and_verify"]
-    pub(crate) async fn flow(&mut self, process: &Process) {
+    pub(crate) async fn send_and_verify(&mut self, process: &Process) {
         self.send().await;
 
-        let expected = Vec::from_iter(0..self.pipeline.expected());
+        let expected = Vec::from_iter(0..self.pipeline.expected_rows());
         for topic in self.output_topics() {
             let read_state = async || (self.sequence_numbers(&topic).await, process.text());
             let (numbers, log) =
-                eventually_within(PATIENCE, read_state, |(numbers, _)| numbers.last() == expected.last())
+                eventually_within(TIMEOUT, read_state, |(numbers, _)| numbers.last() == expected.last())
                     .await;
             assert_eq!(numbers, expected, "{topic}: {log}");
         }
-        self.pipeline.all_once().await;
+        self.pipeline.wait_for_all_rows().await;
     }
 
     /// Returns the sequence numbers of the committed records in a topic.

@@ -6,7 +6,7 @@ use std::path::Path;
 use oncesink_test_support::process::EMPTY_CA_BUNDLE;
 use oncesink_test_support::programs::psql;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// A working folder for several commands, and the password that they get as `DATABASE_PASSWORD`.
 pub(crate) struct Folder {
@@ -35,8 +35,7 @@ impl Folder {
     }
 
     /// Returns the number of entries in the folder.
-    #[deprecated = "RENAME file_count"]
-    pub(crate) fn files(&self) -> usize {
+    pub(crate) fn file_count(&self) -> usize {
         fs::read_dir(&self.directory).expect("the folder").count()
     }
 
@@ -57,7 +56,7 @@ impl Folder {
             .env("DATABASE_PASSWORD", &self.password)
             .kill_on_drop(true);
 
-        let output = tokio::time::timeout(PATIENCE, shell.output()).await.expect(line).expect("a shell");
+        let output = tokio::time::timeout(TIMEOUT, shell.output()).await.expect(line).expect("a shell");
         (
             output.status.code().expect(line),
             String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
@@ -65,8 +64,7 @@ impl Folder {
     }
 
     /// Runs a line, and asserts its exit code and that its output contains `expected`.
-    #[deprecated = "RENAME assert_output"]
-    pub(crate) async fn says(&self, line: &str, code: i32, expected: &str) -> String {
+    pub(crate) async fn assert_output(&self, line: &str, code: i32, expected: &str) -> String {
         let (exit_code, output) = self.run(line).await;
         assert!(
             exit_code == code && output.contains(expected),

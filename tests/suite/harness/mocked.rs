@@ -4,7 +4,7 @@ use oncesink::kafka::MockCluster;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Launch;
 
-use super::{CommandOutput, PATIENCE, TestDatabase, ended, row};
+use super::{CommandOutput, TIMEOUT, TestDatabase, command_output, row};
 
 /// The topic `orders` with one partition, its table, and the sink `s` between them.
 pub(crate) struct MockPipeline<P> {
@@ -29,7 +29,7 @@ impl<P: TestDatabase> MockPipeline<P> {
 
         let pipeline = Self { cluster, schema, kafka_lines: "" };
         pipeline.produce(0..records);
-        pipeline.cli("migrate").await.done();
+        pipeline.cli("migrate").await.assert_success();
         pipeline
     }
 
@@ -69,13 +69,12 @@ impl<P: TestDatabase> MockPipeline<P> {
 
     /// Runs a command line to its end.
     pub(crate) async fn cli(&self, line: &str) -> CommandOutput {
-        ended(self.shell(&format!("exec $oncesink {line}")).run(PATIENCE).await)
+        command_output(self.shell(&format!("exec $oncesink {line}")).run(TIMEOUT).await)
     }
 
     /// Waits for this many rows, and asserts that none is duplicated.
-    #[deprecated = "RENAME wait_for_rows"]
-    pub(crate) async fn rows_reach(&self, count: i64) {
-        eventually_within(PATIENCE, || self.schema.count("orders"), |rows| *rows >= count).await;
+    pub(crate) async fn wait_for_rows(&self, count: i64) {
+        eventually_within(TIMEOUT, || self.schema.count("orders"), |rows| *rows >= count).await;
         assert_eq!(self.schema.number("SELECT count(DISTINCT seq) FROM orders").await, count);
         assert_eq!(self.schema.count("orders").await, count);
     }

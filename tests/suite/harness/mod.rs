@@ -17,12 +17,12 @@ pub(crate) mod writer;
 pub(crate) use account::{Account, schema_in_new_database};
 pub(crate) use broker_restart::restart_during_transactions;
 pub(crate) use database::{OpenTransaction, TestDatabase, TestDatabaseServer};
-pub(crate) use directions::Directions;
+pub(crate) use directions::AllClientsPipeline;
 pub(crate) use folder::Folder;
 pub(crate) use macros::{on_all, on_both, on_database, on_pooler, test_on};
 pub(crate) use mocked::MockPipeline;
 pub(crate) use mysql::Mysql;
-pub(crate) use output::{CommandOutput, ended};
+pub(crate) use output::{CommandOutput, command_output};
 pub(crate) use pipeline::{TestPipeline, row};
 pub(crate) use pooled::Pooled;
 pub(crate) use sqlite::Sqlite;
@@ -30,5 +30,4 @@ pub(crate) use sqlite::Sqlite;
 use std::time::Duration;
 
 /// The deadline of each wait. It is about twenty times what a step takes on a busy machine.
-#[deprecated = "RENAME TIMEOUT"]
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);

@@ -158,7 +158,8 @@ impl TestDatabaseServer for Mysql {
 impl TestPipeline<Mysql> {
     /// Creates a pipeline on a dedicated database server.
     pub(crate) async fn on_server(server: &Server, name: &str, partitions: i32) -> Self {
-        Self::at(Servers::shared().await.kafka(), Mysql::on(server, name).await, name, partitions).await
+        Self::with_database(Servers::shared().await.kafka(), Mysql::on(server, name).await, name, partitions)
+            .await
     }
 }
 

@@ -10,8 +10,7 @@ pub(crate) struct CommandOutput {
 }
 
 /// Splits the lines of a finished command into standard output and standard error.
-#[deprecated = "RENAME command_output"]
-pub(crate) fn ended((code, lines): (i32, Vec<Line>)) -> CommandOutput {
+pub(crate) fn command_output((code, lines): (i32, Vec<Line>)) -> CommandOutput {
     let text_of = |stream| {
         let texts = lines.iter().filter(|line| line.stream == stream).map(|line| line.text.as_str());
         texts.collect::<Vec<_>>().join("\n")
@@ -21,15 +20,13 @@ pub(crate) fn ended((code, lines): (i32, Vec<Line>)) -> CommandOutput {
 
 impl CommandOutput {
     /// Asserts that the command succeeded, and returns its standard output.
-    #[deprecated = "RENAME assert_success"]
-    pub(crate) fn done(self) -> String {
+    pub(crate) fn assert_success(self) -> String {
         assert_eq!(self.code, 0, "{}\n{}", self.out, self.err);
         self.out
     }
 
     /// Asserts the exit code, and that the output contains a text.
-    #[deprecated = "RENAME assert_failure"]
-    pub(crate) fn failed(self, code: i32, expected: &str) {
+    pub(crate) fn assert_failure(self, code: i32, expected: &str) {
         let output = format!("{}\n{}", self.out, self.err);
         assert_eq!(self.code, code, "{output}");
         assert!(output.contains(expected), "expected: {expected}\nfound: {output}");

@@ -10,7 +10,7 @@ use oncesink_test_support::postgres::{Postgres, Schema};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::{CommandOutput, PATIENCE, TestDatabase, ended};
+use super::{CommandOutput, TIMEOUT, TestDatabase, command_output};
 
 /// The topic, table and sink configuration of one test. `P` is the test database, by default on Postgres.
 pub(crate) struct TestPipeline<P = Schema> {
@@ -27,8 +27,7 @@ pub(crate) struct TestPipeline<P = Schema> {
     /// Additional lines for `[sinks.ledger]`.
     pub(crate) sink_lines: String,
     /// Additional options for `target`, with a leading comma.
-    #[deprecated = "RENAME target_options"]
-    pub(crate) target_keys: String,
+    pub(crate) target_options: String,
     /// Additional elements for `topics`, with a leading comma.
     pub(crate) more_topics: String,
     /// A library to preload into the command, for example to simulate a full disk.
@@ -41,40 +40,36 @@ impl TestPipeline {
     /// Creates a topic, and a schema with the target table and the internal tables. A trigger rejects
     /// unrecorded rewinds of the stored offsets.
     pub(crate) async fn new(name: &str, partitions: i32) -> Self {
-        Self::on(Servers::shared().await.postgres(), name, partitions).await
+        Self::on_postgres(Servers::shared().await.postgres(), name, partitions).await
     }
 
     /// Like [`Self::new`], on a dedicated database server.
-    #[deprecated = "RENAME on_postgres"]
-    pub(crate) async fn on(postgres: &Postgres, name: &str, partitions: i32) -> Self {
-        Self::between(Servers::shared().await.kafka(), postgres, name, partitions).await
+    pub(crate) async fn on_postgres(postgres: &Postgres, name: &str, partitions: i32) -> Self {
+        Self::with_servers(Servers::shared().await.kafka(), postgres, name, partitions).await
     }
 
     /// Like [`Self::new`], on the given Kafka cluster and database server.
-    #[deprecated = "RENAME with_servers"]
-    pub(crate) async fn between(
+    pub(crate) async fn with_servers(
         kafka: &'static Kafka,
         postgres: &Postgres,
         name: &str,
         partitions: i32,
     ) -> Self {
-        Self::at(kafka, postgres.schema(name).await, name, partitions).await
+        Self::with_database(kafka, postgres.schema(name).await, name, partitions).await
     }
 }
 
 impl<P: super::TestDatabaseServer> TestPipeline<P> {
     /// Returns a text that occurs only in the statements that write the pipeline's rows.
-    #[deprecated = "RENAME write_statement_text"]
-    pub(crate) fn writing(&self) -> String {
+    pub(crate) fn write_statement_text(&self) -> String {
         P::writing(&self.topic)
     }
 
     /// Returns the sum of the stored offsets of all partitions.
-    #[deprecated = "RENAME stored_offset_sum"]
-    pub(crate) async fn stored_in_all(&self) -> i64 {
+    pub(crate) async fn stored_offset_sum(&self) -> i64 {
         let mut sum = 0;
-        for partition in 0..self.produced_each().len() {
-            sum += self.stored(partition as i32).await;
+        for partition in 0..self.produced_per_partition().len() {
+            sum += self.stored_offset(partition as i32).await;
         }
         sum
     }
@@ -82,14 +77,12 @@ impl<P: super::TestDatabaseServer> TestPipeline<P> {
 
 impl<P: TestDatabase> TestPipeline<P> {
     /// Creates a pipeline in a new test database of type `P`.
-    #[deprecated = "RENAME create"]
-    pub(crate) async fn of(name: &str, partitions: i32) -> Self {
-        Self::at(Servers::shared().await.kafka(), P::make(name).await, name, partitions).await
+    pub(crate) async fn create(name: &str, partitions: i32) -> Self {
+        Self::with_database(Servers::shared().await.kafka(), P::make(name).await, name, partitions).await
     }
 
     /// Creates a pipeline in the given test database, which must be empty.
-    #[deprecated = "RENAME with_database"]
-    pub(crate) async fn at(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
+    pub(crate) async fn with_database(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
         let pipeline = Self::unmigrated_at(kafka, schema, name, partitions).await;
 
         // This runs the same migration as the command, but saves starting a process.
@@ -121,7 +114,7 @@ impl<P: TestDatabase> TestPipeline<P> {
             url,
             kafka_lines: String::new(),
             sink_lines: String::new(),
-            target_keys: String::new(),
+            target_options: String::new(),
             more_topics: String::new(),
             library: None,
             produced: vec![0; partitions as usize],
@@ -130,7 +123,7 @@ impl<P: TestDatabase> TestPipeline<P> {
 
     /// Creates the internal tables with `oncesink migrate`.
     pub(crate) async fn migrate(&self) {
-        let (code, lines) = self.command(&["migrate"]).run(PATIENCE).await;
+        let (code, lines) = self.command(&["migrate"]).run(TIMEOUT).await;
         assert_eq!(code, 0, "migrate: {lines:?}");
         self.schema.guard_offsets().await;
     }
@@ -148,7 +141,7 @@ impl<P: TestDatabase> TestPipeline<P> {
             self.sink_lines,
             P::KIND,
             self.url,
-            self.target_keys,
+            self.target_options,
         )
     }
 
@@ -167,7 +160,7 @@ impl<P: TestDatabase> TestPipeline<P> {
     /// Runs a command line to its end. `@` stands for the topic.
     pub(crate) async fn cli(&self, line: &str) -> CommandOutput {
         let line = line.replace('@', &self.topic);
-        ended(self.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await)
+        command_output(self.command(&Vec::from_iter(line.split(' '))).run(TIMEOUT).await)
     }
 
     /// Returns the number of rows in the target table.
@@ -182,7 +175,7 @@ impl<P: TestDatabase> TestPipeline<P> {
 
     /// Runs to the end of the topic and expects success.
     pub(crate) async fn run_until_end(&self) {
-        let (code, lines) = self.command(&["run", "--until-end"]).run(PATIENCE).await;
+        let (code, lines) = self.command(&["run", "--until-end"]).run(TIMEOUT).await;
         assert_eq!(code, 0, "run --until-end: {lines:#?}");
     }
 
@@ -206,7 +199,7 @@ impl<P: TestDatabase> TestPipeline<P> {
     pub(crate) async fn send_idempotently(&self, records: Vec<Record>) {
         let kafka = self.kafka;
         let topic = self.topic.clone();
-        let sending = tokio::task::spawn_blocking(move || kafka.producer(PATIENCE).send(&topic, &records));
+        let sending = tokio::task::spawn_blocking(move || kafka.producer(TIMEOUT).send(&topic, &records));
         for outcome in sending.await.expect("sending") {
             outcome.expect("an acknowledgement");
         }
@@ -221,8 +214,7 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Returns the number of records that were produced to each partition.
-    #[deprecated = "RENAME produced_per_partition"]
-    pub(crate) fn produced_each(&self) -> Vec<i64> {
+    pub(crate) fn produced_per_partition(&self) -> Vec<i64> {
         self.produced.clone()
     }
 
@@ -232,35 +224,30 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Returns the number of rows that the table must end up with.
-    #[deprecated = "RENAME expected_rows"]
-    pub(crate) fn expected(&self) -> i64 {
+    pub(crate) fn expected_rows(&self) -> i64 {
         self.produced.iter().sum()
     }
 
     /// Waits until the table has as many rows as records were produced, and then calls
     /// [`Self::assert_exactly_once`].
-    #[deprecated = "RENAME wait_for_all_rows"]
-    pub(crate) async fn all_once(&self) {
-        self.rows_reach(self.expected()).await;
-        self.each_once().await;
+    pub(crate) async fn wait_for_all_rows(&self) {
+        self.wait_for_rows(self.expected_rows()).await;
+        self.assert_exactly_once().await;
     }
 
     /// Waits until `table` has at least this many rows.
-    #[deprecated = "RENAME wait_for_rows_in"]
-    pub(crate) async fn rows_reach_in(&self, table: &str, rows: i64) {
-        eventually_within(PATIENCE, || self.schema.count(table), |count| *count >= rows).await;
+    pub(crate) async fn wait_for_rows_in(&self, table: &str, rows: i64) {
+        eventually_within(TIMEOUT, || self.schema.count(table), |count| *count >= rows).await;
     }
 
     /// Waits until the target table has at least this many rows.
-    #[deprecated = "RENAME wait_for_rows"]
-    pub(crate) async fn rows_reach(&self, rows: i64) {
-        eventually_within(PATIENCE, || self.schema.count(&self.topic), |count| *count >= rows).await;
+    pub(crate) async fn wait_for_rows(&self, rows: i64) {
+        eventually_within(TIMEOUT, || self.schema.count(&self.topic), |count| *count >= rows).await;
     }
 
     /// Asserts that each partition's sequence has no gaps or duplicates, and that the trigger on the offsets
     /// did not have to reject a rewind.
-    #[deprecated = "RENAME assert_exactly_once"]
-    pub(crate) async fn each_once(&self) {
+    pub(crate) async fn assert_exactly_once(&self) {
         let sql = format!(
             "SELECT concat('p', partition_id, ': ', n, ' rows, ', d, ' distinct, ', lo, '..', hi) FROM (
                  SELECT partition_id, count(*) AS n, count(DISTINCT seq) AS d, min(seq) AS lo, max(seq) AS hi FROM \"{}\" GROUP BY partition_id) AS s
@@ -272,15 +259,14 @@ impl<P: TestDatabase> TestPipeline<P> {
         assert!(
             wrong.is_empty(),
             "missing or duplicated rows: {wrong:?}; stored offsets: {:?}",
-            self.stored_all().await
+            self.stored_offsets().await
         );
         assert_eq!(self.schema.silent_rewinds().await, 0, "a stored offset was rewound without an event");
-        assert_eq!(self.schema.count(&self.topic).await, self.expected());
+        assert_eq!(self.schema.count(&self.topic).await, self.expected_rows());
     }
 
     /// Returns the stored offset of a partition.
-    #[deprecated = "RENAME stored_offset"]
-    pub(crate) async fn stored(&self, partition: i32) -> i64 {
+    pub(crate) async fn stored_offset(&self, partition: i32) -> i64 {
         let sql = format!(
             "SELECT last_offset FROM kafka_offsets WHERE topic = '{}' AND partition_id = {partition}",
             self.topic

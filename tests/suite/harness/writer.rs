@@ -48,13 +48,13 @@ pub(crate) async fn migrate(url: &str) {
     let url = url.to_owned();
     if url.starts_with("mysql:") {
         let mut config = MysqlConfig::new(url);
-        config.timeouts.connect = super::PATIENCE;
+        config.timeouts.connect = super::TIMEOUT;
         Mysql::new(config, "migration").unwrap().apply(None).await.unwrap();
     } else if url.starts_with("sqlite:") {
         Sqlite::new(SqliteConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
     } else {
         let mut config = PostgresConfig::new(url);
-        config.timeouts.connect = super::PATIENCE;
+        config.timeouts.connect = super::TIMEOUT;
         Postgres::new(config, "migration").unwrap().apply(None).await.unwrap();
     }
 }

@@ -1,7 +1,7 @@
 //! Valid records give the same rows with every batch size, and cause no failed transaction.
 
 use oncesink::TopicPartition;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::postgres::Schema;
 
 use crate::harness::writer::{Message, Settings, Writer, migrate};
@@ -155,7 +155,7 @@ async fn a_default_needs_no_privilege_on_the_schema_that_it_names() {
                          nr bigint DEFAULT nextval('{private}.numbers'))"
     );
     schema.execute(&setup).await;
-    let mut dice = Dice::new(1);
+    let mut dice = SeededRandom::new(1);
     let records = Vec::from_iter((1..=60).map(|id| {
         let uuid = format!(r#","u":"00000000-0000-0000-0000-{id:012}""#);
         let number = format!(r#","nr":-{id}"#);

@@ -28,7 +28,7 @@ on_all!(
 
 /// Returns a pipeline with these tables, and these lines in the section of its sink.
 async fn pipeline<P: TestDatabase>(tables: &str, lines: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("expression", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("expression", 1).await;
     pipeline.schema.execute(tables).await;
     pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ninto_rows = 'accept'\n{lines}");
     pipeline
@@ -41,7 +41,7 @@ async fn load<P: TestDatabase>(
 ) -> String {
     let record = |value: Value| Record::to(0).key(value["id"].to_string()).value(value.to_string());
     pipeline.kafka.produce(&pipeline.topic, values.into_iter().map(record).collect::<Vec<_>>()).await;
-    folder(pipeline).says("oncesink run --until-end", 0, "").await
+    folder(pipeline).assert_output("oncesink run --until-end", 0, "").await
 }
 
 fn folder<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Folder {
@@ -178,18 +178,18 @@ async fn what_cannot_work_is_rejected_at_the_start<P: TestDatabase>() {
         ("columns.n = { sql = '1), (2' }".to_owned(), "not balanced"),
     ] {
         pipeline.sink_lines = format!("table = {{ table = 't', {options} }}");
-        folder(&pipeline).says("! oncesink check", 0, expected).await;
+        folder(&pipeline).assert_output("! oncesink check", 0, expected).await;
     }
     // In MySQL, double quotes enclose a string.
     if P::KIND != "mysql" {
         pipeline.sink_lines = r#"table = { table = 't', columns.n = { sql = 'abs("v")' } }"#.to_owned();
-        folder(&pipeline).says("! oncesink check", 0, "the database rejects the expression").await;
+        folder(&pipeline).assert_output("! oncesink check", 0, "the database rejects the expression").await;
     }
 
     pipeline.kafka.produce(&pipeline.topic, vec![Record::to(0).value(r#"{"id":1,"amount":2}"#)]).await;
     pipeline.sink_lines =
         "table = { table = 't', exclude = ['amount'], columns.n = { sql = ':amuont + 1' } }".into();
-    folder(&pipeline).says("! oncesink check", 0, "amuont is in none of 1 record").await;
+    folder(&pipeline).assert_output("! oncesink check", 0, "amuont is in none of 1 record").await;
 }
 
 async fn verify_neither_runs_an_expression_nor_calls_its_table_equal<P: TestDatabase>() {
@@ -202,19 +202,19 @@ async fn verify_neither_runs_an_expression_nor_calls_its_table_equal<P: TestData
     let pipeline = pipeline::<P>(tables, lines).await;
     load(&pipeline, (0..3).map(|id| json!({ "id": id, "n": 1 }))).await;
     let folder = folder(&pipeline);
-    folder.says("oncesink check", 0, "computes label").await;
-    folder.says("oncesink preview", 0, "label(:n)").await;
+    folder.assert_output("oncesink check", 0, "computes label").await;
+    folder.assert_output("oncesink preview", 0, "label(:n)").await;
     folder.write("oncesink.sql", tables).write("records.json", r#"{"value":{"n":1},"key":7}"#);
-    folder.says("oncesink test --print --whole --records records.json", 0, "label(:n)").await;
+    folder.assert_output("oncesink test --print --whole --records records.json", 0, "label(:n)").await;
 
     // Running the expression again would give NULL.
     pipeline.schema.execute("DELETE FROM labels").await;
-    let report = folder.says("oncesink verify --json 2> /dev/null", 4, "column_expression").await;
+    let report = folder.assert_output("oncesink verify --json 2> /dev/null", 4, "column_expression").await;
     let report: Value = serde_json::from_str(&report).unwrap();
     let table = &report["sinks"][0]["tables"][0];
     assert_eq!((&table["result"], &table["columns"]), (&json!("incomplete"), &json!(["id", "n"])));
     pipeline.schema.execute("UPDATE t SET n = 2 WHERE id = 1").await;
-    folder.says("oncesink verify", 1, "1 different").await;
+    folder.assert_output("oncesink verify", 1, "1 different").await;
 }
 
 mod imported {
@@ -232,7 +232,7 @@ mod imported {
         );
         let folder = Folder::new();
         folder.write("c.properties", connector.replace('@', "org.apache.kafka.connect.transforms."));
-        folder.says("oncesink import c.properties --brokers k:9092", 0, "sql in columns").await;
+        folder.assert_output("oncesink import c.properties --brokers k:9092", 0, "sql in columns").await;
         let file = folder.read("oncesink.toml");
         let columns = file.lines().filter(|line| line.starts_with("columns."));
         let lines: Vec<String> = columns.chain(["table = 't'"]).map(|line| format!("table.{line}")).collect();

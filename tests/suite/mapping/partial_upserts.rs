@@ -7,7 +7,7 @@ use crate::harness::{Mysql, Sqlite, TestDatabase, TestPipeline};
 
 /// Sends partial upserts for the existing row 1 and the missing row 2.
 async fn pipeline<P: TestDatabase>(ddl: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("partial", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("partial", 1).await;
     pipeline.sink_lines =
         "on_bad_record = 'dead-letter'\ntable = { table = 't', mode = 'upsert', delete = 'none' }".into();
     pipeline.schema.execute(&format!("{ddl}; INSERT INTO t VALUES (1, 'a', 1, 1)")).await;
@@ -57,10 +57,10 @@ async fn the_column_has_a_domain_on_postgres() {
 #[tokio::test(flavor = "multi_thread")]
 async fn check_warns_if_no_record_can_insert_a_row() {
     let pipeline = pipeline::<Sqlite>(TABLE).await;
-    pipeline.cli("check").await.failed(0, "no sampled record can insert a row into t");
+    pipeline.cli("check").await.assert_failure(0, "no sampled record can insert a row into t");
     pipeline
         .kafka
         .produce(&pipeline.topic, [Record::to(0).key("3").value(r#"{"name":"c","filled":1}"#)])
         .await;
-    assert!(!pipeline.cli("check").await.done().contains("WARN"));
+    assert!(!pipeline.cli("check").await.assert_success().contains("WARN"));
 }

@@ -22,7 +22,7 @@ const DEAD_LETTERS: &str =
 /// to the working directory.
 async fn folder(config: &str) -> Folder {
     let folder = Folder::new();
-    folder.says("mkdir -p conf/common", 0, "").await;
+    folder.assert_output("mkdir -p conf/common", 0, "").await;
     folder.write("conf/order.avsc", ORDER_AVSC).write("conf/state.avsc", STATE_AVSC);
     folder.write("conf/order.proto", ORDER_PROTO).write("conf/common/state.proto", STATE_PROTO);
     folder.write("conf/oncesink.toml", config);
@@ -30,11 +30,11 @@ async fn folder(config: &str) -> Folder {
 }
 
 async fn pipeline(lines: &str, records: Vec<Record>) -> (TestPipeline<Sqlite>, Folder) {
-    let mut pipeline = TestPipeline::<Sqlite>::of("schema_file", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("schema_file", 1).await;
     pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
     pipeline.kafka.produce(&pipeline.topic, records).await;
     let folder = folder(&pipeline.config()).await;
-    folder.says(&format!("{COMMAND} migrate"), 0, "").await;
+    folder.assert_output(&format!("{COMMAND} migrate"), 0, "").await;
     (pipeline, folder)
 }
 
@@ -45,25 +45,25 @@ async fn avro_without_a_schema_id_works_in_every_command() {
     let records = vec![record(b"\0\0\x08zero"), record(b"\x02\x02\x06one")];
     let (pipeline, folder) =
         pipeline(&format!("{AVRO}\ntable = {{ table = 'orders', create = true }}"), records).await;
-    folder.says(&format!("{COMMAND} preview --ddl"), 0, "CREATE TABLE").await;
-    folder.says(&format!("{COMMAND} run --until-end"), 0, "").await;
+    folder.assert_output(&format!("{COMMAND} preview --ddl"), 0, "CREATE TABLE").await;
+    folder.assert_output(&format!("{COMMAND} run --until-end"), 0, "").await;
     assert_eq!(pipeline.schema.texts(ROWS).await, ["0 NEW zero", "1 PAID one"]);
-    folder.says(&format!("{COMMAND} check"), 0, "file of value_schema (Avro)").await;
-    folder.says(&format!("{COMMAND} preview"), 0, "PAID").await;
+    folder.assert_output(&format!("{COMMAND} check"), 0, "file of value_schema (Avro)").await;
+    folder.assert_output(&format!("{COMMAND} preview"), 0, "PAID").await;
 
     folder.write("conf/oncesink.sql", "CREATE TABLE orders (id bigint, state text, note text)");
     folder.write("records.json", r#"{"value_hex":"0202066f6e65"}"#);
-    folder.says(&format!("{COMMAND} test --print --whole --records records.json"), 0, "PAID").await;
+    folder.assert_output(&format!("{COMMAND} test --print --whole --records records.json"), 0, "PAID").await;
 
-    folder.says(&format!("{COMMAND} verify"), 0, "2 records replayed").await;
+    folder.assert_output(&format!("{COMMAND} verify"), 0, "2 records replayed").await;
     pipeline.schema.execute("DELETE FROM orders WHERE id = 1").await;
-    folder.says(&format!("{COMMAND} verify"), 1, "1 missing").await;
+    folder.assert_output(&format!("{COMMAND} verify"), 1, "1 missing").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     let lines = "value_schema = 'wide.avsc'\ntable = { table = 'orders', unknown_fields = 'ignore' }";
-    let mut pipeline = TestPipeline::<Sqlite>::of("schema_file", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("schema_file", 1).await;
     pipeline.schema.execute("CREATE TABLE orders (a bigint, e text)").await;
     pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
     let good: &[u8] = b"\x02\x02\x02\x02\x02x";
@@ -86,7 +86,7 @@ async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     let schema =
         format!(r#"{{"type":"record","name":"R","fields":[{fields},{{"name":"e","type":"string"}}]}}"#);
     let folder = folder(&pipeline.config()).await;
-    folder.write("conf/wide.avsc", schema).says(&format!("{COMMAND} run --until-end"), 0, "").await;
+    folder.write("conf/wide.avsc", schema).assert_output(&format!("{COMMAND} run --until-end"), 0, "").await;
     assert_eq!(pipeline.schema.texts("SELECT concat(a, e) FROM orders").await, ["1x"]);
     let bad: Vec<String> = (1..=7).map(|offset| format!("{offset} invalid_record")).collect();
     assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, bad);
@@ -107,10 +107,10 @@ async fn protobuf_keys_and_values_are_read_by_their_named_messages() {
         keyed(4).value(b"\x08\x04\x1a".to_vec()),
     ];
     let (pipeline, folder) = pipeline(lines, records).await;
-    folder.says(&format!("{COMMAND} run --until-end"), 0, "").await;
+    folder.assert_output(&format!("{COMMAND} run --until-end"), 0, "").await;
     assert_eq!(pipeline.schema.texts(ROWS).await, ["1 PAID uno"]);
     assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, ["4 invalid_record", "5 invalid_record"]);
-    folder.says(&format!("{COMMAND} verify"), 0, "").await;
+    folder.assert_output(&format!("{COMMAND} verify"), 0, "").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -131,7 +131,7 @@ async fn a_schema_that_cannot_be_used_is_a_configuration_error() {
         );
         let folder = folder(&config).await;
         folder.write("conf/cycle.proto", "syntax = \"proto3\"; import \"cycle.proto\";");
-        let said = folder.says(&format!("{COMMAND} config"), 2, expected).await;
+        let said = folder.assert_output(&format!("{COMMAND} config"), 2, expected).await;
         assert!(said.contains("conf/oncesink.toml:4: sinks.orders."), "{said}");
     }
 }

@@ -29,7 +29,7 @@ async fn run(
 ) -> Run {
     const TRANSACTION_ID: &str = "SELECT txid_current()";
     const MULTIXACTS: &str = "SELECT mxid_age('1')";
-    let mut pipeline = TestPipeline::on(server, "costs", 1).await;
+    let mut pipeline = TestPipeline::on_postgres(server, "costs", 1).await;
     pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ntable.table = 't'\n{options}");
     pipeline.schema.execute(setup).await;
     let records = records

@@ -5,14 +5,14 @@ use std::time::Duration;
 use oncesink_test_support::kafka::{DistantBroker, Record};
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// Appends an aborted transaction that takes this many seconds to pass with small fetches, and then committed
 /// records. Returns the broker through which it takes that long.
 async fn append_aborted(pipeline: &mut TestPipeline, seconds: usize) -> DistantBroker {
-    let mut transaction = pipeline.kafka.begin_as(&[("batch.num.messages", "1")], PATIENCE).await;
+    let mut transaction = pipeline.kafka.begin_as(&[("batch.num.messages", "1")], TIMEOUT).await;
     let record = Record::to(0).value(vec![b'x'; 40_000]).timestamp(1_000_000);
     transaction.produce(&pipeline.topic, vec![record; seconds * 10]).await;
     transaction.abort().await;
@@ -31,7 +31,7 @@ async fn sink_passes_aborted_records_without_replacing_its_client() {
     pipeline.kafka_lines = "socket.timeout.ms = 4000\nfetch.max.bytes = 1000".to_owned();
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     assert!(!process.text().contains("creating a new client"), "{}", process.text());
 }
@@ -46,7 +46,7 @@ async fn verify_passes_aborted_records() {
 
     pipeline.brokers = broker.bootstrap();
     pipeline.kafka_lines = "fetch.max.bytes = 1000".to_owned();
-    let (code, lines) = pipeline.command(&["verify"]).run(3 * PATIENCE).await;
+    let (code, lines) = pipeline.command(&["verify"]).run(3 * TIMEOUT).await;
 
     assert_eq!(code, 0, "{lines:#?}");
 }
@@ -62,5 +62,5 @@ async fn lag_exporter_reports_an_age_in_front_of_aborted_records() {
     let monitor = pipeline.command(&["monitor", "--interval", "1"]).start();
 
     let http = Http::of(&monitor).await;
-    http.scrape_until(PATIENCE, |scrape| scrape.value("oncesink_group_lag_seconds", &[]) > Some(1e9)).await;
+    http.scrape_until(TIMEOUT, |scrape| scrape.value("oncesink_group_lag_seconds", &[]) > Some(1e9)).await;
 }

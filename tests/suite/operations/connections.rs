@@ -5,7 +5,7 @@ use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::{Servers, eventually};
 
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, ended, on_both, on_pooler};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, command_output, on_both, on_pooler};
 
 on_both!(
     #[slow_on(mysql)]
@@ -48,7 +48,7 @@ async fn idle_connections_are_closed<P: TestDatabase>() {
     let process = fleet.run().await;
     fleet.stream(&topics, 20, 20).await;
     assert!(fleet.observe(fleet.stream(&topics, 20, 40)).await.connections >= 20, "each writer has its own");
-    eventually(PATIENCE, async || (fleet.sessions().await.len() <= 4).then_some(())).await;
+    eventually(TIMEOUT, async || (fleet.sessions().await.len() <= 4).then_some(())).await;
     fleet.stream(&topics, 20, 20).await;
     assert!(!process.text().contains("trying again"), "{}", process.text());
 }
@@ -81,12 +81,12 @@ async fn a_sink_whose_statements_hang_leaves_connections_to_the_others<P: TestDa
     let process = fleet.run().await;
     fleet.stream(healthy, 4, 4).await;
     Servers::shared().await.kafka().fill(group, 4, 4, record).await;
-    eventually(PATIENCE, async || (database.waiting(group).await == 2).then_some(())).await;
+    eventually(TIMEOUT, async || (database.waiting(group).await == 2).then_some(())).await;
     fleet.stream(healthy, 4, 8).await;
     assert_eq!(database.waiting(group).await, 2);
     // The shutdown terminates the sleeping sessions, which would otherwise stay on the shared server.
     process.terminate();
-    process.wait_exit(PATIENCE).await;
+    process.wait_exit(TIMEOUT).await;
 }
 
 async fn tables_of_the_same_name_in_different_schemas_get_their_own_rows<P: TestDatabase>() {
@@ -102,8 +102,8 @@ async fn tables_of_the_same_name_in_different_schemas_get_their_own_rows<P: Test
             fleet.add_sink(&[topic], &format!("connections = 3\nbatch.rows = 2\ntable.table = {table:?}"));
         }
     }
-    ended(fleet.command("migrate").run(PATIENCE).await).done();
-    ended(fleet.command("run").arg("--until-end").run(PATIENCE).await).done();
+    command_output(fleet.command("migrate").run(TIMEOUT).await).assert_success();
+    command_output(fleet.command("run").arg("--until-end").run(TIMEOUT).await).assert_success();
     for (database, number) in databases.iter().zip(0..) {
         let expected = Vec::from_iter((0..20).map(|id| (number * 100 + id).to_string()));
         for table in ["orders", "refunds"] {
@@ -181,7 +181,7 @@ async fn sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full<P: Te
         );
     }
     let check = async || {
-        let output = ended(fleet.command("check").run(PATIENCE).await).done();
+        let output = command_output(fleet.command("check").run(TIMEOUT).await).assert_success();
         Vec::from_iter(output.split_whitespace()).join(" ")
     };
 
@@ -191,7 +191,7 @@ async fn sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full<P: Te
     assert!(seen.connections > 16 && seen.logins <= 4, "only short queries may log in: {seen:?}");
     assert!(check().await.contains("ok at most 24 connections per process for 8 sinks"));
     process.terminate();
-    process.wait_exit(PATIENCE).await;
+    process.wait_exit(TIMEOUT).await;
     assert!(!process.text().contains("take turns"), "{}", process.text());
 
     let mut other_users = Vec::new();
@@ -255,8 +255,8 @@ async fn check_compares_the_total_with_the_limit_of_the_server() {
     ];
     for (topic, (option, verdict, total)) in topics.chunks(1).zip(steps) {
         fleet.add_sink(topic, option);
-        ended(fleet.command("migrate").run(PATIENCE).await).done();
-        let output = ended(fleet.command("check").run(PATIENCE).await).done();
+        command_output(fleet.command("migrate").run(TIMEOUT).await).assert_success();
+        let output = command_output(fleet.command("check").run(TIMEOUT).await).assert_success();
         let words = Vec::from_iter(output.split_whitespace()).join(" ");
         assert!(words.contains(&format!("{verdict} {total}; max_connections allows 97")), "{output}");
     }

@@ -1,6 +1,6 @@
 //! The sink keeps running if its log cannot be written or is not being read.
 
-use crate::harness::{MockPipeline, PATIENCE, Sqlite, ended};
+use crate::harness::{MockPipeline, Sqlite, TIMEOUT, command_output};
 
 /// A pipe that is full, and of which nobody reads.
 const FULL: &str = "mkfifo full; exec 3<>full; dd if=/dev/zero of=full bs=65536 count=1 2>/dev/null;";
@@ -9,32 +9,32 @@ const FULL: &str = "mkfifo full; exec 3<>full; dd if=/dev/zero of=full bs=65536 
 async fn a_log_that_cannot_be_written_ends_nothing() {
     let pipeline = MockPipeline::<Sqlite>::new("log_full", 100).await;
     let full_disk = pipeline.shell("exec $oncesink run 2>/dev/full").start();
-    pipeline.rows_reach(100).await;
+    pipeline.wait_for_rows(100).await;
     pipeline.produce(100..200);
-    pipeline.rows_reach(200).await;
+    pipeline.wait_for_rows(200).await;
     full_disk.terminate();
-    assert_eq!(full_disk.wait_exit(PATIENCE).await, 0);
+    assert_eq!(full_disk.wait_exit(TIMEOUT).await, 0);
 
     // Whoever reads ends after the first line, as a collector that is restarted.
     pipeline.produce(200..300);
     let script = "{ { $oncesink run --until-end 2>&1 >&3; echo code $? >&3; } | head -n 1 >/dev/null; } 3>&1";
-    let said = ended(pipeline.shell(script).run(PATIENCE).await).done();
+    let said = command_output(pipeline.shell(script).run(TIMEOUT).await).assert_success();
     assert_eq!(said, "code 0");
-    pipeline.rows_reach(300).await;
+    pipeline.wait_for_rows(300).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_nobody_reads_stops_nothing() {
     let pipeline = MockPipeline::<Sqlite>::new("log_unread", 100).await;
     let unread = pipeline.shell(&format!("{FULL} exec $oncesink run 2>full")).start();
-    pipeline.rows_reach(100).await;
+    pipeline.wait_for_rows(100).await;
     pipeline.produce(100..200);
-    pipeline.rows_reach(200).await;
+    pipeline.wait_for_rows(200).await;
     unread.terminate();
-    assert_eq!(unread.wait_exit(PATIENCE).await, 0, "SIGTERM is obeyed");
+    assert_eq!(unread.wait_exit(TIMEOUT).await, 0, "SIGTERM is obeyed");
 
     let refused = pipeline.shell(&format!("{FULL} exec $oncesink status --config nowhere.toml 2>full"));
-    assert_eq!(refused.run(PATIENCE).await.0, 2, "an error that nobody reads ends the process as well");
+    assert_eq!(refused.run(TIMEOUT).await.0, 2, "an error that nobody reads ends the process as well");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -51,9 +51,14 @@ async fn the_last_lines_are_written() {
 async fn an_answer_that_cannot_be_written_is_an_error_and_one_that_nobody_wants_is_none() {
     let pipeline = MockPipeline::<Sqlite>::new("answer", 1).await;
     for verb in ["status", "config --resolved", "config --resolved --json"] {
-        let full = ended(pipeline.shell(&format!("exec $oncesink {verb} >/dev/full")).run(PATIENCE).await);
-        full.failed(3, "the result could not be written to standard output: No space left on device");
+        let full =
+            command_output(pipeline.shell(&format!("exec $oncesink {verb} >/dev/full")).run(TIMEOUT).await);
+        full.assert_failure(3, "the result could not be written to standard output: No space left on device");
         let script = format!("{{ {{ sleep 0.2; $oncesink {verb}; echo code $? >&3; }} | true; }} 3>&1");
-        assert_eq!(ended(pipeline.shell(&script).run(PATIENCE).await).done(), "code 0", "{verb}");
+        assert_eq!(
+            command_output(pipeline.shell(&script).run(TIMEOUT).await).assert_success(),
+            "code 0",
+            "{verb}"
+        );
     }
 }

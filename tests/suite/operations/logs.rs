@@ -5,7 +5,7 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Line, Stream};
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const MARKER: &str = "TOP-SECRET-4711";
 
@@ -15,15 +15,15 @@ async fn lines_until_stopped(pipeline: &TestPipeline) -> Vec<Line> {
         .command(&["run"])
         .env("RUST_LOG", "oncesink=trace,oncesink_postgres=trace,oncesink_cli=trace,librdkafka=debug,info")
         .start();
-    process.wait_for_line(|line| line.text.contains(" stopped: "), PATIENCE).await;
-    eventually(PATIENCE, || async {
+    process.wait_for_line(|line| line.text.contains(" stopped: "), TIMEOUT).await;
+    eventually(TIMEOUT, || async {
         let stopped =
             pipeline.schema.count("kafka_offsets WHERE state = 'stopped' AND state_reason IS NOT NULL").await;
         (stopped == 1).then_some(())
     })
     .await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 
     process.lines()
 }
@@ -61,7 +61,7 @@ async fn assert_stops_without_revealing_content(label: &str, value: &str, altera
     let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
     assert!(!reason.is_empty() && !reason.contains(MARKER), "{label}: {reason}");
 
-    let status = pipeline.command(&["status"]).run(PATIENCE).await.1;
+    let status = pipeline.command(&["status"]).run(TIMEOUT).await.1;
     assert!(!status.iter().any(|line| line.text.contains(MARKER)), "{label}: {status:?}");
 }
 
@@ -120,8 +120,7 @@ async fn trigger_exceptions_reveal_no_record_content() {
 async fn log_is_json_when_stderr_is_not_a_terminal() {
     let mut pipeline = TestPipeline::new("json", 1).await;
     pipeline.produce(3).await;
-    let (code, lines) =
-        pipeline.command(&["run", "--until-end"]).env("RUST_LOG", "debug").run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).env("RUST_LOG", "debug").run(TIMEOUT).await;
     assert_eq!(code, 0);
 
     let logged: Vec<&Line> = lines.iter().filter(|line| line.stream == Stream::Err).collect();

@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually};
 
-use crate::harness::{PATIENCE, TestDatabase};
+use crate::harness::{TIMEOUT, TestDatabase};
 
 /// This mapping cannot start until the table has a unique index on `id`.
 const UPSERT: &str = "table = { mode = 'upsert', key = ['id'], key_from = 'value', delete = 'none' }";
@@ -26,7 +26,7 @@ async fn sinks_poll_the_end_offsets_together() {
     // Each sink sends one heartbeat a second. Alone, it would send four requests for offsets in that time.
     let requests = || [ApiKey::Heartbeat, ApiKey::ListOffsets].map(|api| network.requests("oncesink", api));
     let before = requests();
-    eventually(PATIENCE, async || (requests()[0] >= before[0] + 5 * SINKS).then_some(())).await;
+    eventually(TIMEOUT, async || (requests()[0] >= before[0] + 5 * SINKS).then_some(())).await;
 
     let after = requests();
     let [heartbeats, polls] = [0, 1].map(|kind| after[kind] - before[kind]);
@@ -47,17 +47,17 @@ async fn failed_sink_starts_again_and_halts_a_rollout_until_then() {
     let process = fleet.run().await;
     let http = Http::of(&process).await;
     fleet.stream(healthy, 1, 3).await;
-    process.wait_for_line(|line| line.text.contains("starting it again in 4 s"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("starting it again in 4 s"), TIMEOUT).await;
     let (status, reason) = http.get("/startedz").await;
     assert!(status == 503 && reason.contains("unique"), "{status}: {reason}");
 
     schema.execute(&format!("CREATE UNIQUE INDEX ON {} (id)", failing[0])).await;
-    fleet.rows_reach(&topics, 3).await;
+    fleet.wait_for_rows(&topics, 3).await;
     assert_eq!(http.get("/startedz").await.0, 200);
-    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_sink_up", &[]) == 2.0).await;
+    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_sink_up", &[]) == 2.0).await;
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -70,5 +70,5 @@ async fn process_exits_once_all_sinks_have_failed() {
 
     let process = fleet.run().await;
 
-    assert_eq!(process.wait_exit(PATIENCE).await, 3, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 3, "{}", process.text());
 }

@@ -6,11 +6,11 @@ use oncesink_test_support::kafka::{ApiKey, Network};
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, row};
 
 /// Produces records that are padded to about this many bytes, to the only partition.
 async fn fill(pipeline: &mut TestPipeline, records: u64, bytes: usize, producer: &[(&str, &str)]) {
-    let first = pipeline.expected();
+    let first = pipeline.expected_rows();
     let record = move |number| (None, row(0, first + number as i64) + &" ".repeat(bytes));
     pipeline.kafka.fill_as(producer, &pipeline.topic, 1, records, record).await;
     pipeline.add_produced(records as i64);
@@ -22,14 +22,14 @@ async fn a_compressed_backlog_is_not_decompressed_at_once() {
     pipeline.sink_lines = "memory = '16 MiB'".into();
     pipeline.produce(1).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let before = process.peak_mb().unwrap();
-    pipeline.cli("pause @ --reason test").await.done();
-    process.wait_for_line(|line| line.text.contains("paused"), PATIENCE).await;
+    pipeline.cli("pause @ --reason test").await.assert_success();
+    process.wait_for_line(|line| line.text.contains("paused"), TIMEOUT).await;
     // These 80 MB fit into a single response of the largest size.
     fill(&mut pipeline, 20_000, 4000, &[("compression.type", "zstd"), ("batch.size", "200000")]).await;
-    pipeline.cli("resume @").await.done();
-    pipeline.all_once().await;
+    pipeline.cli("resume @").await.assert_success();
+    pipeline.wait_for_all_rows().await;
     let growth = process.peak_mb().unwrap() - before;
     assert!(growth < 40.0, "the process has grown by {growth} MiB");
 }
@@ -40,7 +40,7 @@ async fn fixed_fetch_size_that_overflows_the_queue_is_reported_once() {
     pipeline.kafka_lines = "fetch.max.bytes = 262144".into();
     fill(&mut pipeline, 500, 100_000, &[("compression.type", "zstd")]).await;
 
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
 
     let warnings = lines.iter().filter(|line| line.text.contains("Set a lower fetch.max.bytes")).count();
     assert_eq!((code, warnings), (0, 1), "{lines:#?}");
@@ -53,7 +53,7 @@ async fn an_uncompressed_backlog_is_read_with_large_fetches() {
     pipeline.brokers = network.bootstrap();
     fill(&mut pipeline, 20_000, 2000, &[("batch.size", "16384")]).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     // Fetches of the initial size would need more than 700 requests.
     let fetches = network.requests("oncesink", ApiKey::Fetch);
     assert!(fetches < 450, "{fetches} fetches");
@@ -79,7 +79,7 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
 
     // The sinks are busy while they hold the first records.
     let http = Http::of(&process).await;
-    http.scrape_until(PATIENCE, |scrape| {
+    http.scrape_until(TIMEOUT, |scrape| {
         let read = scrape.sum("oncesink_buffered_records", &[]) + scrape.sum("oncesink_stored_offset", &[]);
         read >= 20.0 * (SINKS + 1) as f64
     })
@@ -87,7 +87,7 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
     fill(&mut pipeline, 480, 10_000, &[]).await;
 
     for number in 0..=SINKS {
-        pipeline.rows_reach_in(&format!("t{number}"), 300).await;
+        pipeline.wait_for_rows_in(&format!("t{number}"), 300).await;
         let query = format!("SELECT count(*) FROM t{number} GROUP BY xmin::text ORDER BY 1 DESC LIMIT 1");
         // A quarter of the budget allows batches of 1 MiB. The last sink has its own memory.
         let largest_batch = pipeline.schema.number(&query).await;
@@ -100,5 +100,5 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
         let names = threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok());
         names.filter(|name| name.trim() == "rdk:main").count()
     };
-    oncesink_test_support::eventually_within(PATIENCE, clients, |clients| *clients == SINKS + 2).await;
+    oncesink_test_support::eventually_within(TIMEOUT, clients, |clients| *clients == SINKS + 2).await;
 }

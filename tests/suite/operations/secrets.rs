@@ -15,7 +15,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{Mysql, PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{Mysql, TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 /// Every secret in these tests contains this text.
 const MARKER: &str = "S3cr3t";
@@ -46,7 +46,7 @@ fn assert_no_secret(label: &str, text: &str) {
 on_both!(running_sink_and_commands_reveal_no_secret);
 
 async fn running_sink_and_commands_reveal_no_secret<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("c141", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("c141", 2).await;
     let url = pipeline.schema.account("S3cr3t-x").await;
     pipeline.kafka_lines = KAFKA_SECRETS.to_owned();
     let file = pipeline.config().replace(&pipeline.url, &url);
@@ -54,11 +54,11 @@ async fn running_sink_and_commands_reveal_no_secret<P: TestDatabaseServer>() {
 
     let process = launch(&file, &["run"]).start();
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // A bad record stops its partition, so that a reason is stored in the database.
     pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value("no JSON")]).await;
-    eventually(PATIENCE, || async {
+    eventually(TIMEOUT, || async {
         (pipeline.schema.count("kafka_offsets WHERE state = 'stopped'").await == 1).then_some(())
     })
     .await;
@@ -76,14 +76,14 @@ async fn running_sink_and_commands_reveal_no_secret<P: TestDatabaseServer>() {
         &["migrate", "--print"],
         &["resume", &pipeline.topic],
     ] {
-        let (code, lines) = launch(&file, command).run(PATIENCE).await;
+        let (code, lines) = launch(&file, command).run(TIMEOUT).await;
         let text: Vec<String> = lines.into_iter().map(|line| line.text).collect();
         // `check` finds the bad record.
         assert_eq!(code, if command[0] == "check" { 3 } else { 0 }, "{command:?}: {text:?}");
         assert_no_secret(&format!("{command:?}"), &text.join("\n"));
     }
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 
     let log = process.text();
     for level in ["DEBUG", "INFO"] {
@@ -153,7 +153,7 @@ async fn error_messages_reveal_no_secret_on_postgres() {
 /// Covers the errors that are specific to MySQL.
 #[tokio::test(flavor = "multi_thread")]
 async fn error_messages_reveal_no_secret_on_mysql() {
-    let pipeline = TestPipeline::<Mysql>::of("c141_wrong", 1).await;
+    let pipeline = TestPipeline::<Mysql>::create("c141_wrong", 1).await;
     let base_config = pipeline.config();
     let config_with = |url: &str, more: &str| {
         base_config.replace(&format!("url = \"{}\"", pipeline.url), &format!("url = \"{url}\"{more}"))
@@ -186,7 +186,7 @@ async fn error_messages_reveal_no_secret_on_mysql() {
 async fn assert_check_reveals_no_secret(cases: &[(&str, String, i32)]) {
     for (label, file, expected) in cases {
         assert!(file.contains(MARKER) || file.contains("A_SECRET") || file.contains("${file:"), "{label}");
-        let (code, lines) = launch(file, &["check", "--json"]).run(PATIENCE).await;
+        let (code, lines) = launch(file, &["check", "--json"]).run(TIMEOUT).await;
         let text: Vec<String> = lines.into_iter().map(|line| line.text).collect();
         let text = text.join("\n");
         assert_no_secret(label, &text);

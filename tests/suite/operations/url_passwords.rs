@@ -2,7 +2,7 @@
 
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{PATIENCE, ended};
+use crate::harness::{TIMEOUT, command_output};
 
 /// In no word of ours.
 const MARKER: &str = "Wint3r";
@@ -34,10 +34,10 @@ async fn tell_nothing(kind: &str) {
                     .file("oncesink.toml", &file)
                     .env("PASSWORD", password)
                     .args(verb.split(' '));
-                let said = ended(launch.run(PATIENCE).await);
+                let said = command_output(launch.run(TIMEOUT).await);
                 let all = format!("{}{}", said.out, said.err);
                 assert!(!all.contains(MARKER), "{verb} with {written}: {all}");
-                said.failed(
+                said.assert_failure(
                     2,
                     "write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the password into the option",
                 );

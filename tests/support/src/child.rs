@@ -48,13 +48,12 @@ fn set_parent_death_signal(_command: &mut Command, _signal: Signal) {}
 
 /// A child process that is running or has exited. Dropping it kills it.
 #[derive(Debug)]
-#[deprecated = "RENAME GuardedChild"]
-pub(crate) struct Guarded {
+pub(crate) struct GuardedChild {
     child: Mutex<Child>,
     pid: Pid,
 }
 
-impl Guarded {
+impl GuardedChild {
     /// Starts `command`. The child receives `parent_death_signal` when this process ends for any reason.
     pub(crate) fn spawn(mut command: Command, parent_death_signal: Signal) -> io::Result<Self> {
         set_parent_death_signal(&mut command, parent_death_signal);
@@ -82,8 +81,7 @@ impl Guarded {
     }
 
     /// Returns the exit status if the child has exited.
-    #[deprecated = "RENAME exit_status"]
-    pub(crate) fn ended(&self) -> Option<ExitStatus> {
+    pub(crate) fn exit_status(&self) -> Option<ExitStatus> {
         self.with(|child| child.try_wait().expect("checking whether the child has exited"))
     }
 
@@ -91,7 +89,7 @@ impl Guarded {
     pub(crate) fn wait(&self, deadline: Duration) -> Option<ExitStatus> {
         let start = Instant::now();
         loop {
-            if let Some(status) = self.ended() {
+            if let Some(status) = self.exit_status() {
                 return Some(status);
             }
             if start.elapsed() > deadline {
@@ -108,7 +106,7 @@ impl Guarded {
     }
 }
 
-impl Drop for Guarded {
+impl Drop for GuardedChild {
     fn drop(&mut self) {
         self.kill();
     }

@@ -133,8 +133,7 @@ impl<'k> Fleet<'k> {
     }
 
     /// Waits until each table has exactly this many rows.
-    #[deprecated = "RENAME wait_for_rows"]
-    pub async fn rows_reach(&self, tables: &[String], rows: u64) {
+    pub async fn wait_for_rows(&self, tables: &[String], rows: u64) {
         let expected = vec![rows as i64; tables.len()];
         eventually(TIMEOUT, async || (self.counts(tables).await == expected).then_some(())).await;
     }
@@ -176,7 +175,7 @@ impl<'k> Fleet<'k> {
             topics.iter().map(|topic| self.kafka.produce_steadily(topic, partitions, records, 20, record)),
         )
         .await;
-        self.rows_reach(topics, before + records).await;
+        self.wait_for_rows(topics, before + records).await;
     }
 
     /// Runs a sink on an [`ObservedServer`] that upserts records, two in a transaction.
@@ -191,7 +190,7 @@ impl<'k> Fleet<'k> {
 
         let _process = self.run().await;
         self.kafka.fill(&topics[0], 1, 1, value).await;
-        self.rows_reach(&topics, 1).await;
+        self.wait_for_rows(&topics, 1).await;
 
         let query = self.choose(
             "SELECT count(*) FROM public.pg_stat_statements",
@@ -201,7 +200,7 @@ impl<'k> Fleet<'k> {
         assert!(before > 0, "the server keeps no statistics");
 
         self.kafka.fill(&topics[0], 1, 2 * commits, value).await;
-        self.rows_reach(&topics, 2 * commits).await;
+        self.wait_for_rows(&topics, 2 * commits).await;
         self.database.integers(query).await[0] - before
     }
 
@@ -246,7 +245,7 @@ impl<'k> Fleet<'k> {
         assert_eq!(self.counts(&topics[..1]).await, [0], "the table was not locked");
 
         locker.close().await.expect("unlocking");
-        self.rows_reach(&topics, records).await;
+        self.wait_for_rows(&topics, records).await;
         staleness.into_iter().max().expect("two tables")
     }
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::workdir::Workdir;
 
 /// An environment variable for debug builds of the command. At every start, the command compares the system's
@@ -47,7 +47,7 @@ pub struct Launch {
 /// A child process that is running or has exited.
 #[derive(Debug)]
 pub struct Process {
-    child: Guarded,
+    child: GuardedChild,
     lines: Arc<Lines>,
     folder: Workdir,
 }
@@ -107,7 +107,8 @@ impl Launch {
 
     /// Starts the child.
     pub fn start(self) -> Process {
-        let child = Guarded::spawn(self.command, Signal::SIGKILL).expect("starting the command under test");
+        let child =
+            GuardedChild::spawn(self.command, Signal::SIGKILL).expect("starting the command under test");
 
         let lines = Arc::<Lines>::default();
         let (out, err) = child.with(|child| (child.stdout.take(), child.stderr.take()));
@@ -172,7 +173,7 @@ impl Process {
 
     /// Returns whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
-        self.child.ended().is_none()
+        self.child.exit_status().is_none()
     }
 
     /// Returns the peak resident memory in MB, or `None` if the process has ended.
@@ -275,7 +276,7 @@ impl Process {
     pub async fn wait_exit(&self, deadline: Duration) -> i32 {
         let begin = Instant::now();
         let status = loop {
-            if let Some(status) = self.child.ended() {
+            if let Some(status) = self.child.exit_status() {
                 break status;
             }
             assert!(

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::Signal;
 pub use redis::{Connection, FromRedisValue, Value, cmd, pipe};
 
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::workdir::Workdir;
 use crate::{conda, ports, programs};
 
@@ -29,7 +29,7 @@ pub struct RedisServer {
     port: u16,
     settings: Vec<(String, String)>,
     // This is declared before the folder, so that the server ends before its folder is removed.
-    process: Mutex<Option<Guarded>>,
+    process: Mutex<Option<GuardedChild>>,
     folder: Workdir,
 }
 
@@ -160,12 +160,12 @@ impl RedisServer {
         let mut command = Command::new(program());
         command.arg(folder.join("redis.conf")).args(is_sentinel.then_some("--sentinel")).stdin(Stdio::null());
         command.stderr(log.try_clone().expect("a log")).stdout(log);
-        let process = Guarded::spawn(command, Signal::SIGKILL)
+        let process = GuardedChild::spawn(command, Signal::SIGKILL)
             .unwrap_or_else(|error| panic!("cannot start {}: {error}", program().display()));
 
         let begin = Instant::now();
         while self.try_connect().and_then(|mut connection| cmd("PING").exec(&mut connection)).is_err() {
-            let is_starting = process.ended().is_none() && begin.elapsed() < DEADLINE;
+            let is_starting = process.exit_status().is_none() && begin.elapsed() < DEADLINE;
             assert!(is_starting, "Redis does not start:\n{}", self.log());
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -177,7 +177,7 @@ impl RedisServer {
             .get_connection_with_timeout(DEADLINE)
     }
 
-    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<GuardedChild>> {
         self.process.lock().expect("the server's lock")
     }
 }

@@ -31,8 +31,7 @@ pub struct Scrape {
     /// The type of each family.
     pub types: BTreeMap<String, String>,
     /// The families that have a HELP line.
-    #[deprecated = "RENAME families_with_help"]
-    pub helped: BTreeSet<String>,
+    pub families_with_help: BTreeSet<String>,
     /// All samples.
     pub samples: Vec<Sample>,
 }
@@ -121,7 +120,7 @@ impl Scrape {
         for line in text.lines().filter(|line| !line.is_empty()) {
             if let Some(rest) = line.strip_prefix("# HELP ") {
                 let (name, help) = rest.split_once(' ').expect("a name and a help");
-                assert!(!help.is_empty() && scrape.helped.insert(name.to_owned()), "{line}");
+                assert!(!help.is_empty() && scrape.families_with_help.insert(name.to_owned()), "{line}");
             } else if let Some(rest) = line.strip_prefix("# TYPE ") {
                 let (name, kind) = rest.split_once(' ').expect("a name and a type");
                 assert!(

@@ -81,8 +81,7 @@ impl Secured {
     }
 
     /// Returns the path of the certificate of an authority that signed nothing here.
-    #[deprecated = "RENAME untrusted_ca"]
-    pub fn strange_ca(&self) -> PathBuf {
+    pub fn untrusted_ca(&self) -> PathBuf {
         self.path("stranger.pem")
     }
 

@@ -54,8 +54,7 @@ pub struct IssuerState {
     /// The lifetime of new tokens.
     pub seconds: i64,
     /// Whether the issuer closes connections without responding.
-    #[deprecated = "RENAME is_unavailable"]
-    pub is_away: bool,
+    pub is_unavailable: bool,
     /// The number of tokens that have been issued.
     pub issued: usize,
 }
@@ -63,7 +62,7 @@ pub struct IssuerState {
 impl Issuer {
     /// Starts an issuer with a certificate from this authority.
     pub fn start(authority: &Authority, secret: &'static str, seconds: i64) -> Self {
-        let state = Arc::new(Mutex::new(IssuerState { secret, seconds, is_away: false, issued: 0 }));
+        let state = Arc::new(Mutex::new(IssuerState { secret, seconds, is_unavailable: false, issued: 0 }));
         let identity = authority.issue("issuer", &["127.0.0.1"]);
         let shared = Arc::clone(&state);
         let url = web::serve(Some(&identity), move |request| {
@@ -80,7 +79,7 @@ impl Issuer {
 
 impl IssuerState {
     fn answer(&mut self, request: &Request) -> Answer {
-        if self.is_away {
+        if self.is_unavailable {
             return None;
         }
         if (&*request.route, request.get("grant_type")) != ("POST /token", "client_credentials") {

@@ -71,7 +71,7 @@ impl Watched {
             .await;
         };
 
-        Err(format!("the command {reason}\n{}", self.complaints("")))
+        Err(format!("the command {reason}\n{}", self.warnings_and_errors("")))
     }
 
     async fn get(&self, path: &str) -> Option<String> {
@@ -79,8 +79,7 @@ impl Watched {
     }
 
     /// Returns the first warnings and errors of the log that contain `about`.
-    #[deprecated = "RENAME warnings_and_errors"]
-    pub fn complaints(&self, about: &str) -> String {
+    pub fn warnings_and_errors(&self, about: &str) -> String {
         let lines = self.0.lines().into_iter().filter(|line| line.text.contains(about)).filter_map(|line| {
             let Ok(logged) = serde_json::from_str::<serde_json::Value>(&line.text) else {
                 return Some(line.text);

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::database::{Database, Session};
 use oncesink_test_support::disk::Disk;
-use oncesink_test_support::driver::{self, Crew, Urls, sql};
-pub(crate) use oncesink_test_support::driver::{PATIENCE, Server};
+use oncesink_test_support::driver::{self, InstanceGroup, Urls, sql};
+pub(crate) use oncesink_test_support::driver::{STEP_TIMEOUT, Server};
 use oncesink_test_support::events::usual;
 use oncesink_test_support::kafka::{ApiKey, KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
@@ -17,7 +17,7 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::sqlite::File;
 
 use crate::database::{self, Dialect, dialect};
-use crate::fault::Missed;
+use crate::fault::StepError;
 use crate::ledger::Ledger;
 use crate::outbox::{EVENTS, Outbox, RELAY_LEDGER};
 use crate::positions::Positions;
@@ -55,7 +55,7 @@ pub(crate) struct Holding {
 /// The state of a run.
 pub(crate) struct Arena {
     pub(crate) run: Run,
-    pub(crate) crew: Crew<Settings>,
+    pub(crate) crew: InstanceGroup<Settings>,
     pub(crate) rivals: Rivals,
     pub(crate) watch: Watch,
     /// The ledger of [`TOPIC`]. With an outbox, [`RELAY_LEDGER`] replaces that topic everywhere, and
@@ -117,7 +117,7 @@ impl Arena {
         };
         let rivals = Rivals::start(run, &brokers, &server, &admin).await;
         let names = settings.names();
-        let crew = Crew::new(settings, names);
+        let crew = InstanceGroup::new(settings, names);
         let watch = Watch::start(&kafka, &positions, &[&ledger, &second]);
         let begin = Instant::now();
         let arena = Self {
@@ -169,7 +169,7 @@ impl Arena {
     }
 
     /// Waits until something holds.
-    pub(crate) async fn until(&self, what: &str, holds: impl AsyncFn() -> bool) -> Result<(), Missed> {
+    pub(crate) async fn until(&self, what: &str, holds: impl AsyncFn() -> bool) -> Result<(), StepError> {
         driver::until(what, PAUSE, holds).await
     }
 
@@ -187,10 +187,10 @@ impl Arena {
     }
 
     /// Opens a session that acts as another user of the command's tables.
-    pub(crate) async fn foreign(&self) -> Result<Session, Missed> {
+    pub(crate) async fn foreign(&self) -> Result<Session, StepError> {
         Session::open(&self.admin)
             .await
-            .map_err(|error| Missed(format!("a session of somebody else: {error}")))
+            .map_err(|error| StepError(format!("a session of somebody else: {error}")))
     }
 
     /// Both ledgers.
@@ -229,7 +229,7 @@ impl Arena {
     }
 
     /// Waits until an instance owns a partition of either topic. A relay may be on standby instead.
-    pub(crate) async fn owns_some(&self, place: usize) -> Result<(), Missed> {
+    pub(crate) async fn owns_some(&self, place: usize) -> Result<(), StepError> {
         if self.outbox.is_some() {
             self.is_member(place).await?;
             return self.all_owned().await;
@@ -239,7 +239,7 @@ impl Arena {
         self.until("an instance has partitions", some).await
     }
 
-    async fn is_member(&self, place: usize) -> Result<(), Missed> {
+    async fn is_member(&self, place: usize) -> Result<(), StepError> {
         let sent = |api| self.kafka.network().requests(&self.crew.running[place].client, api);
         let beats = || sent(ApiKey::Heartbeat) + sent(ApiKey::ConsumerGroupHeartbeat);
         // The first heartbeat may belong to an expired membership.
@@ -257,7 +257,7 @@ impl Arena {
     }
 
     /// Waits until other instances make progress with the partitions of an unresponsive one.
-    pub(crate) async fn taken_over(&self, before: &Holding) -> Result<(), Missed> {
+    pub(crate) async fn taken_over(&self, before: &Holding) -> Result<(), StepError> {
         if self.run.target == Target::Sqlite {
             // There is no other instance. This one reports its expired session when it reaches the group
             // again.
@@ -279,13 +279,13 @@ impl Arena {
     }
 
     /// Chooses an instance that owns a partition of [`TOPIC`]. Some may own only those of the second topic.
-    pub(crate) async fn pick(&self, dice: &mut Dice) -> Result<usize, Missed> {
+    pub(crate) async fn pick(&self, dice: &mut SeededRandom) -> Result<usize, StepError> {
         if let Some(marked) = &self.marked {
             return Ok(marked.place);
         }
-        let first = dice.place(self.crew.running.len());
+        let first = dice.index(self.crew.running.len());
         let begin = Instant::now();
-        while begin.elapsed() < PATIENCE {
+        while begin.elapsed() < STEP_TIMEOUT {
             for place in (0..self.crew.running.len()).map(|step| (first + step) % self.crew.running.len()) {
                 if !self.owned(place).await.is_empty() {
                     return Ok(place);
@@ -293,15 +293,15 @@ impl Arena {
             }
             tokio::time::sleep(PAUSE).await;
         }
-        Err(Missed(format!("no instance has partitions of {}", self.ledger.topic)))
+        Err(StepError(format!("no instance has partitions of {}", self.ledger.topic)))
     }
 
     /// Waits until each partition belongs to a running instance.
-    pub(crate) async fn all_owned(&self) -> Result<(), Missed> {
+    pub(crate) async fn all_owned(&self) -> Result<(), StepError> {
         self.all_owned_without(None).await
     }
 
-    async fn all_owned_without(&self, silent: Option<usize>) -> Result<(), Missed> {
+    async fn all_owned_without(&self, silent: Option<usize>) -> Result<(), StepError> {
         let all = async || {
             let mut owned = 0;
             for place in (0..self.crew.running.len()).filter(|place| Some(*place) != silent) {
@@ -314,7 +314,7 @@ impl Arena {
 
     /// Waits until every partition of [`TOPIC`] has advanced. Returns the earlier offsets, which their owners
     /// then know to be committed.
-    pub(crate) async fn all_go_on(&self) -> Result<Vec<i64>, Missed> {
+    pub(crate) async fn all_go_on(&self) -> Result<Vec<i64>, StepError> {
         let before = self.stored().await;
         let more = async || {
             let now = self.stored().await;
@@ -340,7 +340,7 @@ impl Arena {
         database: &Database,
         lost: &[(i64, i64)],
         owners: &BTreeMap<i64, u32>,
-    ) -> Result<(), Missed> {
+    ) -> Result<(), StepError> {
         let told = async || {
             let events = database.try_table::<3>(&database::told(TOPIC)).await.unwrap_or_default();
             for (partition, was) in lost {
@@ -357,7 +357,7 @@ impl Arena {
     }
 
     /// Waits until all records that have been committed so far are written.
-    pub(crate) async fn all_written(&self) -> Result<(), Missed> {
+    pub(crate) async fn all_written(&self) -> Result<(), StepError> {
         if let Some(outbox) = &self.outbox {
             let versions = outbox.application.versions().await;
             return self
@@ -370,9 +370,9 @@ impl Arena {
                 let stored = self.stored_of(ledger.topic).await;
                 stored.len() == ends.len() && stored.iter().zip(&ends).all(|(stored, end)| stored >= end)
             };
-            if let Err(Missed(what)) = self.until("all records of before are written", there).await {
+            if let Err(StepError(what)) = self.until("all records of before are written", there).await {
                 let (topic, stored) = (ledger.topic, self.stored_of(ledger.topic).await);
-                return Err(Missed(format!("{what}: {topic} stored {stored:?}, to be {ends:?}")));
+                return Err(StepError(format!("{what}: {topic} stored {stored:?}, to be {ends:?}")));
             }
         }
         Ok(())

@@ -27,12 +27,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Parser, Subcommand};
 use futures_util::FutureExt;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::control;
 use oncesink_test_support::events::usual;
 
 use crate::arena::Arena;
-use crate::fault::{Fault, KINDS, Missed};
+use crate::fault::{Fault, KINDS, StepError};
 use crate::outbox::Outbox;
 use crate::producers::Producers;
 use crate::report::Report;
@@ -94,7 +94,7 @@ pub fn main() -> ExitCode {
     let run = Run { direction, target, mode, protocol, minutes, connections };
     let schedule = match run.checked().and_then(|run| chosen(only, run)) {
         Ok(chosen) if chosen.is_empty() => Schedule::new(seed, run, KINDS),
-        Ok(chosen) => Schedule::one_after_the_other(Dice::new(seed), &chosen),
+        Ok(chosen) => Schedule::one_after_the_other(SeededRandom::new(seed), &chosen),
         Err(why) => {
             eprintln!("{why}");
             return ExitCode::from(2);
@@ -176,7 +176,7 @@ async fn torture(schedule: Schedule, mut report: Report) -> ExitCode {
 }
 
 /// Runs all steps of a fault, and of the one that overlaps it. Both are healed even if a step fails.
-async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), Missed> {
+async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), StepError> {
     let (Blow { kind, meanwhile }, mut dice) = (planned.blow, planned.dice.clone());
     let mut fault = kind.make(dice.clone());
     let Some(brief) = meanwhile else {
@@ -200,19 +200,19 @@ async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), Missed> {
 }
 
 /// Injects a fault, and waits until it has had its effect.
-async fn begin(fault: &mut dyn Fault, arena: &mut Arena) -> Result<(), Missed> {
+async fn begin(fault: &mut dyn Fault, arena: &mut Arena) -> Result<(), StepError> {
     caught(fault.strike(arena)).await?;
     caught(fault.seen(arena)).await
 }
 
 /// Turns a panic in a test helper into a missed step, so that the run still ends with a report.
-async fn caught<T>(step: impl Future<Output = Result<T, Missed>>) -> Result<T, Missed> {
+async fn caught<T>(step: impl Future<Output = Result<T, StepError>>) -> Result<T, StepError> {
     let words = |panic: Box<dyn Any + Send>| {
         let text = panic.downcast_ref::<String>().cloned();
         text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string)).unwrap_or_default()
     };
     match AssertUnwindSafe(step).catch_unwind().await {
         Ok(done) => done,
-        Err(panic) => Err(Missed(words(panic))),
+        Err(panic) => Err(StepError(words(panic))),
     }
 }

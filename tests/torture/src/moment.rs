@@ -1,13 +1,13 @@
 //! The moment at which a fault hits an instance. A proxy holds the message that marks this moment, so the
 //! instance stays there as long as necessary.
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::driver::faults;
 use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point};
 
 use crate::arena::Arena;
-use crate::fault::Missed;
+use crate::fault::StepError;
 use crate::run::Direction;
 
 /// A moment in the life of a transaction.
@@ -45,12 +45,12 @@ impl Moment {
     ];
 
     /// Chooses a moment at random. During another fault, an instance might never reach a particular one.
-    pub(crate) fn choose(arena: &Arena, dice: &mut Dice) -> Self {
+    pub(crate) fn choose(arena: &Arena, dice: &mut SeededRandom) -> Self {
         match arena.run.direction {
             _ if arena.marked.is_some() => Self::Any,
-            Direction::Sink | Direction::Inbox => dice.of(Self::IN_DATABASE),
-            Direction::Outbox => dice.of(&[Self::IN_DATABASE, Self::OF_RELAY].concat()),
-            Direction::Kafka => dice.of(Self::OF_COPY),
+            Direction::Sink | Direction::Inbox => dice.choose(Self::IN_DATABASE),
+            Direction::Outbox => dice.choose(&[Self::IN_DATABASE, Self::OF_RELAY].concat()),
+            Direction::Kafka => dice.choose(Self::OF_COPY),
         }
     }
 
@@ -66,7 +66,7 @@ impl Moment {
     }
 
     /// Waits until an instance has come to this moment, where it stays until [`Moment::over`].
-    pub(crate) async fn reached(self, arena: &Arena, place: usize) -> Result<(), Missed> {
+    pub(crate) async fn reached(self, arena: &Arena, place: usize) -> Result<(), StepError> {
         let what = format!("instance {place} is at {self:?}");
         if let Self::Request(api) = self {
             let instance = &arena.crew.running[place];
@@ -76,7 +76,7 @@ impl Moment {
         }
         let Some(proxy) = &arena.crew.running[place].proxy else { return Ok(()) };
         let Some((point, action)) = self.fault(arena.writing()) else { return Ok(()) };
-        faults::inject(proxy, point, action).await.map_err(|missed| Missed(format!("{missed} ({what})")))
+        faults::inject(proxy, point, action).await.map_err(|missed| StepError(format!("{missed} ({what})")))
     }
 
     /// Releases the held message, and closes a stalled session.

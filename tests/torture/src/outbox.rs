@@ -30,12 +30,12 @@ impl Outbox {
 
     /// Many events at once.
     pub(crate) fn burst(&self) {
-        self.quota.rush_to(self.quota.taken() + BURST);
+        self.quota.burst_until(self.quota.taken() + BURST);
     }
 
     /// Ends the application.
     pub(crate) async fn close(&mut self) {
         self.quota.close();
-        self.application.ended().await;
+        self.application.wait_until_finished().await;
     }
 }

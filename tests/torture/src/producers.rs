@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::kafka::{Kafka, Outcome, Producer, Record};
 
 use crate::ledger::Ledger;
@@ -178,12 +178,12 @@ fn write(producer: &Producer, ledger: &Ledger, made: &[(i32, i64, Record)], repe
 
 fn transactions(desk: &Desk) {
     let producer = desk.kafka.transactional("steady", PATIENCE, PATIENCE);
-    let mut dice = Dice::new(1);
+    let mut dice = SeededRandom::new(1);
     while desk.goes_on(TICK) {
         producer.begin().expect("beginning a transaction");
         let mut sent = Vec::new();
         for _ in 0..dice.within(1..4) {
-            let partition = dice.place(desk.ledger.partitions() as usize) as i32;
+            let partition = dice.index(desk.ledger.partitions() as usize) as i32;
             let made = records(&desk.ledger, partition, dice.within(1..20) as i64);
             let records: Vec<Record> = made.iter().map(|(.., record)| record.clone()).collect();
             let offsets = producer.send(desk.ledger.topic, &records);
@@ -192,7 +192,7 @@ fn transactions(desk: &Desk) {
             );
             desk.goes_on(Duration::from_millis(dice.within(0..200)));
         }
-        let wanted = if dice.place(3) == 0 { Outcome::Aborted } else { Outcome::Committed };
+        let wanted = if dice.index(3) == 0 { Outcome::Aborted } else { Outcome::Committed };
         let outcome = producer.end(wanted).expect("the end of a transaction");
         for (partition, seq, offset) in sent {
             match (outcome, offset) {
@@ -227,7 +227,7 @@ fn send_in_vain(desk: &Desk, producer: &Producer, partition: i32, count: i64) {
 
 /// As a producer leaves them that is killed again and again.
 fn hanging(desk: &Desk) {
-    let mut dice = Dice::new(2);
+    let mut dice = SeededRandom::new(2);
     loop {
         let goes_on = desk.goes_on(HANG_EVERY);
         end_all(desk, &desk.kafka.transactional("hanging", PATIENCE, PATIENCE));
@@ -236,7 +236,7 @@ fn hanging(desk: &Desk) {
         }
         let producer = desk.kafka.transactional("hanging", HANGS, PATIENCE);
         producer.begin().expect("beginning a transaction");
-        let partition = dice.place(desk.ledger.partitions() as usize) as i32;
+        let partition = dice.index(desk.ledger.partitions() as usize) as i32;
         send_in_vain(desk, &producer, partition, 5);
     }
 }

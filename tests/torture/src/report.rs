@@ -11,7 +11,7 @@ use oncesink_test_support::kafka::{Ended, KafkaCluster};
 use oncesink_test_support::scrape::Http;
 
 use crate::arena::{Arena, COPY};
-use crate::fault::Missed;
+use crate::fault::StepError;
 use crate::ledger::{Chapter, Ledger};
 use crate::outbox::{EVENTS, TABLE};
 use crate::run::{Direction, Mode, Run};
@@ -74,7 +74,7 @@ impl Report {
         }
     }
 
-    async fn count(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn count(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         for control in arena.rivals.end(&arena.kafka).await {
             println!("control {}: rows {}, doubled {}", control.kind, control.rows, control.doubled);
             if control.doubled == 0 && self.is_whole {
@@ -126,7 +126,7 @@ impl Report {
     }
 
     /// Two readers must find each event once: one that begins now, and the one that has followed all along.
-    async fn events(&mut self, arena: &Arena) -> Result<(), Missed> {
+    async fn events(&mut self, arena: &Arena) -> Result<(), StepError> {
         let versions = arena.outbox().application.versions().await;
         let count = Count::of(&arena.kafka, EVENTS, &versions).await;
         Count {
@@ -139,7 +139,7 @@ impl Report {
         if count.is_exact() && followed.is_exact() {
             return Ok(());
         }
-        Err(Missed(format!("read at the end: {count:?}; read all along: {followed:?}")))
+        Err(StepError(format!("read at the end: {count:?}; read all along: {followed:?}")))
     }
 
     async fn standstills(&mut self, arena: &mut Arena) {
@@ -238,7 +238,7 @@ impl Report {
             std::fs::write(folder.join(format!("{name}.log")), text).expect("keeping a log");
         }
         for broker in kafka.brokers() {
-            broker.keep(&folder);
+            broker.copy_files_to(&folder);
         }
         println!("kept: {}", folder.display());
     }
@@ -292,7 +292,9 @@ async fn correct(arena: &Arena) {
     let mut told_otherwise = 0;
     for partition in 0..ledger.partitions() {
         let leader = arena.kafka.leader(ledger.topic, partition).await;
-        for Ended { offset, value, counts } in arena.kafka.broker(leader).ended(ledger.topic, partition) {
+        for Ended { offset, value, is_committed: counts } in
+            arena.kafka.broker(leader).ended_records(ledger.topic, partition)
+        {
             told_otherwise += usize::from(ledger.corrected(
                 partition,
                 offset,

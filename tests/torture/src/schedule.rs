@@ -5,7 +5,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
 use crate::fault::Kind;
 use crate::run::Run;
@@ -32,7 +32,7 @@ pub(crate) struct Planned {
     pub(crate) at: Duration,
     pub(crate) blow: Blow,
     /// Decides what the kinds leave open.
-    pub(crate) dice: Dice,
+    pub(crate) dice: SeededRandom,
 }
 
 impl Blow {
@@ -79,7 +79,7 @@ pub(crate) struct Schedule(pub(crate) Vec<Planned>);
 impl Schedule {
     /// Rounds of all kinds that fit, each in another order, until the time is filled.
     pub(crate) fn new(seed: u64, run: Run, kinds: &[&'static Kind]) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut dice = SeededRandom::new(seed);
         let mut left = Duration::from_secs(60 * u64::from(run.minutes)).saturating_sub(FIRST);
         let fitting: Vec<&'static Kind> = kinds.iter().copied().filter(|kind| kind.fits(run)).collect();
         let mut chosen = Vec::new();
@@ -109,10 +109,10 @@ impl Schedule {
     }
 
     /// Each of these once, in this order.
-    pub(crate) fn one_after_the_other(mut dice: Dice, blows: &[Blow]) -> Self {
+    pub(crate) fn one_after_the_other(mut dice: SeededRandom, blows: &[Blow]) -> Self {
         let mut at = FIRST;
         let planned = blows.iter().map(|&blow| {
-            let planned = Planned { at, blow, dice: Dice::new(dice.number()) };
+            let planned = Planned { at, blow, dice: SeededRandom::new(dice.number()) };
             at += blow.room();
             planned
         });
@@ -126,7 +126,7 @@ impl Schedule {
     pub(crate) fn extra_freezes(&self) -> Vec<Planned> {
         let freeze = self.0.iter().find(|planned| planned.blow.kind.name() == FREEZE);
         let Some(Planned { at, blow, mut dice }) = freeze.cloned() else { return Vec::new() };
-        (0..EXTRA_FREEZES).map(|_| Planned { at, blow, dice: Dice::new(dice.number()) }).collect()
+        (0..EXTRA_FREEZES).map(|_| Planned { at, blow, dice: SeededRandom::new(dice.number()) }).collect()
     }
 }
 

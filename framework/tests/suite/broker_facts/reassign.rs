@@ -120,7 +120,7 @@ async fn reassignment_moves_a_partition_to_another_writer() {
     start.writer = 1;
     member.start_fetching(vec![start]).await;
 
-    let mut items = Vec::new_start();
+    let mut items = Vec::new();
     eventually(DEADLINE, || {
         assert!(offsets(&member.drain_writer(0), 0).is_empty(), "the old writer got records");
         items.extend(member.drain_writer(1));

@@ -3,5 +3,5 @@
 mod group;
 mod lost;
 mod records;
+mod slow_writer;
 mod stop;
-mod turns;

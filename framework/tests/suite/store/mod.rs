@@ -40,8 +40,7 @@ fn wanted(name: &str, partition: i32) -> Wanted {
 
 /// Returns the details of a successful claim, and panics for any other result.
 #[track_caller]
-#[deprecated = "RENAME expect_claimed"]
-fn claimed(claim: &Claim) -> Claimed {
+fn expect_claimed(claim: &Claim) -> Claimed {
     match claim {
         Claim::Claimed(claimed) => claimed.clone(),
         other => panic!("the partition was not claimed: {other:?}"),
@@ -58,7 +57,6 @@ fn step(partition: i32, fence: Fence, from: i64, to: i64) -> Step {
     }
 }
 
-#[deprecated = "RENAME topic_names"]
-fn names(topics: &[&str]) -> Vec<Arc<str>> {
+fn topic_names(topics: &[&str]) -> Vec<Arc<str>> {
     topics.iter().map(|topic| Arc::from(*topic)).collect()
 }

@@ -100,7 +100,7 @@ impl Replica {
         arrived.await.map_err(|why| format!("{}: {why}", self.kind))?;
         match self.database.integers("SELECT count(*) FROM kafka_offsets WHERE state = 'stopped'").await[..] {
             [0] => Ok(()),
-            _ => Err(format!("{}: a partition has stopped:\n{}", self.kind, process.complaints(""))),
+            _ => Err(format!("{}: a partition has stopped:\n{}", self.kind, process.warnings_and_errors(""))),
         }
     }
 

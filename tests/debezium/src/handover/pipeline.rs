@@ -123,7 +123,7 @@ impl<'k> Pipeline<'k> {
         let sql = format!("SELECT max(nr) FROM {} GROUP BY id % {PARTITIONS}", self.name);
         let look = async || {
             tokio::time::sleep(Duration::from_millis(300)).await;
-            assert!(connect.works(), "{}", connect.log());
+            assert!(connect.is_healthy(), "{}", connect.log());
             (self.database.integers(&sql).await, connect.log())
         };
         eventually_within(PATIENCE, look, |(found, _)| last.values().all(|nr| found.contains(nr))).await;

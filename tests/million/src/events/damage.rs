@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use oncesink_test_support::driver::faults;
-use oncesink_test_support::kafka::{ApiKey, Cut, Late, Snare};
+use oncesink_test_support::kafka::{ApiKey, Cut, Late, RequestFault};
 use oncesink_test_support::proxy::{Action, Point};
 
 use super::ours::Ours;
@@ -72,12 +72,18 @@ async fn keeps_up(ours: &Ours<'_>, events: usize) {
 async fn strike(ours: &mut Ours<'_>, source: &Source, fault: Fault) {
     let network = ours.network;
     match fault {
-        Fault::Kill(api) => kill(ours, api, Snare::release).await,
-        Fault::KillBeforeCommit => kill(ours, ApiKey::EndTxn, Snare::discard).await,
+        Fault::Kill(api) => kill(ours, api, RequestFault::release).await,
+        Fault::KillBeforeCommit => kill(ours, ApiKey::EndTxn, RequestFault::discard).await,
         Fault::Freeze(api) => freeze(ours, source, api).await,
-        Fault::CutEnd(cut) => _ = first(ours, |name| network.cut_end(name, cut)).await.1.over().await,
+        Fault::CutEnd(cut) => {
+            _ = first(ours, |name| network.cut_end(name, cut)).await.1.wait_until_complete().await
+        }
         Fault::DelayEnd => {
-            _ = first(ours, |name| network.delay_end(name, Late::InNextTransaction)).await.1.over().await;
+            _ = first(ours, |name| network.delay_end(name, Late::InNextTransaction))
+                .await
+                .1
+                .wait_until_complete()
+                .await;
         }
         Fault::CutDelete => {
             let proxy = ours.crew.launcher.proxy.as_ref().expect("a relay");
@@ -87,7 +93,7 @@ async fn strike(ours: &mut Ours<'_>, source: &Source, fault: Fault) {
     }
 }
 
-async fn kill(ours: &mut Ours<'_>, api: ApiKey, fate: fn(&Snare)) {
+async fn kill(ours: &mut Ours<'_>, api: ApiKey, fate: fn(&RequestFault)) {
     let (index, held) = first(ours, |name| ours.network.hold(name, api)).await;
     ours.crew.kill_and_restart(index);
     fate(&held);
@@ -111,9 +117,9 @@ async fn freeze(ours: &Ours<'_>, source: &Source, api: ApiKey) {
 }
 
 /// Sets a snare for both instances. Returns the index of the first to be caught, and its snare.
-async fn first(ours: &Ours<'_>, lay: impl Fn(&str) -> Snare) -> (usize, Snare) {
+async fn first(ours: &Ours<'_>, lay: impl Fn(&str) -> RequestFault) -> (usize, RequestFault) {
     let snares = [0, 1].map(|index| lay(ours.client(index)));
-    ours.until("an instance is in a transaction", || snares.iter().any(Snare::is_caught)).await;
+    ours.until("an instance is in a transaction", || snares.iter().any(RequestFault::is_caught)).await;
     let index = usize::from(snares[1].is_caught());
     snares[1 - index].release();
     (index, snares[index].clone())

@@ -9,7 +9,7 @@ mod source;
 use std::process::ExitCode;
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::driver::{PATIENCE, Server};
+use oncesink_test_support::driver::{STEP_TIMEOUT, Server};
 use oncesink_test_support::events::{Count, Follower, usual};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{ApiKey, KafkaCluster};
@@ -72,10 +72,10 @@ async fn control(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> 
         let process = arguments.launch().start();
         // Without this wait, every kill would duplicate the same first batch.
         let written = source.written();
-        eventually(PATIENCE, async || (follower.reached() > written).then_some(())).await;
+        eventually(STEP_TIMEOUT, async || (follower.reached() > written).then_some(())).await;
         source.rush(kill, KILLS).await;
         let held = kafka.network().hold(usual::CLIENT, ApiKey::Produce);
-        held.caught().await;
+        held.wait_until_caught().await;
         process.kill9();
         held.release();
     }

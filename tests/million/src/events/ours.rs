@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::driver::{Crew, Launcher, migrate, oncesink};
+use oncesink_test_support::driver::{InstanceGroup, Launcher, migrate, oncesink};
 use oncesink_test_support::events::Follower;
 use oncesink_test_support::kafka::{KafkaCluster, Network};
 use oncesink_test_support::process::Launch;
@@ -14,7 +14,7 @@ pub(super) const OUTPUT: &str = "order.events";
 
 pub(super) struct Ours<'a> {
     pub(super) network: &'a Network,
-    pub(super) crew: Crew<Settings>,
+    pub(super) crew: InstanceGroup<Settings>,
     pub(super) follower: Follower,
 }
 
@@ -24,7 +24,7 @@ impl<'a> Ours<'a> {
         let follower = Follower::start(kafka, OUTPUT);
         let settings = Settings { brokers: kafka.network().bootstrap(), proxy: url.map(Proxy::start) };
         migrate(settings.command("", "operator")).await;
-        Self { network: kafka.network(), crew: Crew::new(settings, &["a", "b"]), follower }
+        Self { network: kafka.network(), crew: InstanceGroup::new(settings, &["a", "b"]), follower }
     }
 
     /// Returns the `client.id` of an instance.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::driver::PATIENCE;
+use oncesink_test_support::driver::STEP_TIMEOUT;
 use oncesink_test_support::events::{AGGREGATES, Application, Follower, Quota, value};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{Kafka, Record};
@@ -33,7 +33,7 @@ impl Source {
 
     pub(super) fn producer(kafka: &Kafka, topic: &'static str, events: i64) -> Self {
         let quota = Arc::new(Quota::new(events));
-        let (producer, shared) = (kafka.producer(PATIENCE), Arc::clone(&quota));
+        let (producer, shared) = (kafka.producer(STEP_TIMEOUT), Arc::clone(&quota));
         let produce = move || {
             let (mut versions, mut turns) = (vec![0; AGGREGATES as usize], (0..AGGREGATES as usize).cycle());
             while let Some((count, pause)) = shared.take(MOST) {
@@ -62,23 +62,23 @@ impl Source {
         let share = self.events / (faults as i64 + 2);
         let end = share * (fault as i64 + 1);
         assert!(self.quota.taken() < self.events, "too few events for all the damage: raise --rows");
-        self.quota.rush_to(end);
-        eventually(PATIENCE, async || (self.quota.taken() >= end - share / 2).then_some(())).await;
+        self.quota.burst_until(end);
+        eventually(STEP_TIMEOUT, async || (self.quota.taken() >= end - share / 2).then_some(())).await;
     }
 
     /// Writes the remaining events, and waits while they keep arriving. Returns the number of events of each
     /// aggregate.
     pub(super) async fn finish(mut self, follower: &Follower) -> Vec<i64> {
-        self.quota.rush_to(self.events);
+        self.quota.burst_until(self.events);
         let versions = match &mut self.writer {
             Writer::Application(application) => {
-                application.ended().await;
+                application.wait_until_finished().await;
                 application.versions().await
             }
             Writer::Producer(task) => task.await.expect("the producer"),
         };
         let (mut records, mut since) = (0, Instant::now());
-        while !follower.has_reached(&versions) && since.elapsed() < PATIENCE {
+        while !follower.has_reached(&versions) && since.elapsed() < STEP_TIMEOUT {
             tokio::time::sleep(Duration::from_millis(100)).await;
             if follower.records() > records {
                 (records, since) = (follower.records(), Instant::now());

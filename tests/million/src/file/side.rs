@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::driver::{Crew, Launcher, faults, migrate, oncesink};
+use oncesink_test_support::driver::{InstanceGroup, Launcher, faults, migrate, oncesink};
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::proxy::Proxy;
 use oncesink_test_support::sqlite::File;
@@ -75,7 +75,7 @@ impl Side {
         let options = SqliteConnectOptions::from_str(&self.url()).expect("a valid URL");
         let mut probe = options.busy_timeout(Duration::ZERO).connect().await.expect("opening the file");
         // A static member gets its partitions back at once.
-        let mut crew = Crew::new(self, &["a"]);
+        let mut crew = InstanceGroup::new(self, &["a"]);
         // The last fifth of the rows is written after the kills.
         let step = self.orders.total_good() * 4 / 5 / KILLS;
         for kill in 0..KILLS {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use oncesink_test_support::driver::{Crew, Launcher, PATIENCE, oncesink};
+use oncesink_test_support::driver::{InstanceGroup, Launcher, STEP_TIMEOUT, oncesink};
 use oncesink_test_support::kafka::{GroupOffsets, Kafka};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::proxy::Proxy as SqlProxy;
@@ -25,7 +25,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 pub(super) struct Side<'k> {
     pub(super) kind: Kind,
-    pub(super) crew: Crew<Settings>,
+    pub(super) crew: InstanceGroup<Settings>,
     pub(super) server: RedisServer,
     /// The number of records in the topic.
     pub(super) produced: i64,
@@ -85,7 +85,16 @@ impl<'k> Side<'k> {
         let relays = NAMES.into_iter().enumerate().map(|(index, name)| (name, proxy.listen(index))).collect();
         let offsets = kafka.group_offsets(&topic);
         let settings = Settings { kind, brokers: kafka.bootstrap().into(), topic: topic.clone(), relays };
-        Self { kind, crew: Crew::new(settings, &NAMES), server, produced: 0, kafka, topic, offsets, proxy }
+        Self {
+            kind,
+            crew: InstanceGroup::new(settings, &NAMES),
+            server,
+            produced: 0,
+            kafka,
+            topic,
+            offsets,
+            proxy,
+        }
     }
 
     /// Produces records until the topic has `total` of them.
@@ -127,7 +136,7 @@ impl<'k> Side<'k> {
         self.crew.require(self.crew.stop_all().await);
         self.crew.restart_as(0, |launch| launch.arg("--until-end"));
         let process = self.crew.process(0);
-        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+        assert_eq!(process.wait_exit(STEP_TIMEOUT).await, 0, "{}", process.text());
     }
 
     async fn until(&self, what: &str, holds: impl AsyncFnMut() -> bool) {

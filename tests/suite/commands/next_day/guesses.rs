@@ -20,7 +20,7 @@ on_all!(
 impl<H: TestDatabase> GeneratedPipeline<H> {
     /// Runs `init --create`, and returns its notes.
     async fn create_with_notes(&self) -> Vec<String> {
-        let output = self.folder.says(&format!("{} --create --json 2> log", self.init), 0, "").await;
+        let output = self.folder.assert_output(&format!("{} --create --json 2> log", self.init), 0, "").await;
         let mut output: Value = serde_json::from_str(&output).unwrap();
         serde_json::from_value(output["topics"][0]["notes"].take()).unwrap()
     }
@@ -37,11 +37,11 @@ async fn a_field_that_was_null_stores_plain_text<H: TestDatabase>() {
     assert!(notes.contains("null in every sampled record: coupon, customer_tier."), "{notes}");
 
     pipeline.produce(&[r#"{"id":2,"coupon":"SAVE10","customer":{"tier":"gold"}}"#]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     assert_eq!(pipeline.rows_where("coupon = 'SAVE10' AND customer_tier = 'gold'").await, 1);
 
     pipeline.produce(&[r#"{"id":3,"coupon":{"code":"X"}}"#]).await;
-    pipeline.folder.says("oncesink check", 3, "json").await;
+    pipeline.folder.assert_output("oncesink check", 3, "json").await;
 }
 
 async fn the_statement_for_epoch_numbers_converts_the_stored_rows<H: TestDatabase>() {
@@ -54,7 +54,7 @@ async fn the_statement_for_epoch_numbers_converts_the_stored_rows<H: TestDatabas
     let pipeline = GeneratedPipeline::<H>::with_sample(1, &[&recent]).await;
     let notes = pipeline.create_with_notes().await;
     pipeline.produce(&[&after_2038, &before_1970, r#"{"s_at":null}"#]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
 
     assert_eq!(notes.len(), 4, "{notes:?}");
     for note in &notes {
@@ -65,7 +65,7 @@ async fn the_statement_for_epoch_numbers_converts_the_stored_rows<H: TestDatabas
     }
 
     pipeline.produce(&[&recent]).await;
-    pipeline.folder.says(&format!("{RUN} && oncesink verify"), 0, "").await;
+    pipeline.folder.assert_output(&format!("{RUN} && oncesink verify"), 0, "").await;
     let expected = "concat(us_at) LIKE '2023-11-14_22:13:20.123456%' AND s_at_new = 'kept'";
     assert_eq!(pipeline.rows_where(expected).await, 2);
 }
@@ -76,7 +76,7 @@ async fn a_null_marker_does_not_make_numbers_text<H: TestDatabase>() {
     let notes = pipeline.create_with_notes().await.concat();
     assert!(notes.contains("NA seems to mark missing values"), "{notes}");
 
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
     let query = format!("SELECT origin FROM {} WHERE pressure IS NOT NULL ORDER BY pressure", pipeline.topic);
     assert_eq!(pipeline.database.texts(&query).await, ["EWR", "LGA"]);
     assert_eq!(pipeline.rows_where("pressure IS NULL").await, 1);
@@ -95,7 +95,7 @@ async fn a_null_marker_is_set_only_if_it_has_no_other_meaning() {
         ("Oda,NA\nBen,3", Some("NA"), "no header was recognized"),
     ] {
         let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[lines]).await;
-        pipeline.folder.says(&pipeline.init, 0, note).await;
+        pipeline.folder.assert_output(&pipeline.init, 0, note).await;
 
         let file = pipeline.folder.read("oncesink.toml");
         let option = file.lines().find_map(|line| line.strip_prefix("null = "));
@@ -105,14 +105,14 @@ async fn a_null_marker_is_set_only_if_it_has_no_other_meaning() {
 
 async fn a_csv_field_is_added_without_a_stop<H: TestDatabase>() {
     let pipeline = GeneratedPipeline::<H>::created(1, &["id,total", "1,2.00"]).await;
-    pipeline.folder.says(RUN, 0, "").await;
+    pipeline.folder.assert_output(RUN, 0, "").await;
 
     pipeline.database.execute(&format!("ALTER TABLE {} ADD COLUMN coupon text", pipeline.topic)).await;
     pipeline.edit("\"total\"]", "\"total\", \"coupon\"]");
     pipeline.add_option("columns.coupon = { optional = true }");
     pipeline.produce(&["2,3.00", "id,total,coupon", "3,4.00,X"]).await;
 
-    pipeline.folder.says(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
+    pipeline.folder.assert_output(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
     assert_eq!(pipeline.rows_where("(id < 3 AND coupon IS NULL) OR (id = 3 AND coupon = 'X')").await, 3);
 }
 
@@ -123,7 +123,7 @@ async fn lost_leading_zeros_are_reported<H: TestDatabase>() {
     pipeline.produce(&["02134,+49555,01,0", "02135,1,,0.25"]).await;
 
     for command in ["oncesink check", RUN] {
-        let output = pipeline.folder.says(command, 0, &format!(".zip {WARNING}")).await;
+        let output = pipeline.folder.assert_output(command, 0, &format!(".zip {WARNING}")).await;
         assert!(output.contains(&format!(".phone {WARNING}")), "{output}");
         assert_eq!(output.matches(WARNING).count(), 2, "{output}");
     }

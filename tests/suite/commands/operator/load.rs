@@ -30,13 +30,13 @@ async fn a_hundred_tries_commit_no_row_after_a_pause<P: TestDatabase>() {
 }
 
 async fn pause_under_load<P: TestDatabase>(tries: usize) {
-    let mut pipeline = TestPipeline::<P>::of("pause_load", PARTITIONS).await;
+    let mut pipeline = TestPipeline::<P>::create("pause_load", PARTITIONS).await;
     // Only one process can write to a SQLite file.
     let processes = Vec::from_iter((0..if P::KIND == "sqlite" { 1 } else { 2 }).map(|_| pipeline.run()));
     let (kafka, topic, is_done) = (pipeline.kafka, pipeline.topic.clone(), Arc::new(AtomicBool::new(false)));
     let done = Arc::clone(&is_done);
     let producer = tokio::task::spawn_blocking(move || {
-        let (producer, mut sent) = (kafka.producer(PATIENCE), 0);
+        let (producer, mut sent) = (kafka.producer(TIMEOUT), 0);
         // The test holds the other reference. If it fails, this thread must end too.
         while !done.load(Ordering::Relaxed) && Arc::strong_count(&done) > 1 {
             let burst = |partition| {
@@ -50,12 +50,12 @@ async fn pause_under_load<P: TestDatabase>(tries: usize) {
         sent
     });
     let owners = || pipeline.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
-    eventually_within(PATIENCE, owners, |owners| *owners == processes.len() as i64).await;
+    eventually_within(TIMEOUT, owners, |owners| *owners == processes.len() as i64).await;
 
     for attempt in 0..tries {
         for partition in 0..PARTITIONS {
-            let before = pipeline.stored(partition).await;
-            eventually_within(PATIENCE, || pipeline.stored(partition), |stored| *stored > before).await;
+            let before = pipeline.stored_offset(partition).await;
+            eventually_within(TIMEOUT, || pipeline.stored_offset(partition), |stored| *stored > before).await;
         }
         let target = ["@", "ledger", "@/0 @/1 @/2 @/3"][attempt % 3];
         output(&pipeline, &format!("pause {target} --reason try-{attempt}")).await;
@@ -72,7 +72,7 @@ async fn pause_under_load<P: TestDatabase>(tries: usize) {
 
     is_done.store(true, Ordering::Relaxed);
     pipeline.add_produced(producer.await.unwrap());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     for process in processes {
         assert!(!process.text().contains("\"level\":\"ERROR\""), "{}", process.text());
         end(process).await;

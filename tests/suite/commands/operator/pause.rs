@@ -27,11 +27,11 @@ mod servers {
 }
 
 async fn a_pause_waits_for_the_commit_in_progress<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("pause_commit", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("pause_commit", 1).await;
     pipeline.schema.execute(&P::after_insert("slow", &pipeline.topic, "NEW.seq = 0", &P::wait(2))).await;
     pipeline.produce(1).await;
     let process = pipeline.run();
-    eventually_within(PATIENCE, || pipeline.schema.waiting(&pipeline.topic), |sessions| *sessions > 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.waiting(&pipeline.topic), |sessions| *sessions > 0).await;
     assert!(
         output(&pipeline, "pause @/0 --reason migration")
             .await
@@ -47,7 +47,7 @@ async fn a_pause_waits_for_the_commit_in_progress<P: TestDatabaseServer>() {
 
 /// The other transaction read the events before the pause was among them, so its row is not paused.
 async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: TestDatabaseServer>() {
-    let pipeline = TestPipeline::<P>::of("pause_first", 1).await;
+    let pipeline = TestPipeline::<P>::create("pause_first", 1).await;
     let (topic, mut other) = (&pipeline.topic, pipeline.schema.foreign().await);
     let register = format!(
         "BEGIN; INSERT INTO oncesink_topics (consumer_group, topic, partition_count, start_policy)
@@ -55,9 +55,9 @@ async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: TestDataba
     );
     P::run(&mut other, &register).await;
     let finish = async {
-        eventually_within(PATIENCE, || pipeline.schema.count("oncesink_events"), |events| *events == 1).await;
+        eventually_within(TIMEOUT, || pipeline.schema.count("oncesink_events"), |events| *events == 1).await;
         let waits = |open: &Vec<OpenTransaction>| open.iter().any(|open| open.state == "waiting");
-        eventually_within(PATIENCE, || pipeline.schema.transactions(topic), waits).await;
+        eventually_within(TIMEOUT, || pipeline.schema.transactions(topic), waits).await;
         let insert = format!(
             "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)
              VALUES ('{topic}', '{topic}', 0, 0); COMMIT"
@@ -69,23 +69,23 @@ async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: TestDataba
 }
 
 async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("pause_later", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("pause_later", 2).await;
     pipeline.produce(5).await;
-    command(&pipeline, "pause @/2 --reason typo").await.failed(1, "the topic has 2 partitions");
-    command(&pipeline, "pause other --reason typo").await.failed(1, "does not read topic \"other\"");
+    command(&pipeline, "pause @/2 --reason typo").await.assert_failure(1, "the topic has 2 partitions");
+    command(&pipeline, "pause other --reason typo").await.assert_failure(1, "does not read topic \"other\"");
     let said = output(&pipeline, "pause @ --reason migration").await;
     assert_eq!(said, "ledger: topic @ is paused before its first run\nTo continue, run: oncesink resume @");
     assert_eq!(members(&pipeline, "status", "effective_state").await, json!(["paused", "paused"]));
     let status = output(&pipeline, "status").await;
     assert!(status.contains("ledger: topic @ is paused.\n"), "{status}");
-    command(&pipeline, "run --until-end").await.failed(4, "paused: requested by");
+    command(&pipeline, "run --until-end").await.assert_failure(4, "paused: requested by");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     // One partition is resumed. The pause still holds for the other, and for one that is added.
     output(&pipeline, "resume @/0").await;
     pipeline.kafka.grow(&pipeline.topic, 3).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(2).value(row(2, 0))]).await;
-    command(&pipeline, "run --until-end").await.failed(4, "/2@0 paused");
+    command(&pipeline, "run --until-end").await.assert_failure(4, "/2@0 paused");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
     let status = output(&pipeline, "status").await;
     assert!(
@@ -98,7 +98,7 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>(
     let said = output(&pipeline, "reset @/1 --to 2 --reason later").await;
     assert!(said.contains("@/1 is still paused (requested by ") && said.ends_with("resume @/1"), "{said}");
     output(&pipeline, "resume @ --reason done").await;
-    command(&pipeline, "resume @").await.failed(1, "is stopped or paused");
+    command(&pipeline, "resume @").await.assert_failure(1, "is stopped or paused");
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5 + 3 + 1);
 
@@ -119,18 +119,18 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>(
 }
 
 async fn a_pause_written_by_hand_stops_a_running_process<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("pause_by_hand", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("pause_by_hand", 1).await;
     pipeline.produce(5).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     pipeline.schema.execute("UPDATE kafka_offsets SET state = 'paused'").await;
     pipeline.produce(5).await;
     let is_over =
         async || process.text().contains("/0@5 paused") || pipeline.schema.count(&pipeline.topic).await > 5;
-    eventually_within(PATIENCE, is_over, |is_over| *is_over).await;
+    eventually_within(TIMEOUT, is_over, |is_over| *is_over).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
     output(&pipeline, "resume").await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     end(process).await;
 }
 
@@ -146,7 +146,7 @@ async fn a_pause_of_the_sink_covers_a_topic_that_matches_later() {
     );
     pipeline.kafka.create_topic(&later, 1, &[]).await;
     pipeline.kafka.produce(&later, [Record::to(0).value(row(0, 0))]).await;
-    command(&pipeline, "run --until-end").await.failed(4, ".later/0@0 paused");
+    command(&pipeline, "run --until-end").await.assert_failure(4, ".later/0@0 paused");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
     output(&pipeline, "resume").await;
     pipeline.run_until_end().await;
@@ -169,11 +169,11 @@ async fn a_replay_writes_nothing_for_a_paused_partition() {
         .await;
     let commit = async {
         let is_waiting = |open: &Vec<OpenTransaction>| open.iter().any(|open| open.state == "waiting");
-        eventually_within(PATIENCE, || pipeline.schema.transactions(&pipeline.topic), is_waiting).await;
+        eventually_within(TIMEOUT, || pipeline.schema.transactions(&pipeline.topic), is_waiting).await;
         <Schema as TestDatabaseServer>::run(&mut pausing, "COMMIT").await;
     };
     let (replay, ()) = tokio::join!(command(&pipeline, "dead-letters replay"), commit);
-    replay.failed(1, "an operator has paused its partition");
+    replay.assert_failure(1, "an operator has paused its partition");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     output(&pipeline, "resume").await;

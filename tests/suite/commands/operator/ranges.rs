@@ -17,7 +17,7 @@ fn records(offsets: std::ops::Range<i64>, is_bad: impl Fn(i64) -> bool) -> Vec<R
 }
 
 async fn pipeline<P: TestDatabase>(stem: &str, sink_lines: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, 1).await;
+    let mut pipeline = TestPipeline::<P>::create(stem, 1).await;
     let topic = format!("{}_old", pipeline.topic);
     // Retention must not delete the records because of their old timestamps.
     pipeline.kafka.create_topic(&topic, 1, &[("retention.ms", "-1")]).await;
@@ -28,7 +28,7 @@ async fn pipeline<P: TestDatabase>(stem: &str, sink_lines: &str) -> TestPipeline
 
 async fn halts_at<P: TestDatabase>(pipeline: &TestPipeline<P>, state: &str, offset: i64) {
     let row = format!("kafka_offsets WHERE state = '{state}' AND last_offset = {offset}");
-    eventually_within(PATIENCE, || pipeline.schema.count(&row), |rows| *rows == 1).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&row), |rows| *rows == 1).await;
 }
 
 /// Returns the number of rows and of dead letters.
@@ -54,10 +54,12 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
     );
     command(&pipeline, "skip @/0 --expect 4 --reason try --dry-run")
         .await
-        .failed(1, "is at offset 3, not at 4");
-    command(&pipeline, "resume @ --dead-letter --until 9").await.failed(2, "needs one partition");
-    command(&pipeline, "resume @/0 --dead-letter --until 3").await.failed(1, "has no record before --until");
-    command(&pipeline, "resume @/0 --dead-letter --until 63").await.failed(1, "ends at offset 62");
+        .assert_failure(1, "is at offset 3, not at 4");
+    command(&pipeline, "resume @ --dead-letter --until 9").await.assert_failure(2, "needs one partition");
+    command(&pipeline, "resume @/0 --dead-letter --until 3")
+        .await
+        .assert_failure(1, "has no record before --until");
+    command(&pipeline, "resume @/0 --dead-letter --until 63").await.assert_failure(1, "ends at offset 62");
     assert_eq!(pipeline.schema.count("oncesink_events").await, 0);
 
     let said = output(&pipeline, "resume @/0 --dead-letter --until 25").await;
@@ -74,12 +76,12 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
     // The range is stored, so it also applies to a process that starts later. It ends where the topic ended.
     output(&pipeline, "resume --dead-letter").await;
     pipeline.kafka.produce(&pipeline.topic, records(62..63, |_| true)).await;
-    command(&pipeline, "run --until-end").await.failed(4, "/0@62 stopped");
+    command(&pipeline, "run --until-end").await.assert_failure(4, "/0@62 stopped");
     assert_eq!(counts(&pipeline).await, (10, 52));
 
     // A reset ends the range.
     output(&pipeline, "reset @/0 --to 51 --write-again --reason again").await;
-    command(&pipeline, "run --until-end").await.failed(4, "/0@51 stopped");
+    command(&pipeline, "run --until-end").await.assert_failure(4, "/0@51 stopped");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -100,7 +102,7 @@ async fn too_many_bad_records_are_passed_by_a_reset_or_as_dead_letters() {
     halts_at(&pipeline, "paused", 10).await;
     // The two bad records after the range are skipped, as the policy says.
     output(&pipeline, "resume @/0 --dead-letter --until 36").await;
-    pipeline.rows_reach(4).await;
+    pipeline.wait_for_rows(4).await;
     assert_eq!(counts(&pipeline).await, (4, 26));
     end(process).await;
 }

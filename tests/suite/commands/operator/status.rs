@@ -13,12 +13,14 @@ async fn status_follows_a_sink_from_before_its_first_run_until_it_is_killed() {
     let row = Vec::from_iter(status.lines().nth(1).unwrap().split_whitespace()).join(" ");
     assert_eq!(row, "ledger @/0 - 5 no process - -");
     assert!(status.ends_with("To start one, run: oncesink run"), "{status}");
-    command(&pipeline, "status --check").await.failed(1, "check failed: 2 of 2 partitions not running");
+    command(&pipeline, "status --check")
+        .await
+        .assert_failure(1, "check failed: 2 of 2 partitions not running");
 
     let watch = pipeline.command(&["status", "--watch", "--json"]).start();
     logged(&[&watch], "\"effective_state\":\"no process\"", 1).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     logged(&[&watch], "\"effective_state\":\"running\"", 1).await;
     drop(watch);
     states_become(&pipeline, &["running"; 2]).await;
@@ -58,11 +60,11 @@ async fn a_partition_is_not_running_while_a_join_is_unanswered() {
     pipeline.kafka_lines = "session.timeout.ms = 120000".to_owned();
     pipeline.produce(1).await;
     let killed = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     killed.kill9();
     let _joining = pipeline.run();
     states_become(&pipeline, &["rebalancing"]).await;
-    command(&pipeline, "status --check").await.failed(1, "waiting for its members to join");
+    command(&pipeline, "status --check").await.assert_failure(1, "waiting for its members to join");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -83,9 +85,10 @@ async fn the_lag_before_the_first_run_follows_the_start_option() {
     ] {
         let config =
             config.replace(&group, &format!("group = \"{}-new\"\nstart = {start:?}", pipeline.topic));
-        let status =
-            ended(pipeline.command(&["status", "--json"]).file("oncesink.toml", &config).run(PATIENCE).await)
-                .done();
+        let status = command_output(
+            pipeline.command(&["status", "--json"]).file("oncesink.toml", &config).run(TIMEOUT).await,
+        )
+        .assert_success();
         assert!(status.contains(&format!("\"lag_records\":{lag},")), "{start}: {status}");
     }
 }
@@ -97,11 +100,11 @@ async fn for_an_expired_offset_status_and_resume_name_only_the_reset() {
     pipeline.run_until_end().await;
     pipeline.produce(8).await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 6).await;
-    command(&pipeline, "run --until-end").await.failed(4, "has expired");
+    command(&pipeline, "run --until-end").await.assert_failure(4, "has expired");
     let (status, reset) = (output(&pipeline, "status").await, "reset ledger @/0 --to earliest --reason");
     assert!(status.contains(reset) && !status.contains("resume"), "{status}");
     for line in ["resume", "resume @/0", "resume @ --dead-letter"] {
-        command(&pipeline, line).await.failed(1, &reset.replace('@', &pipeline.topic));
+        command(&pipeline, line).await.assert_failure(1, &reset.replace('@', &pipeline.topic));
     }
     output(&pipeline, &format!("{reset} expired")).await;
     pipeline.run_until_end().await;

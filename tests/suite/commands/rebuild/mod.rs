@@ -7,7 +7,7 @@ mod undo_writers;
 
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{CommandOutput, PATIENCE, TestDatabase, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 /// Runs the command with a configuration file.
 fn launch(file: &str, line: &str) -> Launch {
@@ -15,7 +15,7 @@ fn launch(file: &str, line: &str) -> Launch {
 }
 
 async fn run(file: &str, line: &str) -> CommandOutput {
-    ended(launch(file, line).run(PATIENCE).await)
+    command_output(launch(file, line).run(TIMEOUT).await)
 }
 
 /// Runs the command with the pipeline's configuration. `%` stands for the topic.

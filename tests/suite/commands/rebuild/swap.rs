@@ -6,7 +6,7 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 
 use super::{launch, run, run_in};
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -22,11 +22,11 @@ fn second_group<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str) -> Str
 /// Fills the table `rebuilt` with a second consumer group.
 async fn rebuild<P: TestDatabase>(pipeline: &TestPipeline<P>, created: SystemTime) {
     // MySQL identifies a table by the second in which it was created.
-    eventually(PATIENCE, || async { (created.elapsed().unwrap() > Duration::from_secs(1)).then_some(()) })
+    eventually(TIMEOUT, || async { (created.elapsed().unwrap() > Duration::from_secs(1)).then_some(()) })
         .await;
     let columns = "partition_id integer, seq bigint, note text, amount numeric(12,2)";
     pipeline.schema.execute(&format!("CREATE TABLE rebuilt ({columns})")).await;
-    run(&second_group(pipeline, "rebuilt"), "run --until-end").await.done();
+    run(&second_group(pipeline, "rebuilt"), "run --until-end").await.assert_success();
 }
 
 async fn swap<P: TestDatabase>(pipeline: &TestPipeline<P>, live: &str, retired: &str) {
@@ -37,7 +37,7 @@ async fn swap<P: TestDatabase>(pipeline: &TestPipeline<P>, live: &str, retired: 
 }
 
 async fn a_rebuilt_table_continues_with_its_own_group_only<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("rebuild", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("rebuild", 2).await;
     let created = SystemTime::now();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
@@ -52,25 +52,25 @@ async fn a_rebuilt_table_continues_with_its_own_group_only<P: TestDatabase>() {
     let follows_renames =
         P::KIND != "mysql" || !pipeline.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
     if follows_renames {
-        run_in(&pipeline, "check").await.failed(3, replaced);
+        run_in(&pipeline, "check").await.assert_failure(3, replaced);
     }
     let new = second_group(&pipeline, &pipeline.topic);
-    run(&new, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.done();
+    run(&new, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.assert_success();
     pipeline.produce(5).await;
-    run(&new, "run --until-end").await.done();
-    pipeline.each_once().await;
+    run(&new, "run --until-end").await.assert_success();
+    pipeline.assert_exactly_once().await;
 
-    run_in(&pipeline, "run --until-end").await.failed(3, replaced);
-    pipeline.each_once().await;
+    run_in(&pipeline, "run --until-end").await.assert_failure(3, replaced);
+    pipeline.assert_exactly_once().await;
     if !follows_renames {
         return;
     }
 
     // After the tables are renamed back, the old group is the right one again.
     swap(&pipeline, "retired", "rebuilt").await;
-    run(&new, "run --until-end").await.failed(3, replaced);
+    run(&new, "run --until-end").await.assert_failure(3, replaced);
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -86,9 +86,9 @@ async fn the_old_group_cannot_replay_into_the_new_table_or_delete_from_it() {
     pipeline.schema.execute(corrected).await;
 
     let replaced = "has been replaced by a table that consumer group";
-    run_in(&pipeline, "dead-letters replay").await.failed(4, replaced);
-    run_in(&pipeline, "reset % --to earliest --delete-rows --reason test").await.failed(3, replaced);
-    pipeline.each_once().await;
+    run_in(&pipeline, "dead-letters replay").await.assert_failure(4, replaced);
+    run_in(&pipeline, "reset % --to earliest --delete-rows --reason test").await.assert_failure(3, replaced);
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -96,10 +96,10 @@ async fn a_running_sink_warns_when_its_table_is_swapped() {
     let mut pipeline = TestPipeline::new("swapped", 1).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     rebuild(&pipeline, SystemTime::UNIX_EPOCH).await;
     swap(&pipeline, "rebuilt", "retired").await;
-    let line = process.wait_for_line(|line| line.text.contains("has been replaced"), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("has been replaced"), TIMEOUT).await;
     assert!(line.text.contains("WARN") && line.text.contains(&format!("{}-v2", pipeline.topic)), "{line:?}");
 }
 
@@ -108,22 +108,22 @@ async fn two_groups_do_not_insert_one_topic_into_one_table() {
     let mut pipeline = TestPipeline::new("two_groups", 1).await;
     pipeline.produce(10).await;
     let first = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let second = second_group(&pipeline, &pipeline.topic) + "start = \"latest\"\n";
-    run(&second, "run --until-end").await.failed(3, "also writes topic");
+    run(&second, "run --until-end").await.assert_failure(3, "also writes topic");
 
     // A group that has stopped can be replaced. It cannot return once its successor has written rows.
     first.terminate();
-    assert_eq!(first.wait_exit(PATIENCE).await, 0);
+    assert_eq!(first.wait_exit(TIMEOUT).await, 0);
     let successor = launch(&second, "run").start();
-    successor.wait_for_line(|line| line.text.contains("claimed"), PATIENCE).await;
+    successor.wait_for_line(|line| line.text.contains("claimed"), TIMEOUT).await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     successor.terminate();
-    assert_eq!(successor.wait_exit(PATIENCE).await, 0);
-    run_in(&pipeline, "run --until-end").await.failed(3, "also writes topic");
-    pipeline.each_once().await;
+    assert_eq!(successor.wait_exit(TIMEOUT).await, 0);
+    run_in(&pipeline, "run --until-end").await.assert_failure(3, "also writes topic");
+    pipeline.assert_exactly_once().await;
 
     pipeline.sink_lines = "into_rows = \"accept\"".to_owned();
-    run_in(&pipeline, "check").await.done();
+    run_in(&pipeline, "check").await.assert_success();
 }

@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
 
 use super::run_in;
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all, row};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all, row};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -22,34 +22,38 @@ async fn store_offsets<P: TestDatabase>(pipeline: &mut TestPipeline<P>) {
 }
 
 async fn rows_are_deleted_and_written_again_once_beside_a_running_sink<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("undo", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("undo", 2).await;
     store_offsets(&mut pipeline).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
-    run_in(&pipeline, "reset %/1 --to 4 --reason r").await.failed(1, "add --delete-rows");
+    run_in(&pipeline, "reset %/1 --to 4 --reason r").await.assert_failure(1, "add --delete-rows");
 
-    let dry = run_in(&pipeline, "reset %/1 --to 4 --delete-rows --dry-run").await.done();
+    let dry = run_in(&pipeline, "reset %/1 --to 4 --delete-rows --dry-run").await.assert_success();
     assert!(dry.contains("/1: from offset 10 to 4") && dry.contains("would delete 6 rows"), "{dry}");
-    assert_eq!((pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await), (10, 20));
+    assert_eq!((pipeline.stored_offset(1).await, pipeline.schema.count(&pipeline.topic).await), (10, 20));
 
-    let done = run_in(&pipeline, "reset %/1 --to 4 --delete-rows --reason r --json").await.done();
+    let done = run_in(&pipeline, "reset %/1 --to 4 --delete-rows --reason r --json").await.assert_success();
     assert_eq!(serde_json::from_str::<Value>(&done).unwrap()["deleted"][0]["rows"], json!(6));
     assert_eq!(
-        (pipeline.stored(0).await, pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await),
+        (
+            pipeline.stored_offset(0).await,
+            pipeline.stored_offset(1).await,
+            pipeline.schema.count(&pipeline.topic).await
+        ),
         (10, 4, 14)
     );
-    run_in(&pipeline, "reset %/1 --to 6 --delete-rows --reason r").await.failed(1, "only moves back");
-    assert_eq!(pipeline.stored(1).await, 4);
+    run_in(&pipeline, "reset %/1 --to 6 --delete-rows --reason r").await.assert_failure(1, "only moves back");
+    assert_eq!(pipeline.stored_offset(1).await, 4);
 
     let process = pipeline.run();
     for _ in 0..3 {
         pipeline.produce(200).await;
-        run_in(&pipeline, "reset % --to earliest --delete-rows --reason r").await.done();
+        run_in(&pipeline, "reset % --to earliest --delete-rows --reason r").await.assert_success();
     }
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    pipeline.each_once().await;
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,10 +67,12 @@ async fn a_time_moves_each_partition_back_but_none_forward() {
     pipeline.run_until_end().await;
     pipeline.kafka.produce(&pipeline.topic, [at(1, 1, old)]).await;
     pipeline.add_produced(2);
-    let done = run_in(&pipeline, "reset % --to 2026-09-21T14:15:00Z --delete-rows --reason r").await.done();
+    let done = run_in(&pipeline, "reset % --to 2026-09-21T14:15:00Z --delete-rows --reason r")
+        .await
+        .assert_success();
     assert!(done.contains("/1: stays at offset 1") && done.contains("deleted 1 row"), "{done}");
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,14 +81,14 @@ async fn rows_that_cannot_be_identified_or_restored_are_not_deleted() {
     let undo = "reset % --to earliest --delete-rows --reason r";
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    run_in(&pipeline, undo).await.failed(1, "does not store the partition and the offset");
+    run_in(&pipeline, undo).await.assert_failure(1, "does not store the partition and the offset");
 
     store_offsets(&mut pipeline).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    run_in(&pipeline, undo).await.failed(1, "has rows without a partition or an offset");
+    run_in(&pipeline, undo).await.assert_failure(1, "has rows without a partition or an offset");
     let from_first_traced = "reset %/0 --to 5 --delete-rows --dry-run";
-    assert!(run_in(&pipeline, from_first_traced).await.done().contains("would delete 5 rows"));
+    assert!(run_in(&pipeline, from_first_traced).await.assert_success().contains("would delete 5 rows"));
 
     pipeline.schema.execute(&format!("CREATE UNIQUE INDEX ON \"{}\" (seq)", pipeline.topic)).await;
     for (lines, reason) in [
@@ -93,7 +99,7 @@ async fn rows_that_cannot_be_identified_or_restored_are_not_deleted() {
         ("dedupe = \"header:id\"", "the option dedupe"),
     ] {
         pipeline.sink_lines = format!("{OFFSET_COLUMNS}{lines}");
-        run_in(&pipeline, from_first_traced).await.failed(1, reason);
+        run_in(&pipeline, from_first_traced).await.assert_failure(1, reason);
     }
 
     pipeline.sink_lines = OFFSET_COLUMNS.to_owned();
@@ -106,9 +112,9 @@ async fn rows_that_cannot_be_identified_or_restored_are_not_deleted() {
         .await;
     run_in(&pipeline, "reset %/0 --to 5 --delete-rows --reason r")
         .await
-        .failed(1, "topic refunds is also written");
-    assert_eq!(pipeline.stored(0).await, 10);
-    pipeline.each_once().await;
+        .assert_failure(1, "topic refunds is also written");
+    assert_eq!(pipeline.stored_offset(0).await, 10);
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,10 +123,12 @@ async fn a_dry_run_refuses_what_the_reset_would_refuse() {
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
     pipeline.produce(5).await;
-    let dry = run_in(&pipeline, "reset % --to latest --dry-run").await.done();
+    let dry = run_in(&pipeline, "reset % --to latest --dry-run").await.assert_success();
     assert!(dry.contains("from offset 5 to 10") && dry.ends_with("Nothing was changed."), "{dry}");
-    run_in(&pipeline, "reset %/0 --to 7 --expect 4 --dry-run").await.failed(1, "is at offset 5, not at 4");
-    run_in(&pipeline, "reset % --to earliest --dry-run").await.failed(1, "a second time");
-    run_in(&pipeline, "reset % --to latest").await.failed(2, "--reason");
-    assert_eq!((pipeline.stored(0).await, pipeline.schema.count("oncesink_events").await), (5, 0));
+    run_in(&pipeline, "reset %/0 --to 7 --expect 4 --dry-run")
+        .await
+        .assert_failure(1, "is at offset 5, not at 4");
+    run_in(&pipeline, "reset % --to earliest --dry-run").await.assert_failure(1, "a second time");
+    run_in(&pipeline, "reset % --to latest").await.assert_failure(2, "--reason");
+    assert_eq!((pipeline.stored_offset(0).await, pipeline.schema.count("oncesink_events").await), (5, 0));
 }

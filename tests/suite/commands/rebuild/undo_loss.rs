@@ -8,7 +8,7 @@ use oncesink_test_support::postgres::Schema;
 use serde_json::json;
 
 use super::{run, run_in};
-use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestPipeline, on_all, on_pooler};
+use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all, on_pooler};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -37,7 +37,7 @@ fn mapping(kinds: &str) -> String {
 }
 
 async fn pipeline<P: TestDatabase>() -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("undo_loss", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("undo_loss", 1).await;
     pipeline
         .schema
         .execute("CREATE TABLE t (id integer PRIMARY KEY, kind integer, p smallint, o numeric(15))")
@@ -67,7 +67,7 @@ pub(super) async fn assert_refused<P: TestDatabase>(pipeline: &TestPipeline<P>, 
     let before = state().await;
     for flag in ["--dry-run", "--reason=test"] {
         let arguments = ["reset", &pipeline.topic, "--to", &to.to_string(), "--delete-rows", flag];
-        let (code, lines) = pipeline.command(&arguments).run(PATIENCE).await;
+        let (code, lines) = pipeline.command(&arguments).run(TIMEOUT).await;
         let text = String::from_iter(lines.iter().map(|line| format!("{}\n", line.text)));
         assert!(
             code == 1 && words.iter().all(|word| text.contains(word)),
@@ -85,7 +85,8 @@ pub(super) async fn assert_undone<P: TestDatabase>(
 ) -> String {
     let ids = || pipeline.schema.texts("SELECT concat(id, '') FROM t ORDER BY id");
     let before = ids().await;
-    let output = run_in(pipeline, &format!("reset % --to {to} --delete-rows --reason test")).await.done();
+    let output =
+        run_in(pipeline, &format!("reset % --to {to} --delete-rows --reason test")).await.assert_success();
     assert!(output.contains(&format!("t: deleted {deleted} row")), "{output}");
     assert_eq!(pipeline.schema.count("t").await + deleted, before.len() as i64);
     pipeline.run_until_end().await;
@@ -99,7 +100,7 @@ async fn rows_of_another_group_are_kept<P: TestDatabase>() {
     let other = pipeline.config().replace("group = \"", "group = \"other-");
     pipeline.sink_lines = mapping("0");
     load(&pipeline, 0..20).await;
-    run(&other, "run --until-end").await.done();
+    run(&other, "run --until-end").await.assert_success();
     assert_refused(&pipeline, 10, &["10 rows of", "@19: consumer group \"other-"]).await;
     // The records show it too, as they must for a group with another offsets table.
     pipeline.schema.execute("UPDATE kafka_offsets SET sink = NULL WHERE consumer_group LIKE 'other-%'").await;
@@ -137,11 +138,11 @@ async fn corrections_of_dead_letters_are_kept<P: TestDatabase>() {
         .await;
     assert_refused(&pipeline, 0, &["1 row of oncesink_dead_letters", "@0: a corrected dead letter"]).await;
     pipeline.schema.execute("ALTER TABLE t ADD COLUMN note text").await;
-    run_in(&pipeline, "dead-letters replay").await.done();
+    run_in(&pipeline, "dead-letters replay").await.assert_success();
     assert_refused(&pipeline, 0, &["and 1 row", "@0: written from a corrected dead letter"]).await;
     // The second dead letter was replayed as it is in Kafka.
     assert_undone(&pipeline, 1, 3).await;
-    run_in(&pipeline, "dead-letters delete --status replayed --reason cleanup").await.done();
+    run_in(&pipeline, "dead-letters delete --status replayed --reason cleanup").await.assert_success();
     assert_refused(&pipeline, 0, &["dead letters in this range were deleted"]).await;
     assert_undone(&pipeline, 2, 2).await;
 }
@@ -154,7 +155,7 @@ async fn rows_of_an_earlier_topic_are_kept<P: TestDatabase>() {
     pipeline.kafka.produce(&pipeline.topic, records(10..15)).await;
     assert_refused(&pipeline, 0, &["and 5 rows", "the topic was recreated"]).await;
     // Each old row now has the offset of exactly one new record.
-    run_in(&pipeline, "reset % --to latest --reason recreated").await.done();
+    run_in(&pipeline, "reset % --to latest --reason recreated").await.assert_success();
     load(&pipeline, 15..18).await;
     assert_refused(&pipeline, 0, &["would delete 8 rows, and 5 rows", "did not write the record"]).await;
     assert_undone(&pipeline, 5, 3).await;
@@ -186,7 +187,7 @@ async fn rows_from_before_a_takeover_and_at_skipped_offsets_are_kept() {
     assert_refused(&pipeline, 0, &["and 2 rows", "@2: this consumer group did not write"]).await;
 
     pipeline.kafka.produce(&pipeline.topic, records(5..6)).await;
-    run_in(&pipeline, "reset % --to latest --reason skipped").await.done();
+    run_in(&pipeline, "reset % --to latest --reason skipped").await.assert_success();
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("not JSON")]).await;
     load(&pipeline, 7..9).await;
     pipeline.schema.execute("INSERT INTO t VALUES (5, 1, 0, 5), (6, 0, 0, 6)").await;
@@ -240,7 +241,7 @@ async fn a_range_near_the_limit_of_retention_gets_a_warning() {
     load(&pipeline, 10..20).await;
     let warns = async |to: &str| {
         let line = format!("reset % --to {to} --delete-rows --dry-run --json");
-        run_in(&pipeline, &line).await.done().contains("retention removes next")
+        run_in(&pipeline, &line).await.assert_success().contains("retention removes next")
     };
     assert_eq!((warns("9").await, warns("10").await), (true, false));
     pipeline.kafka.delete_records(&pipeline.topic, 0, 12).await;
@@ -254,10 +255,12 @@ async fn the_group_that_a_rebuild_retired_is_not_an_obstacle() {
     load(&pipeline, 0..5).await;
     let rebuilt = pipeline.config().replace("group = \"", "group = \"v2-");
     pipeline.schema.execute("CREATE TABLE t2 (LIKE t)").await;
-    run(&rebuilt.replace("'t'", "'t2'"), "run --until-end").await.done();
+    run(&rebuilt.replace("'t'", "'t2'"), "run --until-end").await.assert_success();
     pipeline.schema.execute("ALTER TABLE t RENAME TO t1; ALTER TABLE t2 RENAME TO t").await;
-    run(&rebuilt, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.done();
-    run(&rebuilt, &format!("reset {} --to 2 --delete-rows --reason test", pipeline.topic)).await.done();
+    run(&rebuilt, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.assert_success();
+    run(&rebuilt, &format!("reset {} --to 2 --delete-rows --reason test", pipeline.topic))
+        .await
+        .assert_success();
     assert_eq!((pipeline.schema.count("t").await, pipeline.schema.count("t1").await), (2, 5));
 }
 
@@ -276,7 +279,7 @@ async fn rows_of_compacted_records_are_kept_after_compaction_is_switched_off() {
         pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("filler").value(r#"{"kind":2}"#)]).await;
         pipeline.kafka.read_committed(&pipeline.topic).await[0].offset
     };
-    eventually_within(PATIENCE, first_offset, |offset| *offset == 1).await;
+    eventually_within(TIMEOUT, first_offset, |offset| *offset == 1).await;
     pipeline.kafka.clear_topic_config(&pipeline.topic).await;
     pipeline.run_until_end().await;
     assert_refused(&pipeline, 0, &["would delete 6 rows, and 1 row", "@0: Kafka has no committed record"])
@@ -311,6 +314,6 @@ async fn the_offset_stays_if_a_trigger_prevents_the_deletion() {
         .await;
     run_in(&pipeline, "reset % --to 0 --delete-rows --reason test")
         .await
-        .failed(1, "the deletion affected 4");
-    assert_eq!((pipeline.stored(0).await, pipeline.schema.count("t").await), (5, 5));
+        .assert_failure(1, "the deletion affected 4");
+    assert_eq!((pipeline.stored_offset(0).await, pipeline.schema.count("t").await), (5, 5));
 }

@@ -28,7 +28,7 @@ fn records(ids: Range<i64>, paid: i64) -> impl Iterator<Item = Record> {
 
 /// Returns a sink that has inserted 20 unpaid orders.
 async fn orders<P: TestDatabase>() -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("undo_writers", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("undo_writers", 1).await;
     let table = "CREATE TABLE t (id integer PRIMARY KEY, paid integer, handled integer, unused integer,
                                  source varchar(249), p integer, o bigint)";
     pipeline.schema.execute(table).await;
@@ -43,7 +43,7 @@ async fn pay<P: TestDatabase>(pipeline: &TestPipeline<P>, mapping: &str, ids: Ra
     let topic = pipeline.kafka.topic("payments", 1).await;
     pipeline.kafka.produce(&topic, records(ids, 1)).await;
     let config = pipeline.config().replace(&pipeline.topic, &topic).replace(INSERT, mapping);
-    run(&config, "run --until-end").await.done();
+    run(&config, "run --until-end").await.assert_success();
     config
 }
 
@@ -70,8 +70,8 @@ async fn updates_of_a_sink_in_update_mode_are_kept<P: TestDatabase>() {
 
     // The advice in the refusal works.
     pipeline.schema.execute("DELETE FROM t WHERE o >= 10").await;
-    run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.done();
-    assert_eq!(pipeline.stored(0).await, 10);
+    run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.assert_success();
+    assert_eq!(pipeline.stored_offset(0).await, 10);
 }
 
 async fn updates_of_custom_sql_are_kept<P: TestDatabase>() {
@@ -80,7 +80,7 @@ async fn updates_of_custom_sql_are_kept<P: TestDatabase>() {
     assert_payments_are_safe(&pipeline).await;
     // The rows keep the effects of a statement that was edited later.
     pipeline.schema.execute("CREATE TABLE other (id integer, paid integer)").await;
-    run(&payments.replace("UPDATE t", "UPDATE other"), "run --until-end").await.done();
+    run(&payments.replace("UPDATE t", "UPDATE other"), "run --until-end").await.assert_success();
     assert_payments_are_safe(&pipeline).await;
     forget_declarations(&pipeline).await;
     assert_payments_are_safe(&pipeline).await;
@@ -93,10 +93,10 @@ async fn sinks_that_only_insert_or_write_other_tables_are_no_obstacle() {
     let statement = "table.sql = 'INSERT INTO other SELECT id, :paid FROM t WHERE id = :id'";
     let unrelated = pay(&pipeline, statement, 0..5).await;
     forget_declarations(&pipeline).await;
-    run_in(&pipeline, "verify").await.done();
+    run_in(&pipeline, "verify").await.assert_success();
     assert_refused(&pipeline, 10, &["has not recorded how it writes"]).await;
     for _ in 0..2 {
-        run(&unrelated, "run --until-end").await.done();
+        run(&unrelated, "run --until-end").await.assert_success();
         assert_eq!(pipeline.schema.count("oncesink_events").await, 1);
     }
     pay(&pipeline, &format!("into_rows = 'accept'\n{INSERT}"), 20..40).await;
@@ -108,18 +108,18 @@ async fn updates_of_a_rebuilt_table_are_kept() {
     let pipeline = orders::<Schema>().await;
     let rebuilt = pipeline.config().replace("group = \"", "group = \"v2-");
     pipeline.schema.execute("CREATE TABLE t2 (LIKE t INCLUDING ALL)").await;
-    run(&rebuilt.replace("'t'", "'t2'"), "run --until-end").await.done();
+    run(&rebuilt.replace("'t'", "'t2'"), "run --until-end").await.assert_success();
     pipeline.schema.execute("ALTER TABLE t RENAME TO t1; ALTER TABLE t2 RENAME TO t").await;
-    run(&rebuilt, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.done();
+    run(&rebuilt, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.assert_success();
     pay(&pipeline, UPDATE, 0..20).await;
     let undo = format!("reset {} --to 10 --delete-rows --reason test", pipeline.topic);
-    run(&rebuilt, &undo).await.failed(1, "may have updated rows of");
+    run(&rebuilt, &undo).await.assert_failure(1, "may have updated rows of");
 }
 
 async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
     let pipeline = orders::<P>().await;
     pipeline.schema.execute("UPDATE t SET unused = 1 WHERE id < 10").await;
-    let dry_run = run_in(&pipeline, "reset % --to 10 --delete-rows --dry-run --json").await.done();
+    let dry_run = run_in(&pipeline, "reset % --to 10 --delete-rows --dry-run --json").await.assert_success();
     assert_eq!(serde_json::from_str::<Value>(&dry_run).unwrap()["warnings"], json!([]));
 
     // One record has the field, and an application fills the column in another row.
@@ -128,7 +128,8 @@ async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
     pipeline.schema.execute("UPDATE t SET handled = 1 WHERE id = 12").await;
     pipeline.schema.execute("DELETE FROM t WHERE id IN (3, 15)").await;
     for flag in ["--dry-run", "--reason=test"] {
-        let output = run_in(&pipeline, &format!("reset % --to 10 --delete-rows {flag}")).await.done();
+        let output =
+            run_in(&pipeline, &format!("reset % --to 10 --delete-rows {flag}")).await.assert_success();
         for words in ["in these columns: handled.", "will also write 1 row that", "erasure request"] {
             assert!(output.contains(words), "{output}");
         }
@@ -151,8 +152,9 @@ async fn a_terminal_is_warned_and_asked_before_rows_are_deleted() {
         ("no", "--to 6 > result", false, 0, 6),
     ] {
         let reset = format!("oncesink reset {} --delete-rows --reason test {arguments}", pipeline.topic);
-        let output =
-            folder.says(&format!("echo {answer} | script -qec '{reset}' /dev/null"), code, WARNING).await;
+        let output = folder
+            .assert_output(&format!("echo {answer} | script -qec '{reset}' /dev/null"), code, WARNING)
+            .await;
 
         let (before, after) = output.split_once(WARNING).unwrap();
         assert!(!before.contains(": deleted") && !after.contains(WARNING), "{output}");
@@ -186,7 +188,7 @@ async fn the_advice_about_updates_works_without_a_topic_column() {
     pipeline.sink_lines = INSERT.replace("source = 'topic', ", "");
     assert_refused(&pipeline, 10, &["payments", "may have updated rows of"]).await;
     pipeline.schema.execute("DELETE FROM t WHERE o >= 10").await;
-    run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.done();
+    run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count("t").await, 20);
     assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE paid = 1").await, 10);

@@ -70,7 +70,7 @@ async fn the_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mistake_in_a_list_of_sections_ends_run() {
-    use crate::harness::{PATIENCE, TestPipeline};
+    use crate::harness::{TIMEOUT, TestPipeline};
 
     let pipeline = TestPipeline::new("section_list", 1).await;
     let file = format!(
@@ -79,9 +79,9 @@ async fn a_mistake_in_a_list_of_sections_ends_run() {
     );
     let process = pipeline.command(&["run"]).file("oncesink.toml", &file).start();
     let decided = async || (!process.is_running() || process.text().contains("waiting for")).then_some(());
-    oncesink_test_support::eventually(PATIENCE, decided).await;
+    oncesink_test_support::eventually(TIMEOUT, decided).await;
     assert!(!process.text().contains("waiting for"), "{}", process.text());
-    assert_eq!(process.wait_exit(PATIENCE).await, 3);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 3);
     let log = process.text();
     assert!(log.contains("[[sinks.ledger.table]] number 2") && log.contains("nope"), "{log}");
 }

@@ -8,7 +8,7 @@ use oncesink_test_support::process::{Launch, Line};
 use oncesink_test_support::{Servers, eventually};
 use tokio::sync::Semaphore;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// What `run` does in a case where `check` fails.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -62,7 +62,7 @@ impl StartupCases {
         let schema = postgres.schema("printed").await;
         let fixture = Self { kafka, postgres, topic, tables: (schema.name().to_owned(), String::new()) };
         let file = fixture.file(&schema, &[]);
-        let (code, lines) = launch(&file, &["migrate", "--print"]).run(PATIENCE).await;
+        let (code, lines) = launch(&file, &["migrate", "--print"]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:?}");
         let text = lines.iter().filter(|line| line.stream == oncesink_test_support::process::Stream::Out);
         let text: Vec<&str> = text.map(|line| line.text.as_str()).collect();
@@ -124,10 +124,10 @@ impl StartupCases {
         let schema = self.schema(row).await;
         let file = self.file(&schema, row.file);
         let mut problems = Vec::new();
-        let (code, lines) = launch(&file, &["check"]).run(PATIENCE).await;
+        let (code, lines) = launch(&file, &["check"]).run(TIMEOUT).await;
         self.look(row, &schema, "check", code, row.exit, &lines, &mut problems);
         let (code, lines) = match row.run {
-            Run::Ends => launch(&file, &["run", "--until-end"]).run(PATIENCE).await,
+            Run::Ends => launch(&file, &["run", "--until-end"]).run(TIMEOUT).await,
             Run::Waits => waits(&file).await,
         };
         let exit = if row.run == Run::Waits { 0 } else { row.exit };
@@ -182,13 +182,13 @@ fn launch(file: &str, verb: &[&str]) -> Launch {
 /// Starts `run`, and stops it once it logs that it is waiting.
 async fn waits(file: &str) -> (i32, Vec<Line>) {
     let process = launch(file, &["run"]).start();
-    eventually(PATIENCE, || async {
+    eventually(TIMEOUT, || async {
         (process.text().contains("waiting for ") || !process.is_running()).then_some(())
     })
     .await;
     if process.is_running() {
         process.terminate();
     }
-    let code = process.wait_exit(PATIENCE).await;
+    let code = process.wait_exit(TIMEOUT).await;
     (code, process.lines())
 }

@@ -3,7 +3,7 @@
 use oncesink_test_support::Servers;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{Mysql, PATIENCE, TestPipeline};
+use crate::harness::{Mysql, TIMEOUT, TestPipeline};
 
 /// An input and its message. `@t` is the topic and its table, `@d` the database, `@s` an account without rights as GRANT names it.
 struct Row {
@@ -111,7 +111,7 @@ fn rows() -> Vec<Row> {
 
 /// What is wrong with a row's outcome, for people.
 async fn look(row: &Row) -> Vec<String> {
-    let pipeline = TestPipeline::<Mysql>::of("start", 1).await;
+    let pipeline = TestPipeline::<Mysql>::create("start", 1).await;
     let (unprivileged, account) = pipeline.schema.database.unprivileged_account().await;
     let host = Servers::shared().await.mysql().await.address().to_owned();
     let named = |text: &str| {
@@ -135,7 +135,7 @@ async fn look(row: &Row) -> Vec<String> {
     };
     let mut problems = Vec::new();
     for verb in if row.waits { ["check"].as_slice() } else { &["check", "run --until-end"] } {
-        let (code, lines) = launch(verb).run(PATIENCE).await;
+        let (code, lines) = launch(verb).run(TIMEOUT).await;
         let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
         let plain = text.replace("\\\"", "\"");
         let missing: Vec<String> =

@@ -2,29 +2,29 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{PATIENCE, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_is_not_there_is_told_and_is_read_when_it_comes() {
     let pipeline = TestPipeline::new("later", 1).await;
     pipeline.kafka.delete_topic(&pipeline.topic).await;
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "{lines:?}");
     let says = format!("topic {} does not exist; run waits for it", pipeline.topic);
     assert!(lines.iter().any(|line| line.text.contains(&says)), "{lines:?}");
 
     let process = pipeline.run();
     let warned =
-        process.wait_for_line(|line| line.text.contains("does not exist; waiting for it"), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains("does not exist; waiting for it"), TIMEOUT).await;
     assert!(
         warned.text.contains("\"level\":\"WARN\"") && warned.text.contains(&pipeline.topic),
         "{warned:?}"
     );
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(row(0, 0))]).await;
-    pipeline.rows_reach(1).await;
+    pipeline.wait_for_rows(1).await;
     // Positive control for the rows that say that no group was made: this one is seen.
     assert!(pipeline.kafka.has_group(&pipeline.topic).await);
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

@@ -1,6 +1,6 @@
 //! The advice for a missing unique index works when it is followed.
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -9,7 +9,7 @@ on_all!(
 
 /// Replaces the pipeline's table with one of this definition.
 async fn with_table<P: TestDatabase>(definition: &str) -> TestPipeline<P> {
-    let pipeline = TestPipeline::<P>::of("index_advice", 1).await;
+    let pipeline = TestPipeline::<P>::create("index_advice", 1).await;
     pipeline.schema.execute(&format!("DROP TABLE {0}; CREATE TABLE {0} {definition}", pipeline.topic)).await;
     pipeline
 }
@@ -18,7 +18,7 @@ async fn with_table<P: TestDatabase>(definition: &str) -> TestPipeline<P> {
 async fn problem<P: TestDatabase>(pipeline: &mut TestPipeline<P>, key: &str) -> Option<String> {
     pipeline.sink_lines =
         format!("table = {{ mode = 'upsert', key = {key}, key_from = 'value', delete = 'none' }}");
-    let (code, lines) = pipeline.command(&["check", "--json"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check", "--json"]).run(TIMEOUT).await;
     let text: String = lines.into_iter().map(|line| line.text).collect();
     let report: serde_json::Value = serde_json::from_str(&text).expect(&text);
     let failed = report["checks"].as_array().unwrap().iter().find(|check| check["ok"] == false);

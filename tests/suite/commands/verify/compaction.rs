@@ -42,7 +42,7 @@ impl CompactedTopic {
             let mut closed = log.iter().filter(|read| read.timestamp < latest[&read.partition]);
             closed.all(|read| keys.insert((read.partition, read.key.clone())))
         };
-        eventually_within(PATIENCE, is_compacted, |is_compacted| *is_compacted).await;
+        eventually_within(TIMEOUT, is_compacted, |is_compacted| *is_compacted).await;
         offsets
     }
 }

@@ -11,7 +11,7 @@ on_all!(
 );
 
 async fn each_topic_that_cannot_be_compared_is_named<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("verify", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("verify", 1).await;
     let first = pipeline.topic.clone();
     let second = format!("{first}_links");
     let create = |name: &str| format!("DROP TABLE {name}; CREATE TABLE {name} (id integer PRIMARY KEY)");
@@ -23,9 +23,15 @@ async fn each_topic_that_cannot_be_compared_is_named<P: TestDatabase>() {
     pipeline.schema.execute(&format!("CREATE TABLE {second} (id integer)")).await;
     pipeline.kafka.create_topic(&second, 1, &[]).await;
     pipeline.kafka.produce(&second, [change_event(json!({ "id": 1 }))]).await;
-    pipeline.cli("verify --allow-unverified").await.failed(4, &format!("topic {second} was not compared"));
+    pipeline
+        .cli("verify --allow-unverified")
+        .await
+        .assert_failure(4, &format!("topic {second} was not compared"));
     pipeline.schema.execute(&create(&second)).await;
-    pipeline.cli("verify --allow-unverified").await.failed(4, &format!("any of the records in {second}"));
+    pipeline
+        .cli("verify --allow-unverified")
+        .await
+        .assert_failure(4, &format!("any of the records in {second}"));
     pipeline.run_until_end().await;
 
     pipeline.schema.execute(&format!("DROP TABLE {second}; DELETE FROM {first}")).await;

@@ -5,7 +5,7 @@ use oncesink_test_support::process::Launch;
 use serde_json::json;
 
 use super::*;
-use crate::harness::{Mysql, Sqlite, ended, on_all};
+use crate::harness::{Mysql, Sqlite, command_output, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -123,19 +123,21 @@ async fn a_rebuilt_table_has_no_other_writer_but_may_lack_expired_records() {
     let rebuild = async |table: &str, line: &str| {
         let config = pipeline.config().replace("group = \"", "group = \"v2-").replace("'t'", table);
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
-        ended(launch.args(line.replace('@', &pipeline.topic).split(' ')).run(PATIENCE).await)
+        command_output(launch.args(line.replace('@', &pipeline.topic).split(' ')).run(TIMEOUT).await)
     };
     for line in ["check", "run --until-end"] {
-        rebuild("'t2'", line).await.failed(0, "Kafka has deleted 3 of the offsets");
+        rebuild("'t2'", line).await.assert_failure(0, "Kafka has deleted 3 of the offsets");
     }
-    rebuild("'t2'", "verify").await.failed(4, "/0 before offset 3");
+    rebuild("'t2'", "verify").await.assert_failure(4, "/0 before offset 3");
     pipeline.schema.execute("ALTER TABLE t RENAME TO t1; ALTER TABLE t2 RENAME TO t").await;
-    rebuild("'t'", "reset @ --to stored --reason swapped").await.done();
+    rebuild("'t'", "reset @ --to stored --reason swapped").await.assert_success();
     pipeline.schema.execute("INSERT INTO t SELECT * FROM t1 WHERE id < 3").await;
-    rebuild("'t'", "verify --repair --yes").await.failed(1, "not repaired (3 rows): no record deletes");
+    rebuild("'t'", "verify --repair --yes")
+        .await
+        .assert_failure(1, "not repaired (3 rows): no record deletes");
     assert_eq!(pipeline.schema.count("t").await, 5);
     pipeline.schema.execute("DELETE FROM t; INSERT INTO t VALUES (9, 9)").await;
-    rebuild("'t'", "verify").await.failed(1, "2 missing, 1 extra, 0 different (");
+    rebuild("'t'", "verify").await.assert_failure(1, "2 missing, 1 extra, 0 different (");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -249,9 +251,9 @@ async fn records_that_expired_unread_are_reported_even_without_a_temporary_direc
     load(&pipeline, [numbered(0, 1, 1)]).await;
     pipeline.kafka.produce(&pipeline.topic, [numbered(0, 2, 2)]).await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
-    let output = ended(
-        pipeline.command(&["verify", "--allow-unverified"]).env("TMPDIR", "absent").run(PATIENCE).await,
+    let output = command_output(
+        pipeline.command(&["verify", "--allow-unverified"]).env("TMPDIR", "absent").run(TIMEOUT).await,
     );
     assert!(output.err.contains("kept in memory"), "{}", output.err);
-    output.failed(4, "offsets 1 to 1 before the sink read them");
+    output.assert_failure(4, "offsets 1 to 1 before the sink read them");
 }

@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Launch;
 
 use super::{EQUAL, INSERT, UPSERT, load, numbered, pipeline, succeed, tombstone, verify};
-use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase, on_all};
+use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -150,7 +150,7 @@ async fn a_sink_that_writes_to_kafka_is_not_called_equal() {
     let sink = "[sinks.copy]\ntopics = ['a']\ntarget = { kind = 'kafka', topic = 'b' }";
     let file = format!("[kafka]\nbrokers = '{brokers}'\n{sink}");
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
-    let (code, lines) = launch.arg("verify").run(PATIENCE).await;
+    let (code, lines) = launch.arg("verify").run(TIMEOUT).await;
     assert!(
         code == 4 && lines[0].text.contains("not verified: its target has kind = \"kafka\""),
         "{lines:?}"

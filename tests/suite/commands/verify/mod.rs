@@ -19,7 +19,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Stream;
 use serde_json::{Value, json};
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, ended};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 const EQUAL: &str = "exit 0";
 const KEYED: &str = "CREATE TABLE t (id integer PRIMARY KEY, n integer)";
@@ -30,7 +30,7 @@ const INSERT: &str = "table = { table = 't' }";
 
 /// Returns a pipeline with these tables, and these lines in the section of its sink.
 async fn pipeline<P: TestDatabase>(partitions: i32, tables: &str, lines: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("verify", partitions).await;
+    let mut pipeline = TestPipeline::<P>::create("verify", partitions).await;
     pipeline.schema.execute(tables).await;
     lines.clone_into(&mut pipeline.sink_lines);
     pipeline
@@ -58,7 +58,7 @@ async fn pairs<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String> {
 /// Runs a command in which `@` stands for the topic, and returns its exit code and its standard output.
 async fn command<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> (i32, String) {
     let line = line.replace('@', &pipeline.topic);
-    let (code, lines) = pipeline.command(&line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&line.split(' ').collect::<Vec<_>>()).run(TIMEOUT).await;
     let (out, err): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| line.stream == Stream::Out);
     err.iter().for_each(|line| eprintln!("{}", line.text));
     let out = out.into_iter().map(|line| line.text).collect::<Vec<_>>().join("\n");
@@ -92,7 +92,7 @@ async fn verify<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) -> 
 /// the number of rows that were left for each reason.
 async fn repair<P: TestDatabase>(pipeline: &TestPipeline<P>, flags: &[&str], expected: &str) {
     let launch = pipeline.command(&[&["verify", "--repair", "--yes", "--json"], flags].concat());
-    let output = ended(launch.run(PATIENCE).await);
+    let output = command_output(launch.run(TIMEOUT).await);
     let all: Value = serde_json::from_str(&output.out).expect(&output.err);
     let sink = &all["sinks"][0];
     let mut summary = vec![format!("exit {}", output.code)];

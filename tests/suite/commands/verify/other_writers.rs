@@ -139,7 +139,7 @@ async fn a_repair_refuses_after_another_program_has_continued_from_the_mirror() 
     pipeline.kafka.produce(&pipeline.topic, [numbered(0, 2, 2)]).await;
     pipeline.schema.execute("UPDATE t SET n = 2").await;
     pipeline.kafka.commit_offsets(&pipeline.topic, &pipeline.topic, &[(0, 2)]).await;
-    pipeline.cli("verify --repair --yes").await.failed(1, "was advanced by another program");
+    pipeline.cli("verify --repair --yes").await.assert_failure(1, "was advanced by another program");
     assert_eq!(pairs(&pipeline).await, ["1=2"]);
 }
 
@@ -151,7 +151,7 @@ async fn a_correction_that_a_trigger_consumes_is_not_repeated() {
     );
     let pipeline = pipeline::<Sqlite>(1, &tables, INSERT).await;
     load(&pipeline, [numbered(0, 1, 100)]).await;
-    pipeline.cli("verify --repair --yes").await.failed(1, "repeat their effects: book");
+    pipeline.cli("verify --repair --yes").await.assert_failure(1, "repeat their effects: book");
     assert_eq!(pipeline.schema.number("SELECT balance FROM account").await, 100);
     repair(&pipeline, &["--allow-triggers"], "exit 1, repaired 1").await;
     assert_eq!(pipeline.schema.number("SELECT balance FROM account").await, 200);
@@ -212,7 +212,7 @@ async fn the_text_tells_deleted_imported_and_excluded_rows_apart() {
     load(&pipeline, [numbered(0, 1, 1), tombstone(0, 2)]).await;
     pipeline.schema.execute("INSERT INTO t VALUES (2, 2)").await;
     let range = format!("{}/0@0", pipeline.topic);
-    let (_, lines) = pipeline.command(&["verify", "--repair", "--offsets", &range]).run(PATIENCE).await;
+    let (_, lines) = pipeline.command(&["verify", "--repair", "--offsets", &range]).run(TIMEOUT).await;
     assert!(lines.iter().any(|line| line.text.contains("the rows that differ are excluded")), "{lines:?}");
     pipeline.schema.execute("INSERT INTO t VALUES (3, 3)").await;
     let (_, text) = command(&pipeline, "verify --repair").await;

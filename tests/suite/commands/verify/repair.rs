@@ -20,11 +20,14 @@ async fn a_table_without_a_key_is_repaired_after_a_confirmation<P: TestDatabase>
     let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
     load(&pipeline, [1, 2, 2, 3].map(|id| numbered(0, id, id))).await;
     pipeline.schema.execute("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (2, 2)").await;
-    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 1 row, update 0 and delete 1");
+    pipeline
+        .cli("verify --repair")
+        .await
+        .assert_failure(1, "a repair would insert 1 row, update 0 and delete 1");
     assert_eq!(pairs(&pipeline).await, ["2=2", "2=2", "2=2", "3=3"]);
-    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 2 rows");
+    pipeline.cli("verify --repair --yes --reason ticket-7").await.assert_failure(0, "repaired 2 rows");
     assert_eq!(pairs(&pipeline).await, ["1=1", "2=2", "2=2", "3=3"]);
-    let events = pipeline.cli("events").await.done();
+    let events = pipeline.cli("events").await.assert_success();
     assert!(events.contains("repaired") && events.contains("t: ticket-7"), "{events}");
 }
 
@@ -37,7 +40,7 @@ async fn no_cascade_or_constraint_spoils_other_rows<P: TestDatabase>() {
         .schema
         .execute("DELETE FROM t; INSERT INTO t VALUES (8, 8), (9, 1); INSERT INTO notes VALUES (9)")
         .await;
-    pipeline.cli("verify --repair --yes").await.failed(1, "were not deleted, because a foreign key");
+    pipeline.cli("verify --repair --yes").await.assert_failure(1, "were not deleted, because a foreign key");
     assert_eq!(pairs(&pipeline).await, ["2=2", "9=1"]);
     assert_eq!(pipeline.schema.count("notes").await, 1);
 }
@@ -51,7 +54,7 @@ async fn a_terminal_is_asked_for_the_confirmation() {
     folder.write("oncesink.toml", pipeline.config());
     for (answer, code, rows) in [("no", 1, 0), ("yes", 0, 1)] {
         let said = folder
-            .says(
+            .assert_output(
                 &format!("echo {answer} | script -qec 'oncesink verify --repair' /dev/null"),
                 code,
                 "Type yes",
@@ -114,7 +117,7 @@ async fn with_newer_records<P: TestDatabaseServer>(records: Vec<Record>, expecte
     proxy.wait_for(|seen| seen.held > 0).await;
     load(&pipeline, records).await;
     proxy.release();
-    assert_eq!(repair.wait_exit(PATIENCE).await, 0, "{}", repair.text());
+    assert_eq!(repair.wait_exit(TIMEOUT).await, 0, "{}", repair.text());
     assert_eq!(pairs(&pipeline).await, expected);
     // Writing an older value and then correcting that would give the same rows.
     assert_eq!(pipeline.schema.count("oncesink_events WHERE kind = 'repaired'").await, 1);
@@ -145,7 +148,8 @@ async fn a_repair_is_limited_to_the_chosen_tables_and_offsets() {
         ("--sql=oncesink.toml".to_owned(), "already exists"),
         ("--reverse-dir=absent".to_owned(), "no directory"),
     ] {
-        ended(pipeline.command(&["verify", "--repair", &flag]).run(PATIENCE).await).failed(2, message);
+        command_output(pipeline.command(&["verify", "--repair", &flag]).run(TIMEOUT).await)
+            .assert_failure(2, message);
     }
     let flags = ["--table=t", &range("0@1-2"), &range("1@3-")];
     repair(&pipeline, &flags, "exit 1, repaired 3, not_selected 5, not_selected 8").await;
@@ -162,12 +166,12 @@ async fn a_dropped_table_partition_does_not_keep_a_lost_row_out() {
     let pipeline = pipeline::<Schema>(1, &tables, INSERT).await;
     load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
     pipeline.schema.execute("DROP TABLE old; DELETE FROM t WHERE id = 4").await;
-    pipeline.cli("verify --repair --yes").await.failed(1, "exclude it with --offsets");
+    pipeline.cli("verify --repair --yes").await.assert_failure(1, "exclude it with --offsets");
     assert_eq!(pairs(&pipeline).await, ["3=3", "4=4"]);
 
     // With a default partition, the purged rows would come back.
     pipeline.schema.execute("CREATE TABLE rest PARTITION OF t DEFAULT; DELETE FROM t WHERE id = 4").await;
-    pipeline.cli("verify --repair").await.failed(1, "brings back rows that were purged");
+    pipeline.cli("verify --repair").await.assert_failure(1, "brings back rows that were purged");
     repair(
         &pipeline,
         &["--offsets", &format!("{}/0@4", pipeline.topic)],

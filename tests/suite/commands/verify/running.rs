@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::{EQUAL, INSERT, UPSERT, command, load, numbered, pipeline, verify};
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_all, on_pooler};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, on_all, on_pooler};
 
 on_all!(a_running_sink_is_equal_in_every_snapshot);
 on_pooler!(
@@ -15,10 +15,10 @@ on_pooler!(
 );
 
 async fn a_running_sink_is_equal_in_every_snapshot<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("verify_running", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("verify_running", 2).await;
     pipeline.produce(50).await;
     let sink = pipeline.run();
-    pipeline.rows_reach(100).await;
+    pipeline.wait_for_rows(100).await;
     let records: Vec<_> = (0..20_000).flat_map(|round| pipeline.records(round % 2, 1)).collect();
     let is_done = AtomicBool::new(false);
     let producing = async {
@@ -41,7 +41,7 @@ async fn a_running_sink_is_equal_in_every_snapshot<P: TestDatabase>() {
     };
     tokio::join!(producing, verifying);
     sink.terminate();
-    assert_eq!(sink.wait_exit(PATIENCE).await, 0);
+    assert_eq!(sink.wait_exit(TIMEOUT).await, 0);
 }
 
 /// The trigger writes to a sequence, which no rollback would undo.
@@ -76,7 +76,7 @@ async fn held_at<P: TestDatabaseServer>(point: &str, statement: &str) -> (i32, S
     pipeline.schema.execute(statement).await;
     load(&pipeline, [numbered(0, 1, 9), numbered(1, 7, 7)]).await;
     proxy.release();
-    (verification.wait_exit(PATIENCE).await, verification.text())
+    (verification.wait_exit(TIMEOUT).await, verification.text())
 }
 
 #[tokio::test(flavor = "multi_thread")]

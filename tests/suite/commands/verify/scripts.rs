@@ -106,7 +106,7 @@ async fn an_erasure_and_a_changed_unit_are_announced_and_can_be_restored() {
     let changes = "DELETE FROM child WHERE id = 1; DELETE FROM t WHERE id = 1;
                    ALTER TABLE t ALTER n TYPE bigint USING n * 100";
     pipeline.schema.execute(changes).await;
-    pipeline.cli("verify --repair").await.failed(1, "erased on request, and reverts values");
+    pipeline.cli("verify --repair").await.assert_failure(1, "erased on request, and reverts values");
     repair_and_reverse(&pipeline).await;
 }
 
@@ -120,9 +120,9 @@ async fn a_job_without_a_writable_working_directory_saves_the_script_elsewhere()
     // Unlike permissions, this keeps even root from creating a file.
     let job = "mkdir gone && cd gone && rmdir ../gone && \
                TMPDIR=$OLDPWD oncesink --config $OLDPWD/oncesink.toml verify --repair --yes";
-    folder.says(job, 0, "the working directory is not writable").await;
+    folder.assert_output(job, 0, "the working directory is not writable").await;
     assert_eq!(pairs(&pipeline).await, ["1=1"]);
-    folder.says("cat oncesink-reverse-*.sql", 0, "DELETE FROM").await;
+    folder.assert_output("cat oncesink-reverse-*.sql", 0, "DELETE FROM").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

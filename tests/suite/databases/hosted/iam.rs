@@ -16,7 +16,7 @@ use openssl::pkey::PKey;
 use openssl::ssl::{SslAcceptor, SslMethod};
 use openssl::x509::X509;
 
-use crate::harness::{PATIENCE, TestPipeline, ended};
+use crate::harness::{TIMEOUT, TestPipeline, command_output};
 
 fn send(stream: &mut impl Write, sequence: u8, payload: &[u8]) {
     stream.write_all(&[&[u8::try_from(payload.len()).unwrap(), 0, 0, sequence], payload].concat()).unwrap();
@@ -68,7 +68,7 @@ async fn a_token_is_sent_only_to_a_verified_server() {
         ));
         config.password = Some(token.as_str().into());
         let failure = Mysql::new(config, "g").unwrap().connect().await.err().unwrap();
-        let received = received.recv_timeout(PATIENCE).expect(&failure.message).unwrap();
+        let received = received.recv_timeout(TIMEOUT).expect(&failure.message).unwrap();
         if is_verified {
             assert_eq!(received, format!("{token}\0").as_bytes(), "{mode}: {failure}");
         } else {
@@ -145,7 +145,7 @@ impl StandIn {
     }
 
     fn next_token(&self) -> String {
-        self.passwords.recv_timeout(PATIENCE).unwrap()
+        self.passwords.recv_timeout(TIMEOUT).unwrap()
     }
 }
 
@@ -157,7 +157,7 @@ fn parameter<'t>(token: &'t str, name: &str) -> &'t str {
 async fn token_is_signed_for_the_host_and_sent_only_if_the_host_name_is_verified() {
     for kind in ["postgres", "mysql"] {
         let server = StandIn::start(kind, "127.0.0.1").await;
-        let output = ended(server.command("migrate", "").run(PATIENCE).await);
+        let output = command_output(server.command("migrate", "").run(TIMEOUT).await);
 
         let token = server.next_token();
         assert!(
@@ -168,7 +168,7 @@ async fn token_is_signed_for_the_host_and_sent_only_if_the_host_name_is_verified
         assert_eq!(output.err.contains("rds-db:connect"), kind == "postgres", "{}", output.err);
 
         let impostor = StandIn::start(kind, "another.example").await;
-        assert_ne!(impostor.command("migrate", "").run(PATIENCE).await.0, 0);
+        assert_ne!(impostor.command("migrate", "").run(TIMEOUT).await.0, 0);
         assert!(impostor.passwords.try_recv().is_err(), "{kind}");
     }
 }
@@ -177,17 +177,17 @@ async fn token_is_signed_for_the_host_and_sent_only_if_the_host_name_is_verified
 async fn weaker_tls_a_password_and_missing_credentials_are_refused() {
     for (kind, weaker) in [("postgres", "&sslmode=require"), ("mysql", "&ssl-mode=VERIFY_CA")] {
         let server = StandIn::start(kind, "127.0.0.1").await;
-        let run = async |launch: Launch| ended(launch.run(PATIENCE).await);
+        let run = async |launch: Launch| command_output(launch.run(TIMEOUT).await);
 
-        run(server.command("migrate", weaker)).await.failed(2, "aws_iam=true");
-        run(server.command("migrate", "&aws_role=admin")).await.failed(2, "arn:aws:iam::");
+        run(server.command("migrate", weaker)).await.assert_failure(2, "aws_iam=true");
+        run(server.command("migrate", "&aws_role=admin")).await.assert_failure(2, "arn:aws:iam::");
         let output =
             run(server.command("migrate", "").env("ONCESINK_SINKS__LEDGER__TARGET__PASSWORD", "x")).await;
         assert!(output.err.contains("remove the password"), "{}", output.err);
 
         let no_keys =
             server.command("migrate", "").env("AWS_ACCESS_KEY_ID", "").env("AWS_SECRET_ACCESS_KEY", "");
-        run(no_keys).await.failed(3, "there are no AWS credentials");
+        run(no_keys).await.assert_failure(3, "there are no AWS credentials");
         assert!(server.passwords.try_recv().is_err(), "{kind}");
     }
 }
@@ -222,7 +222,7 @@ async fn token_equals_that_of_botocore() {
         |token: &str| std::collections::BTreeSet::from_iter(token.split(['?', '&']).map(str::to_owned));
     for kind in ["postgres", "mysql"] {
         let server = StandIn::start(kind, "127.0.0.1").await;
-        server.command("migrate", "").run(PATIENCE).await;
+        server.command("migrate", "").run(TIMEOUT).await;
 
         let token = server.next_token();
         let port = server.port.to_string();

@@ -8,7 +8,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::tls::Authority;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::{PATIENCE, ended};
+use crate::harness::{TIMEOUT, command_output};
 
 const TABLES: [&str; 2] = ["x", "y"];
 const ROUNDS: i64 = 12;
@@ -85,10 +85,10 @@ async fn no_row_is_missing_doubled_or_misplaced() {
             .arg(name)
     };
     let wait_for_rows = async |sink: usize, rows: i64| {
-        eventually_within(PATIENCE, || schema.count(TABLES[sink]), |count| *count >= rows).await;
+        eventually_within(TIMEOUT, || schema.count(TABLES[sink]), |count| *count >= rows).await;
     };
-    ended(command(0, "migrate").run(PATIENCE).await).done();
-    let checked = ended(command(0, "check").run(PATIENCE).await).done();
+    command_output(command(0, "migrate").run(TIMEOUT).await).assert_success();
+    let checked = command_output(command(0, "check").run(TIMEOUT).await).assert_success();
     assert!(checked.contains("through a pooler; TLS; role app"), "{checked}");
 
     let mut processes = [0, 1].map(|sink| command(sink, "run").start());
@@ -113,7 +113,7 @@ async fn no_row_is_missing_doubled_or_misplaced() {
 
     let total = ROUNDS * RECORDS_PER_ROUND;
     let stored = || schema.value::<i64>("SELECT sum(last_offset)::bigint FROM kafka_offsets");
-    eventually_within(PATIENCE, stored, |stored| *stored == 2 * total).await;
+    eventually_within(TIMEOUT, stored, |stored| *stored == 2 * total).await;
     let version = server.version().await;
     for (sink, table) in TABLES.into_iter().enumerate() {
         let counts: String = schema
@@ -125,6 +125,6 @@ async fn no_row_is_missing_doubled_or_misplaced() {
             .await;
         println!("Postgres {version}, table {table}, {total} records: {counts}");
         assert_eq!(counts, "0 missing, 0 doubled, 0 misplaced");
-        ended(command(sink, "status").run(PATIENCE).await).done();
+        command_output(command(sink, "status").run(TIMEOUT).await).assert_success();
     }
 }

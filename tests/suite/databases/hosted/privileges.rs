@@ -2,7 +2,7 @@
 
 use oncesink_test_support::Servers;
 
-use crate::harness::{PATIENCE, TestPipeline, ended};
+use crate::harness::{TIMEOUT, TestPipeline, command_output};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_warns_about_default_grants_and_prints_a_fix_that_works() {
@@ -16,14 +16,14 @@ async fn check_warns_about_default_grants_and_prints_a_fix_that_works() {
              ALTER DEFAULT PRIVILEGES IN SCHEMA {name} GRANT ALL ON TABLES TO {name}_api"
         ))
         .await;
-    let pipeline = TestPipeline::at(servers.kafka(), schema, "exposed", 1).await;
+    let pipeline = TestPipeline::with_database(servers.kafka(), schema, "exposed", 1).await;
     pipeline.schema.execute(&format!("GRANT ALL ON kafka_offsets TO {name}_operator")).await;
 
-    let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+    let checked = command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
     let warning = checked.lines().find(|line| line.contains("WARN")).expect(&checked);
     let (_, fix) = warning.split_once("run: ").unwrap();
     assert!(fix.contains("oncesink_dead_letters") && fix.ends_with(&format!("FROM {name}_api")), "{fix}");
     pipeline.schema.execute(fix).await;
-    let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+    let checked = command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
     assert!(!checked.contains("WARN"), "{checked}");
 }

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use crate::harness::{Mysql, PATIENCE, TestPipeline, ended};
+use crate::harness::{Mysql, TIMEOUT, TestPipeline, command_output};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_url_for_prisma_selects_the_schema_and_pooled_mode() {
@@ -14,15 +14,16 @@ async fn a_url_for_prisma_selects_the_schema_and_pooled_mode() {
     );
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     let checked =
-        ended(pipeline.command(&["check"]).env("PGCHANNELBINDING", "require").run(PATIENCE).await).done();
+        command_output(pipeline.command(&["check"]).env("PGCHANNELBINDING", "require").run(TIMEOUT).await)
+            .assert_success();
     for expected in ["through a pooler", "no effect: connection_limit", "PGCHANNELBINDING. Unset it"] {
         assert!(checked.contains(expected), "{expected}: {checked}");
     }
     pipeline.url += "&channel_binding=require";
-    ended(pipeline.command(&["check"]).run(PATIENCE).await)
-        .failed(2, "Remove it, and set sslmode=verify-full");
+    command_output(pipeline.command(&["check"]).run(TIMEOUT).await)
+        .assert_failure(2, "Remove it, and set sslmode=verify-full");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,10 +31,10 @@ async fn the_url_sets_the_connect_timeout() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = silent.local_addr().unwrap();
     let (mut postgres, mut mysql) =
-        tokio::join!(TestPipeline::new("timeout", 1), TestPipeline::<Mysql>::of("timeout", 1));
+        tokio::join!(TestPipeline::new("timeout", 1), TestPipeline::<Mysql>::create("timeout", 1));
     postgres.url = format!("postgres://app@{address}/shop?connect_timeout=1");
     mysql.url = format!("mysql://app@{address}/shop?connect-timeout=1");
     for command in [postgres.command(&["check"]), mysql.command(&["check"])] {
-        ended(command.run(PATIENCE).await).failed(3, "no answer in 1s");
+        command_output(command.run(TIMEOUT).await).assert_failure(3, "no answer in 1s");
     }
 }

@@ -6,12 +6,12 @@ use oncesink::sqlx::Executor;
 use oncesink_test_support::eventually_within;
 
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline};
 
 /// A pipeline with a line of the audit for each row that was ever written and committed: idempotent upserts
 /// alone do not pass this.
 async fn audited(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
-    let pipeline = TestPipeline::<Mysql>::of(stem, partitions).await;
+    let pipeline = TestPipeline::<Mysql>::create(stem, partitions).await;
     let note = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
     let trigger = Mysql::after_insert("note", &pipeline.topic, "NEW.seq >= 0", note);
     pipeline.schema.execute(&format!("CREATE TABLE audit (partition_id int, seq bigint); {trigger}")).await;
@@ -19,9 +19,12 @@ async fn audited(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
 }
 
 async fn fired_once(pipeline: &TestPipeline<Mysql>) {
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     let distinct = pipeline.schema.number("SELECT count(DISTINCT partition_id, seq) FROM audit").await;
-    assert_eq!((pipeline.schema.count("audit").await, distinct), (pipeline.expected(), pipeline.expected()));
+    assert_eq!(
+        (pipeline.schema.count("audit").await, distinct),
+        (pipeline.expected_rows(), pipeline.expected_rows())
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -35,13 +38,13 @@ async fn trigger_fires_once_per_record_despite_kills() {
     let load = Load::start(&pipeline, 100, Duration::from_millis(20));
     for _ in 0..10 {
         let process = pipeline.run();
-        pipeline.flows(&[0, 1, 2], 300).await;
-        eventually_within(PATIENCE, || pipeline.group_transactions(), |open| !open.is_empty()).await;
+        pipeline.wait_for_progress(&[0, 1, 2], 300).await;
+        eventually_within(TIMEOUT, || pipeline.group_transactions(), |open| !open.is_empty()).await;
         process.kill9();
     }
     load.stop(&mut pipeline).await;
     let _last = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     fired_once(&pipeline).await;
 }
 
@@ -60,14 +63,14 @@ async fn sessions_ended_again_and_again_cost_no_row() {
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(3_000).await;
     let process = pipeline.run();
-    pipeline.rows_reach(1).await;
+    pipeline.wait_for_rows(1).await;
     let mut ended = 0;
-    while ended < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected() - 500 {
+    while ended < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected_rows() - 500 {
         ended += end_one(&pipeline).await;
     }
     assert!(ended > 0, "a transaction was ended");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     fired_once(&pipeline).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

@@ -6,14 +6,15 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::mysql::MysqlServer;
 
 use crate::delivery::faults::outage;
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
     let server = MysqlServer::start().await;
     let pipeline = TestPipeline::<Mysql>::on_server(&server, "killed", 2).await;
-    outage::server_killed(pipeline, || server.kill9(), async || server.restart().await).await;
+    outage::assert_survives_server_crashes(pipeline, || server.kill9(), async || server.restart().await)
+        .await;
 }
 
 /// Its log goes to the disk now and then. What a crash takes is noticed by the process that runs on.
@@ -33,7 +34,7 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     pipeline.sink_lines = "batch = { rows = 50 }".into();
     let process = pipeline.run();
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     // The first rows of a topic are nobody's to lose: a partition without its row stops. One commit that waits for the disk takes all before it there; FLUSH ENGINE LOGS
     // does nothing under this setting.
     for sql in [
@@ -48,19 +49,19 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     let (mut lost, mut was_recorded) = (0, false);
     for _ in 0..5 {
         pipeline.produce(1_000).await;
-        pipeline.rows_reach(pipeline.expected() - 1_000).await;
+        pipeline.wait_for_rows(pipeline.expected_rows() - 1_000).await;
         let before = pipeline.schema.count(&pipeline.topic).await;
         server.kill9();
         process.freeze();
         server.restart().await;
         lost += (before - pipeline.schema.count(&pipeline.topic).await).max(0);
         process.thaw();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         // The next crash can lose this event too.
         was_recorded |= pipeline.schema.number(rewound).await > 0;
     }
     assert!(lost > 0, "nothing was lost in five crashes");
-    eventually_within(PATIENCE, || pipeline.schema.number(rewound), |events| was_recorded || *events > 0)
+    eventually_within(TIMEOUT, || pipeline.schema.number(rewound), |events| was_recorded || *events > 0)
         .await;
 }
 
@@ -74,16 +75,16 @@ async fn a_server_frozen_and_thawed_again_and_again_keeps_each_row_once() {
     pipeline.produce(2_000).await;
     let process = pipeline.run();
     for silence in [1, 3, 12] {
-        pipeline.rows_reach(1).await;
+        pipeline.wait_for_rows(1).await;
         server.freeze();
         let began = Instant::now();
         pipeline.produce(1_000).await;
         let silence = Duration::from_secs(silence);
-        eventually_within(PATIENCE, async || began.elapsed(), |passed| *passed >= silence).await;
+        eventually_within(TIMEOUT, async || began.elapsed(), |passed| *passed >= silence).await;
         server.thaw();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         pipeline.produce(1_000).await;
     }
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("committing again after"), "{}", process.text());
 }

@@ -6,7 +6,7 @@ use crate::harness::{Mysql, TestPipeline};
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
-    let pipeline = TestPipeline::<Mysql>::of("rotated", 2).await;
+    let pipeline = TestPipeline::<Mysql>::create("rotated", 2).await;
     let account = format!("r{}", pipeline.schema.database.account());
     pipeline.schema
         .database
@@ -32,5 +32,5 @@ async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
     );
     pipeline.schema.database.execute_as_root(&ends).await;
     let end = format!("CALL {}.ends_all()", pipeline.schema.database.name());
-    rotated::rotated(pipeline, &url, [&change, &end], "1045").await;
+    rotated::assert_survives_password_rotation(pipeline, &url, [&change, &end], "1045").await;
 }

@@ -14,7 +14,7 @@ use oncesink_test_support::redis::RedisServer;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// A topic of two partitions, and a sink that counts its records by page.
 struct RedisPipeline {
@@ -55,7 +55,7 @@ impl RedisPipeline {
 
     /// Runs a command, and checks whether it succeeds and what it prints. Returns the output.
     async fn expect(&self, line: &str, succeeds: bool, expected: &[&str]) -> String {
-        let (code, lines) = self.command(line).run(PATIENCE).await;
+        let (code, lines) = self.command(line).run(TIMEOUT).await;
         let text = String::from_iter(lines.iter().map(|line| format!("{}\n", line.text)));
         let has_all = expected.iter().all(|part| text.contains(part));
         assert!(
@@ -75,18 +75,18 @@ impl RedisPipeline {
     }
 
     async fn wait_for_views(&self, page: &str, count: i64) {
-        let seen = eventually_within(PATIENCE, || async { self.views(page) }, |seen| *seen >= count).await;
+        let seen = eventually_within(TIMEOUT, || async { self.views(page) }, |seen| *seen >= count).await;
         assert_eq!(seen, count);
     }
 
     async fn wait_until_ready(&self, process: &Process) {
         let endpoint = Http::of(process).await;
-        eventually_within(PATIENCE, || endpoint.get("/readyz"), |(code, _)| *code == 200).await;
+        eventually_within(TIMEOUT, || endpoint.get("/readyz"), |(code, _)| *code == 200).await;
     }
 }
 
 async fn wait_for_log(process: &Process, text: &'static str) -> String {
-    process.wait_for_line(move |line| line.text.contains(text), PATIENCE).await.text
+    process.wait_for_line(move |line| line.text.contains(text), TIMEOUT).await.text
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -107,9 +107,9 @@ async fn a_sink_is_checked_run_watched_and_paused() {
     pipeline.wait_for_views("home", 5_000).await;
     let endpoint = Http::of(&process).await;
     let written = || async { endpoint.scrape().await.sum("oncesink_records_written_total", &[]) };
-    eventually_within(PATIENCE, written, |written| *written == 5_000.0).await;
+    eventually_within(TIMEOUT, written, |written| *written == 5_000.0).await;
     let shows_topic = |(code, page): &(u16, String)| *code == 200 && page.contains(&pipeline.topic);
-    eventually_within(PATIENCE, || endpoint.get("/"), shows_topic).await;
+    eventually_within(TIMEOUT, || endpoint.get("/"), shows_topic).await;
     pipeline.expect("status", true, &[&pipeline.topic, "2500"]).await;
 
     pipeline.expect("pause views --reason maintenance", true, &[]).await;

@@ -3,7 +3,7 @@
 use oncesink_test_support::eventually_within;
 
 use super::{RedisPipeline, wait_for_log};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 const NO_PERSISTENCE: &[(&str, &str)] = &[("appendonly", "no")];
 
@@ -62,8 +62,8 @@ async fn a_pause_that_is_lost_in_a_crash_is_reported() {
     pipeline.redis.kill9();
     pipeline.redis.restart();
     wait_for_log(&process, "has lost the pause").await;
-    let events = || pipeline.command("events").run(PATIENCE);
-    eventually_within(PATIENCE, events, |(_, lines)| {
+    let events = || pipeline.command("events").run(TIMEOUT);
+    eventually_within(TIMEOUT, events, |(_, lines)| {
         lines.iter().any(|line| line.text.contains("pause_lost"))
     })
     .await;

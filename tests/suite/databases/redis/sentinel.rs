@@ -6,18 +6,18 @@ use oncesink_test_support::redis::RedisServer;
 use oncesink_test_support::{eventually_within, free_port};
 
 use super::{RedisPipeline, wait_for_log};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Starts a replica and three sentinels, and makes the sink use them.
 async fn add_sentinels(pipeline: &mut RedisPipeline) -> (RedisServer, [RedisServer; 3]) {
     pipeline.redis.execute(&["CONFIG", "SET", "repl-diskless-sync-delay", "0"]);
     let replica = RedisServer::start_with(&[("replicaof", &format!("127.0.0.1 {}", pipeline.redis.port()))]);
     let replication = || async { replica.query::<String>(&["INFO", "replication"]) };
-    eventually_within(PATIENCE, replication, |info| info.contains("master_link_status:up")).await;
+    eventually_within(TIMEOUT, replication, |info| info.contains("master_link_status:up")).await;
     let sentinels = [(); 3].map(|()| RedisServer::sentinel(&pipeline.redis, &[]));
     for sentinel in &sentinels {
         let state = || async { sentinel.query::<HashMap<String, String>>(&["SENTINEL", "MASTER", "main"]) };
-        eventually_within(PATIENCE, state, |state| {
+        eventually_within(TIMEOUT, state, |state| {
             state["num-other-sentinels"] == "2" && state["num-slaves"] == "1"
         })
         .await;
@@ -36,7 +36,7 @@ async fn a_failover_from_a_frozen_primary_to_a_lagging_replica_counts_each_recor
     pipeline.produce("home", 0..1_000).await;
     let process = pipeline.command("run").start();
     let replicated = || async { replica.query::<Option<i64>>(&["GET", "views:home"]) };
-    eventually_within(PATIENCE, replicated, |views| *views == Some(1_000)).await;
+    eventually_within(TIMEOUT, replicated, |views| *views == Some(1_000)).await;
     pipeline.redis.execute(&["ACL", "SETUSER", "default", "-psync", "-sync"]);
     pipeline.redis.execute(&["CLIENT", "KILL", "TYPE", "replica"]);
     pipeline.produce("home", 0..1_000).await;

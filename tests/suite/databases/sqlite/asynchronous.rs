@@ -7,14 +7,14 @@ use crate::harness::{Sqlite, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_crash_takes_from_the_log_is_read_again_on_sqlite() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("async", 2).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("async", 2).await;
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 50 }".to_owned();
-    pipeline.target_keys = ", durability = \"asynchronous\"".to_owned();
+    pipeline.target_options = ", durability = \"asynchronous\"".to_owned();
     for crash in 1..=3 {
         pipeline.produce(1_000).await;
         let process = pipeline.run();
-        pipeline.rows_reach(crash * 1_500).await;
+        pipeline.wait_for_rows(crash * 1_500).await;
         let before = pipeline.count().await;
         // Nobody else has the file open: whoever closes it as the last one would write the log into it.
         process.kill9();
@@ -27,6 +27,6 @@ async fn what_a_crash_takes_from_the_log_is_read_again_on_sqlite() {
         let left = pipeline.count().await;
         assert!(left < before, "{left} of {before} rows are left: nothing was lost");
     }
-    pipeline.cli("run --until-end").await.done();
-    pipeline.each_once().await;
+    pipeline.cli("run --until-end").await.assert_success();
+    pipeline.assert_exactly_once().await;
 }

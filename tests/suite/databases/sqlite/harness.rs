@@ -6,7 +6,7 @@ use oncesink::sqlx::{Connection, Executor};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Process;
 
-use crate::harness::{PATIENCE, Sqlite, TestPipeline};
+use crate::harness::{Sqlite, TIMEOUT, TestPipeline};
 
 impl TestPipeline<Sqlite> {
     /// Whether another connection holds the write lock.
@@ -20,7 +20,7 @@ impl TestPipeline<Sqlite> {
 
     /// Waits until a partition has the given offset and state.
     pub(super) async fn wait_for_offset_and_state(&self, partition: i32, wanted: &str) {
-        eventually_within(PATIENCE, || self.offset_and_state(partition), |stored| stored == wanted).await;
+        eventually_within(TIMEOUT, || self.offset_and_state(partition), |stored| stored == wanted).await;
     }
 
     /// Returns the offset and the state of a partition, separated by a space.
@@ -33,7 +33,7 @@ impl TestPipeline<Sqlite> {
 /// Waits until the process prints a line that contains `words`.
 pub(super) async fn says(process: &Process, words: &str) {
     let words = words.to_owned();
-    process.wait_for_line(move |line| line.text.contains(&words), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(&words), TIMEOUT).await;
 }
 
 /// How long to poll for an open transaction before the process is killed regardless.

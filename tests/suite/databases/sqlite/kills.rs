@@ -11,7 +11,7 @@ const KILLS: usize = 6;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("kill9", 3).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("kill9", 3).await;
     pipeline
         .schema
         .file
@@ -29,7 +29,7 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
         pipeline.produce(2_000).await;
         let before = pipeline.count().await;
         let process = pipeline.run();
-        pipeline.rows_reach(before + 1).await;
+        pipeline.wait_for_rows(before + 1).await;
         let began = Instant::now();
         while began.elapsed() < MOMENT {
             if pipeline.is_locked().await {
@@ -40,8 +40,8 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
         process.kill9();
     }
     assert!(inside >= KILLS / 2, "only {inside} kills were inside a transaction");
-    pipeline.cli("run --until-end").await.done();
-    pipeline.each_once().await;
+    pipeline.cli("run --until-end").await.assert_success();
+    pipeline.assert_exactly_once().await;
     assert_eq!(
         pipeline.schema.file.count("audit").await,
         pipeline.count().await,
@@ -53,7 +53,7 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_records_are_kept_once_under_kills_on_sqlite() {
     const RECORDS: i64 = 600;
-    let mut pipeline = TestPipeline::<Sqlite>::of("kill9bad", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("kill9bad", 1).await;
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 50 }\non_bad_record = \"dead-letter\"".to_owned();
     let spoilt = |seq: i64| seq % 37 == 5;
@@ -69,10 +69,10 @@ async fn bad_records_are_kept_once_under_kills_on_sqlite() {
     for _ in 0..2 {
         let before = pipeline.count().await;
         let process = pipeline.run();
-        pipeline.rows_reach((before + 1).min(RECORDS / 2)).await;
+        pipeline.wait_for_rows((before + 1).min(RECORDS / 2)).await;
         process.kill9();
     }
-    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("run --until-end").await.assert_success();
     let bad = (0..RECORDS).filter(|seq| spoilt(*seq)).count() as i64;
     let good: i64 =
         pipeline.schema.file.value(&format!("SELECT count(DISTINCT seq) FROM \"{}\"", pipeline.topic)).await;

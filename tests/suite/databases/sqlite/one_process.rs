@@ -5,36 +5,36 @@ use crate::harness::{Sqlite, TestPipeline};
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_second_process_is_told_who_has_the_file_and_does_no_harm_on_sqlite() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("second", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("second", 1).await;
     pipeline.produce(100).await;
     let first = pipeline.run();
-    pipeline.rows_reach(1).await;
+    pipeline.wait_for_rows(1).await;
     let second = pipeline.cli("run").await;
-    second.failed(3, &format!("process {} on ", first.pid()));
+    second.assert_failure(3, &format!("process {} on ", first.pid()));
     pipeline.produce(100).await;
-    pipeline.rows_reach(200).await;
+    pipeline.wait_for_rows(200).await;
     first.kill9();
     pipeline.produce(100).await;
-    pipeline.cli("run --until-end").await.done();
-    pipeline.each_once().await;
+    pipeline.cli("run --until-end").await.assert_success();
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_than_one_writer_is_refused_where_it_is_written_on_sqlite() {
     let mut pipeline = TestPipeline::<Sqlite>::unmigrated("writers", 1).await;
     pipeline.sink_lines = "writers = 2".to_owned();
-    pipeline.cli("check").await.failed(2, "sinks.ledger.writers: kind = \"sqlite\" has one writer");
+    pipeline.cli("check").await.assert_failure(2, "sinks.ledger.writers: kind = \"sqlite\" has one writer");
     pipeline.sink_lines = "writers = 1".to_owned();
-    pipeline.cli("migrate").await.done();
+    pipeline.cli("migrate").await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_table_that_holds_rows_needs_a_word_before_a_first_pass_on_sqlite() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("holds", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("holds", 1).await;
     pipeline.schema.file.execute(&format!("INSERT INTO \"{}\" (seq) VALUES (-1)", pipeline.topic)).await;
     pipeline.produce(10).await;
-    pipeline.cli("run --until-end").await.failed(3, "into_rows");
+    pipeline.cli("run --until-end").await.assert_failure(3, "into_rows");
     pipeline.sink_lines = "into_rows = \"accept\"".to_owned();
-    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("run --until-end").await.assert_success();
     assert_eq!(pipeline.count().await, 11);
 }

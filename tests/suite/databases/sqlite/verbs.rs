@@ -8,25 +8,25 @@ use crate::harness::{Sqlite, TestPipeline, row};
 #[tokio::test(flavor = "multi_thread")]
 async fn check_names_what_is_missing_and_migrate_makes_it_on_sqlite() {
     let mut pipeline = TestPipeline::<Sqlite>::unmigrated("check", 2).await;
-    pipeline.cli("check").await.failed(3, "Run: oncesink migrate");
-    let printed = pipeline.cli("migrate --print").await.done();
+    pipeline.cli("check").await.assert_failure(3, "Run: oncesink migrate");
+    let printed = pipeline.cli("migrate --print").await.assert_success();
     assert!(printed.contains("CREATE TABLE") && printed.contains("COMMIT"), "{printed}");
-    pipeline.cli("migrate").await.done();
-    assert!(pipeline.cli("migrate").await.done().contains("nothing to do"));
+    pipeline.cli("migrate").await.assert_success();
+    assert!(pipeline.cli("migrate").await.assert_success().contains("nothing to do"));
     pipeline.produce(5).await;
-    let well = pipeline.cli("check").await.done();
+    let well = pipeline.cli("check").await.assert_success();
     assert!(well.contains(&format!("{0} -> {0}", pipeline.topic)), "{well}");
     assert!(well.contains("ledger: exactly once into "), "{well}");
     pipeline.schema.file.execute(&format!("DROP TABLE \"{}\"", pipeline.topic)).await;
-    pipeline.cli("check").await.failed(3, &format!("no table {}", pipeline.topic));
-    pipeline.cli("run --until-end").await.failed(3, &format!("no table {}", pipeline.topic));
+    pipeline.cli("check").await.assert_failure(3, &format!("no table {}", pipeline.topic));
+    pipeline.cli("run --until-end").await.assert_failure(3, &format!("no table {}", pipeline.topic));
 }
 
 /// A partition stops at a bad record and reports it. It continues after the record is skipped, and is read
 /// again after a reset to an earlier offset.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_stops_is_skipped_resumed_and_reset_on_sqlite() {
-    let pipeline = TestPipeline::<Sqlite>::of("verbs", 1).await;
+    let pipeline = TestPipeline::<Sqlite>::create("verbs", 1).await;
     let good = |seq| Record::to(0).value(row(0, seq));
     let bad = || Record::to(0).value("{\"seq\":\"abc\"}");
     pipeline
@@ -37,30 +37,30 @@ async fn a_partition_stops_is_skipped_resumed_and_reset_on_sqlite() {
     let skip = format!("oncesink skip ledger {}/0 --expect 3 --reason", pipeline.topic);
     says(&process, &skip).await;
     pipeline.wait_for_offset_and_state(0, "3 stopped").await;
-    let status = pipeline.cli("status").await.done();
+    let status = pipeline.cli("status").await.assert_success();
     assert!(status.contains("stopped") && status.contains(&skip), "{status}");
-    let shown = pipeline.cli("status --json").await.done();
+    let shown = pipeline.cli("status --json").await.assert_success();
     assert!(shown.contains("\"stored_offset\":3"), "{shown}");
-    pipeline.cli("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
+    pipeline.cli("skip @/0 --expect 2 --reason no").await.assert_failure(1, "is at offset 3, not at 2");
 
     // The running process hears of it, goes on, and stops before the next.
-    pipeline.cli("skip @/0 --expect 3 --reason known").await.done();
+    pipeline.cli("skip @/0 --expect 3 --reason known").await.assert_success();
     says(&process, &format!("oncesink skip ledger {}/0 --expect 5 --reason", pipeline.topic)).await;
     pipeline.wait_for_offset_and_state(0, "5 stopped").await;
     assert_eq!(pipeline.count().await, 4);
     process.terminate();
-    assert_eq!(process.wait_exit(crate::harness::PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(crate::harness::TIMEOUT).await, 0, "{}", process.text());
 
-    pipeline.cli("resume @/0 --reason again").await.done();
+    pipeline.cli("resume @/0 --reason again").await.assert_success();
     assert_eq!(pipeline.offset_and_state(0).await, "5 waiting");
-    pipeline.cli("run --until-end").await.failed(4, &format!("{}/0", pipeline.topic));
-    pipeline.cli("skip @/0 --expect 5 --reason known").await.done();
-    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("run --until-end").await.assert_failure(4, &format!("{}/0", pipeline.topic));
+    pipeline.cli("skip @/0 --expect 5 --reason known").await.assert_success();
+    pipeline.cli("run --until-end").await.assert_success();
     assert_eq!((pipeline.count().await, pipeline.offset_and_state(0).await), (5, "7 ended".into()));
 
-    pipeline.cli("reset @/0 --to 6 --expect 7 --write-again --reason back").await.done();
+    pipeline.cli("reset @/0 --to 6 --expect 7 --write-again --reason back").await.assert_success();
     assert_eq!(pipeline.offset_and_state(0).await, "6 waiting");
-    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("run --until-end").await.assert_success();
     assert_eq!(
         (pipeline.count().await, pipeline.offset_and_state(0).await),
         (6, "7 ended".into()),

@@ -1,7 +1,7 @@
 //! Tests cluster IDs that are absent or unusual, or that a released version stored with extra bytes.
 
 use super::{CLIENT, RUN, behind_proxy, copy_command, output_topic, run_successfully, run_to_exit};
-use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -32,7 +32,7 @@ async fn a_sink_works_with_any_cluster_id_and_without_one() {
             pipeline.produce(5).await;
             pipeline.run_until_end().await;
         }
-        pipeline.each_once().await;
+        pipeline.assert_exactly_once().await;
         run_successfully(pipeline.command(&["verify"])).await;
         assert_eq!(stored_id(&pipeline).await, stored);
     }
@@ -66,15 +66,15 @@ async fn a_sink_waits_for_an_operator_when_the_cluster_id_has_disappeared() {
     pipeline.produce(5).await;
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("cluster unknown"), PATIENCE).await;
-    assert_eq!(pipeline.stored(0).await, 5);
+    process.wait_for_line(|line| line.text.contains("cluster unknown"), TIMEOUT).await;
+    assert_eq!(pipeline.stored_offset(0).await, 5);
 
     keep_offsets(&pipeline).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 async fn an_id_that_was_stored_with_extra_bytes_is_accepted_and_corrected<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("cluster_id", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("cluster_id", 1).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
 
@@ -90,7 +90,7 @@ async fn an_id_that_was_stored_with_extra_bytes_is_accepted_and_corrected<P: Tes
     pipeline.schema.execute(&store_with_extra_bytes(&real_id)).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     assert_eq!(stored_id(&pipeline).await, real_id);
 
     pipeline.schema.execute(&store_with_extra_bytes("another")).await;

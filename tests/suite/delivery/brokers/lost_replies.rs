@@ -13,7 +13,7 @@ use tokio::task::{JoinSet, LocalSet};
 use self::Which::{ByTime, First};
 use super::scenarios::{START_MS, Scenario};
 use super::{CLIENT, run_to_exit};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Selects the replies of a request type that are lost. Each is lost in a separate run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -112,7 +112,7 @@ impl Run {
     }
 
     pub(super) async fn wait_for_loss(&self) {
-        eventually(PATIENCE, || async { self.was_lost().then_some(()) }).await;
+        eventually(TIMEOUT, || async { self.was_lost().then_some(()) }).await;
     }
 
     /// The command must end with this code and print this text. If it fails and names the lost reply, it gets

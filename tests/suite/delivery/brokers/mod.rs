@@ -12,7 +12,7 @@ mod unsupported;
 use oncesink_test_support::kafka::Network;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// The `client.id` of all of the command's clients.
 const CLIENT: &str = "oncesink";
@@ -21,7 +21,7 @@ const RUN: &[&str] = &["run", "--until-end"];
 /// Runs a command to its end, and returns its exit code and everything that it printed.
 async fn run_to_exit(launch: Launch) -> (i32, String) {
     let process = launch.start();
-    let code = process.wait_exit(PATIENCE).await;
+    let code = process.wait_exit(TIMEOUT).await;
     // The log is JSON, so its quotation marks are escaped.
     (code, process.text().replace("\\\"", "\""))
 }

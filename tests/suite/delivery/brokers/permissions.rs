@@ -5,7 +5,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{ApiKey, Network};
 
 use super::CLIENT;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
@@ -14,13 +14,13 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
     pipeline.brokers = network.bootstrap();
     pipeline.produce(5).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let idles_without_checks = async || {
         let checks = network.permission_checks(CLIENT);
         let polls = network.requests(CLIENT, ApiKey::Metadata);
         let requests = || async { network.requests(CLIENT, ApiKey::Metadata) };
-        eventually_within(PATIENCE, requests, |now| *now >= polls + 4).await;
+        eventually_within(TIMEOUT, requests, |now| *now >= polls + 4).await;
         network.permission_checks(CLIENT) == checks
     };
     assert!(network.permission_checks(CLIENT) > 0);
@@ -36,10 +36,10 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
             .await;
     };
     grant("Write").await;
-    process.wait_for_line(|line| line.text.contains("--operation Read"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("--operation Read"), TIMEOUT).await;
 
     grant("Read").await;
     pipeline.produce(5).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(idles_without_checks().await);
 }

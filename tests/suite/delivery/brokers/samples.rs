@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::{ApiKey, Record};
 
 use super::{CLIENT, RUN, behind_proxy, run_successfully, run_to_exit};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const SKIPPED: &str = "the check of the first records was skipped";
 
@@ -35,7 +35,7 @@ async fn a_restart_joins_its_group_while_no_fetch_is_answered() {
     let _held = [(); 4].map(|()| network.hold(CLIENT, ApiKey::Fetch));
 
     let process = pipeline.run();
-    let warning = process.wait_for_line(|line| line.text.contains(SKIPPED), PATIENCE).await;
+    let warning = process.wait_for_line(|line| line.text.contains(SKIPPED), TIMEOUT).await;
     assert!(warning.text.contains("WARN"), "{warning:?}");
     assert!(network.requests(CLIENT, ApiKey::Heartbeat) > 2, "{}", process.text());
 }

@@ -6,8 +6,8 @@ use oncesink_test_support::{Servers, eventually_within, free_port};
 
 use super::lost_replies::{Run, assert_no_wrong_advice};
 use super::{RUN, copy_command, output_topic, relay_command};
-use crate::delivery::handover::{member, written_by};
-use crate::harness::{PATIENCE, TestPipeline, row};
+use crate::delivery::handover::{join_as_connect, write_as_other_program};
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 const START: &str = "2020-01-01T00:00:00Z";
 pub(super) const START_MS: i64 = 1_577_836_800_000;
@@ -70,7 +70,7 @@ async fn start_by_time(mut pipeline: TestPipeline, run: &Run) {
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 0, "").await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 async fn reset_to_time(mut pipeline: TestPipeline, run: &Run) {
@@ -81,7 +81,7 @@ async fn reset_to_time(mut pipeline: TestPipeline, run: &Run) {
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(&["reset", &pipeline.topic, "--to", START, "--reason", "test"]), 0, "")
         .await;
-    assert_eq!(pipeline.stored_all().await, [5, 5]);
+    assert_eq!(pipeline.stored_offsets().await, [5, 5]);
 }
 
 async fn status(mut pipeline: TestPipeline, run: &Run) {
@@ -104,13 +104,13 @@ async fn restart(mut pipeline: TestPipeline, run: &Run, kafka_lines: &str) {
     pipeline.produce(10).await;
     run.wait_for_loss().await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let group = pipeline.kafka.group_offsets(&pipeline.topic);
-    eventually_within(PATIENCE, || group.of(&pipeline.topic, 2), |found| *found == Some(vec![30, 30])).await;
+    eventually_within(TIMEOUT, || group.of(&pipeline.topic, 2), |found| *found == Some(vec![30, 30])).await;
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert_no_wrong_advice(&process.text());
 }
 
@@ -119,8 +119,8 @@ async fn prepare_takeover(pipeline: &mut TestPipeline) -> String {
     let old_group = format!("connect-{}", pipeline.topic);
     pipeline.sink_lines = format!("start = 'group:{old_group}'");
     pipeline.produce(10).await;
-    written_by(pipeline, &old_group, 0, 0..6).await;
-    written_by(pipeline, &old_group, 1, 0..3).await;
+    write_as_other_program(pipeline, &old_group, 0, 0..6).await;
+    write_as_other_program(pipeline, &old_group, 1, 0..3).await;
     old_group
 }
 
@@ -129,12 +129,12 @@ async fn takeover(mut pipeline: TestPipeline, run: &Run) {
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 0, "").await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 async fn old_group_has_member(mut pipeline: TestPipeline, run: &Run) {
     let old_group = prepare_takeover(&mut pipeline).await;
-    let _member = member(&pipeline, &old_group, "classic").await;
+    let _member = join_as_connect(&pipeline, &old_group, "classic").await;
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 3, "still has").await;
@@ -144,7 +144,7 @@ async fn old_group_has_member(mut pipeline: TestPipeline, run: &Run) {
 async fn connect_in_own_group(mut pipeline: TestPipeline, run: &Run) {
     pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.produce(10).await;
-    let _member = member(&pipeline, &pipeline.topic, "classic").await;
+    let _member = join_as_connect(&pipeline, &pipeline.topic, "classic").await;
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 3, "Kafka Connect").await;
@@ -234,7 +234,7 @@ async fn login(run: &Run) {
     let cluster = KafkaCluster::start(options).await;
     let kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
-        TestPipeline::between(kafka, Servers::shared().await.postgres(), "lost_login", 1).await;
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "lost_login", 1).await;
     pipeline.produce(10).await;
     pipeline.kafka_lines =
         "security.protocol = 'sasl_plaintext'\nsasl.mechanism = 'PLAIN'\nsasl.username = 'app'\nsasl.password = 'test'"
@@ -244,5 +244,5 @@ async fn login(run: &Run) {
     let (code, text) = super::run_to_exit(pipeline.command(RUN)).await;
     assert_eq!(code, 0, "{text}");
     assert_no_wrong_advice(&text);
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }

@@ -5,7 +5,7 @@ use oncesink_test_support::kafka::{ApiKey, Loss, Reply};
 use oncesink_test_support::scrape::Http;
 
 use super::{CLIENT, behind_proxy};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const REPLACED: &str = "oncesink_clients_replaced_total";
 
@@ -24,7 +24,7 @@ async fn a_consumer_that_does_not_join_is_replaced() {
 
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(Http::of(&process).await.scrape().await.sum(REPLACED, &[("cause", "join")]), 1.0);
 }
 
@@ -36,16 +36,16 @@ async fn a_sink_recovers_from_metadata_without_brokers() {
     pipeline.produce(10).await;
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     network.hide_brokers(CLIENT, true);
     network.cut(CLIENT);
-    process.wait_for_line(|line| line.text.contains("Kafka does not answer"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("Kafka does not answer"), TIMEOUT).await;
     assert_eq!(http.scrape().await.sum(REPLACED, &[]), 0.0, "a new consumer would not help yet");
 
     network.hide_brokers(CLIENT, false);
     pipeline.produce(10).await;
-    pipeline.all_once().await;
-    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_high_watermark_offset", &[]) == 40.0).await;
-    eventually_within(PATIENCE, || http.get("/readyz"), |(_, text)| text == "ok\n").await;
+    pipeline.wait_for_all_rows().await;
+    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_high_watermark_offset", &[]) == 40.0).await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |(_, text)| text == "ok\n").await;
 }

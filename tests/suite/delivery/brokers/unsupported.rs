@@ -7,7 +7,7 @@ use super::{
     CLIENT, RUN, behind_proxy, command_with_section, copy_command, output_topic, relay_command,
     run_successfully, run_to_exit,
 };
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Both `check` and `run` must exit with 3 and print this text.
 async fn assert_refused(launch: impl Fn(&[&str]) -> Launch, expected_text: &str) {
@@ -53,7 +53,7 @@ async fn brokers_without_transactions_are_refused_as_a_target() {
     pipeline.brokers = network.bootstrap();
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -71,8 +71,8 @@ async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
     let process = pipeline.run();
     let began = std::time::Instant::now();
     let is_warning = |text: &str| text.contains("WARN") && text.contains("has not been able to join yet");
-    process.wait_for_line(move |line| is_warning(&line.text), PATIENCE).await;
-    pipeline.all_once().await;
+    process.wait_for_line(move |line| is_warning(&line.text), TIMEOUT).await;
+    pipeline.wait_for_all_rows().await;
     assert!(began.elapsed().as_secs() < 60, "{:?}", began.elapsed());
 }
 

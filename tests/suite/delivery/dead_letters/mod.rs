@@ -5,7 +5,7 @@ mod mysql;
 mod postgres;
 mod postgres_faults;
 mod postgres_orphans;
-mod postgres_refused;
+mod postgres_rejected;
 mod replay;
 mod sqlite;
 
@@ -15,7 +15,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::{Http, Scrape};
 
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, row};
 
 /// Creates a pipeline whose sink stores bad records as dead letters. `lines` are further sink options.
 async fn dead_letter_pipeline<P: TestDatabaseServer>(
@@ -23,7 +23,7 @@ async fn dead_letter_pipeline<P: TestDatabaseServer>(
     partitions: i32,
     lines: &str,
 ) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
+    let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
     pipeline.sink_lines = format!("on_bad_record = \"dead-letter\"\n{lines}");
     pipeline
 }
@@ -42,7 +42,7 @@ fn records_with_bad<P: TestDatabaseServer>(
     count: i64,
     bad_offsets: &[i64],
 ) -> Vec<Record> {
-    let first = pipeline.produced_each()[partition as usize];
+    let first = pipeline.produced_per_partition()[partition as usize];
     let good = pipeline.records(partition, count);
     let replace_if_bad =
         |(seq, good)| if bad_offsets.contains(&seq) { bad_record(partition, seq) } else { good };
@@ -82,10 +82,15 @@ async fn wait_for_rows_and_dead_letters<P: TestDatabaseServer>(
     pipeline: &TestPipeline<P>,
     bad: &[(i32, i64)],
 ) {
-    eventually_within(PATIENCE, || pipeline.stored_all(), |stored| *stored == pipeline.produced_each()).await;
+    eventually_within(
+        TIMEOUT,
+        || pipeline.stored_offsets(),
+        |stored| *stored == pipeline.produced_per_partition(),
+    )
+    .await;
 
     let bad: BTreeSet<(i32, i64)> = bad.iter().copied().collect();
-    let all = pipeline.produced_each().into_iter().zip(0..);
+    let all = pipeline.produced_per_partition().into_iter().zip(0..);
     let all = all.flat_map(|(count, partition)| (0..count).map(move |seq| (partition, seq)));
 
     assert_eq!(dead_letter_offsets(pipeline).await, bad);
@@ -110,7 +115,7 @@ async fn wait_for_balanced_metrics<P: TestDatabaseServer>(
     pipeline: &TestPipeline<P>,
     expected: i64,
 ) -> Scrape {
-    http.scrape_until(PATIENCE, |scrape| {
+    http.scrape_until(TIMEOUT, |scrape| {
         read_and_outcome_counts(scrape, &pipeline.topic) == (expected as f64, expected as f64)
     })
     .await

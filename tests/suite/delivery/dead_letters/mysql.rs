@@ -10,7 +10,7 @@ use super::{
     dead_letter_offsets, dead_letter_pipeline, read_and_outcome_counts, records_with_bad,
     wait_for_balanced_metrics, wait_for_rows_and_dead_letters, written_rows,
 };
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, row};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, row};
 
 const SELECT_DEAD_LETTERS: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id, record_offset,
     CONVERT(record_key USING utf8mb4), CONVERT(record_value USING utf8mb4), lower(hex(record_headers)),
@@ -47,7 +47,7 @@ async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
     assert_eq!(scrape.value("oncesink_records_dead_lettered_total", &reason), Some(1.0));
     assert_eq!(scrape.sum("oncesink_records_written_total", &[]), 1_000.0);
 
-    let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), PATIENCE).await.text;
+    let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), TIMEOUT).await.text;
     for expected in
         [&format!("{}/1@500 ", pipeline.topic), "WARN", "field \\\"seq\\\"", "not_a_number", &table]
     {
@@ -55,7 +55,7 @@ async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
     }
     assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
 
-    let (code, lines) = pipeline.command(&["status"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["status"]).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     let expected = format!("{}: 1 new dead letter, see: oncesink dead-letters list", pipeline.topic);
     assert!(code == 0 && text.contains(&expected), "{text}");
@@ -109,20 +109,20 @@ async fn oversized_dead_letter_stops_partition_until_limit_is_raised() {
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
     let process = pipeline.run();
-    let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await.text;
+    let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), TIMEOUT).await.text;
     let partition = format!("{}/0", pipeline.topic);
     let skip = format!("oncesink skip ledger {partition} --expect 10");
     for expected in [&format!("{partition}@10 stopped"), "cannot be kept", "max_allowed_packet", &skip] {
         assert!(stopped.contains(expected), "{expected}: {stopped}");
     }
-    eventually_within(PATIENCE, || pipeline.stored_all(), |stored| stored == &[10, 20]).await;
+    eventually_within(TIMEOUT, || pipeline.stored_offsets(), |stored| stored == &[10, 20]).await;
     assert_eq!(
         (written_rows(&pipeline).await.len(), dead_letter_offsets(&pipeline).await),
         (29, [(0, 3)].into())
     );
 
     pipeline.schema.database.execute_as_root("SET GLOBAL max_allowed_packet = 1 << 20").await;
-    let (code, lines) = pipeline.command(&["resume", "ledger", &partition]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["resume", "ledger", &partition]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
     wait_for_rows_and_dead_letters(&pipeline, &[(0, 3), (0, 10), (0, 15)]).await;
 }

@@ -14,7 +14,7 @@ use super::{
     dead_letter_offsets, dead_letter_pipeline, read_and_outcome_counts, records_with_bad,
     wait_for_balanced_metrics, wait_for_rows_and_dead_letters,
 };
-use crate::harness::{PATIENCE, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 const SELECT_DEAD_LETTERS: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id, record_offset,
     convert_from(record_key, 'UTF8'), convert_from(record_value, 'UTF8'), encode(record_headers, 'hex'),
@@ -55,7 +55,7 @@ async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
     assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), 1.0);
     assert_eq!(scrape.sum("oncesink_records_written_total", &[]), 1_000.0);
 
-    let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), PATIENCE).await.text;
+    let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), TIMEOUT).await.text;
     for expected in
         [&format!("{}/1@500 ", pipeline.topic), "WARN", "field \\\"seq\\\"", "column", "not_a_number", &table]
     {
@@ -64,7 +64,7 @@ async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
     assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
     assert!(process.text().contains("a bad record is saved as a dead letter"), "{}", process.text());
 
-    let (code, lines) = pipeline.command(&["status"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["status"]).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert!(
         code == 0
@@ -101,7 +101,7 @@ async fn logging_of_many_bad_records_is_rate_limited() {
     wait_for_rows_and_dead_letters(&pipeline, &bad).await;
 
     let logged = eventually_within(
-        PATIENCE,
+        TIMEOUT,
         async || logged_bad_records(&process),
         |(lines, more)| lines + more == 1_200,
     )
@@ -136,9 +136,9 @@ async fn null_character_is_dead_lettered_in_the_same_transaction() {
 
         // The sink must still be running during the checks, because it updates the offset row when it exits.
         let process = pipeline.run();
-        pipeline.rows_reach(2).await;
+        pipeline.wait_for_rows(2).await;
 
-        assert_eq!(pipeline.stored(0).await, 3);
+        assert_eq!(pipeline.stored_offset(0).await, 3);
         let notes: Vec<String> = pipeline
             .schema
             .column(&format!("SELECT id || ' ' || note FROM \"{}\" ORDER BY id", pipeline.topic))
@@ -247,11 +247,11 @@ async fn skip_policy_skips_counts_and_logs_bad_records() {
     assert_eq!((total("written"), total("skipped"), total("dead_lettered")), (196.0, 4.0, 0.0));
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 196);
     assert_eq!(dead_letter_offsets(&pipeline).await.len(), 0);
-    assert_eq!((pipeline.stored(0).await, pipeline.stored(1).await), (100, 100));
+    assert_eq!((pipeline.stored_offset(0).await, pipeline.stored_offset(1).await), (100, 100));
 
     // Another thread reads the output of the process, so the lines can arrive late.
     let lines = async || process.text().lines().filter(|line| line.contains(" skipped: ")).count();
-    assert_eq!(eventually_within(PATIENCE, lines, |lines| *lines >= 4).await, 4, "{}", process.text());
+    assert_eq!(eventually_within(TIMEOUT, lines, |lines| *lines >= 4).await, 4, "{}", process.text());
     assert!(process.text().contains("a bad record is SKIPPED"), "{}", process.text());
 }
 
@@ -276,7 +276,7 @@ async fn bad_record_read_again_after_reset_increments_attempts() {
     let partition = format!("{}/0", pipeline.topic);
     let flags = ["--to", "earliest", "--expect", "20", "--write-again", "--reason", "a test"];
     let (code, lines) =
-        pipeline.command(&[&["reset", "ledger", &partition], &flags[..]].concat()).run(PATIENCE).await;
+        pipeline.command(&[&["reset", "ledger", &partition], &flags[..]].concat()).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
     pipeline.run_until_end().await;
 
@@ -292,7 +292,7 @@ async fn column_added_while_running_causes_no_dead_letter() {
     let mut pipeline = dead_letter_pipeline::<Schema>("column", 2, "").await;
     pipeline.produce(100).await;
     let _process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     for partition in 0..2 {
@@ -367,7 +367,7 @@ async fn check_reports_missing_grants_on_the_dead_letter_table() {
     let role = create_sink_role(&mut pipeline).await;
     pipeline.schema.execute(&format!("REVOKE INSERT, UPDATE ON oncesink_dead_letters FROM {role}")).await;
 
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
 
     let schema = pipeline.schema.name();
@@ -386,7 +386,7 @@ async fn assert_partition_waits_for_dead_letter_table(
     pipeline.sink_lines.push_str("\nwriters = 1");
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), TIMEOUT).await;
 
     pipeline.schema.execute(fault_sql).await;
     pipeline.produce(10).await;
@@ -395,15 +395,14 @@ async fn assert_partition_waits_for_dead_letter_table(
     let records = pipeline.records(0, 30);
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
-    let wait_message =
-        process.wait_for_line(|line| line.text.contains("dead letters: "), PATIENCE).await.text;
+    let wait_message = process.wait_for_line(|line| line.text.contains("dead letters: "), TIMEOUT).await.text;
     let partition = format!("{}/1", pipeline.topic);
     assert!(
         wait_message.contains(".oncesink_dead_letters") && wait_message.contains(&partition),
         "{wait_message}"
     );
-    eventually_within(PATIENCE, || pipeline.stored(0), |stored| *stored == 40).await;
-    assert!(pipeline.stored(1).await <= 20);
+    eventually_within(TIMEOUT, || pipeline.stored_offset(0), |stored| *stored == 40).await;
+    assert!(pipeline.stored_offset(1).await <= 20);
     assert_eq!(dead_letter_offsets(pipeline).await.len(), 0);
 
     pipeline.schema.execute(fix_sql).await;
@@ -472,7 +471,9 @@ async fn rows_stay_in_offset_order_after_a_failed_flush() {
 
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
-    for point in [Point::CommitOf(pipeline.writing()), Point::Statement("oncesink_dead_letters".into())] {
+    for point in
+        [Point::CommitOf(pipeline.write_statement_text()), Point::Statement("oncesink_dead_letters".into())]
+    {
         proxy.arm_times(2, point, Action::CutBefore);
     }
 

@@ -12,7 +12,7 @@ use oncesink_test_support::scrape::Http;
 use super::{
     dead_letter_pipeline, records_with_bad, wait_for_balanced_metrics, wait_for_rows_and_dead_letters,
 };
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// The encoder rejects one record in this many.
 const ENCODER_REJECTS_EVERY: i64 = 41;
@@ -68,7 +68,7 @@ async fn repeated_kills_neither_lose_nor_duplicate_dead_letters() {
         let process = pipeline.run();
         let before = count().await;
         let observe = async || (count().await, pipeline.schema.value::<i64>(&active_inserts).await);
-        eventually_within(PATIENCE, observe, |(now, open)| *now > before && *open > 0).await;
+        eventually_within(TIMEOUT, observe, |(now, open)| *now > before && *open > 0).await;
         process.kill9();
         kills += 1;
     }
@@ -191,7 +191,7 @@ async fn missing_or_locked_table_dead_letters_no_good_record() {
     pipeline.kafka.produce(&topic, records).await;
     let name = topic.clone();
     let is_warning = move |line: &Line| line.text.contains("WARN") && line.text.contains(&name);
-    process.wait_for_line(is_warning, PATIENCE).await;
+    process.wait_for_line(is_warning, TIMEOUT).await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0, "{}", process.text());
 
     pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{topic}\"")).await;

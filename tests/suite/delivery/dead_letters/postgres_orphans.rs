@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use super::{dead_letter_offsets, dead_letter_pipeline, wait_for_rows_and_dead_letters};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 use oncesink_test_support::postgres::Schema;
 
 /// Creates a pipeline in which each row of partition 1 refers to a row of `parents`. A trigger inserts that
@@ -35,7 +35,7 @@ async fn parent_that_arrives_during_the_wait_prevents_a_dead_letter() {
     pipeline.kafka.produce(&pipeline.topic, children).await;
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("waiting up to 30 s"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("waiting up to 30 s"), TIMEOUT).await;
 
     let parents = pipeline.records(0, 40);
     pipeline.kafka.produce(&pipeline.topic, parents).await;
@@ -55,7 +55,7 @@ async fn orphans_that_are_read_together_share_one_wait() {
     pipeline.kafka.produce(&pipeline.topic, children).await;
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("/1: offset 10: "), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("/1: offset 10: "), TIMEOUT).await;
     let started = Instant::now();
     assert_eq!(dead_letter_offsets(&pipeline).await.len(), 0);
     wait_for_rows_and_dead_letters(&pipeline, &bad).await;

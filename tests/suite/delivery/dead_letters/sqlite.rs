@@ -7,7 +7,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::sqlite::File;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::{PATIENCE, row};
+use crate::harness::{TIMEOUT, row};
 
 /// A topic with one partition, a SQLite file with the target table, and the sink between them.
 struct SqlitePipeline {
@@ -24,7 +24,7 @@ impl SqlitePipeline {
         file.execute(&format!("PRAGMA journal_mode = WAL; CREATE TABLE \"{topic}\" ({columns})")).await;
 
         let pipeline = Self { kafka, file, topic };
-        let (code, lines) = pipeline.command(&["migrate"]).run(PATIENCE).await;
+        let (code, lines) = pipeline.command(&["migrate"]).run(TIMEOUT).await;
         assert_eq!(code, 0, "migrate: {lines:?}");
         pipeline.file.guard_offsets().await;
         pipeline
@@ -58,7 +58,7 @@ async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
     records.insert(500, Record::to(0).key("k-1").value(value));
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert_eq!(code, 0, "{text}");
 
@@ -95,7 +95,7 @@ async fn rows_stay_in_offset_order_after_a_failed_flush() {
     pipeline.kafka.produce(&pipeline.topic, (0..100).map(|seq| Record::to(0).value(row(0, seq)))).await;
     let process = pipeline.command(&["run"]).env("RUST_LOG", "info").start();
     let table = format!("\"{}\"", pipeline.topic);
-    eventually_within(PATIENCE, || pipeline.file.count(&table), |count| *count == 100).await;
+    eventually_within(TIMEOUT, || pipeline.file.count(&table), |count| *count == 100).await;
 
     let mut lock = pipeline.file.connection().await;
     oncesink::sqlx::Executor::execute(&mut lock, "BEGIN IMMEDIATE").await.unwrap();
@@ -107,7 +107,7 @@ async fn rows_stay_in_offset_order_after_a_failed_flush() {
     assert_eq!(pipeline.file.count(&table).await, 100);
 
     oncesink::sqlx::Executor::execute(&mut lock, "ROLLBACK").await.unwrap();
-    eventually_within(PATIENCE, || pipeline.stored_offset(), |stored| *stored == 500).await;
+    eventually_within(TIMEOUT, || pipeline.stored_offset(), |stored| *stored == 500).await;
 
     let out_of_order = format!(
         "SELECT count(*) FROM (SELECT seq - lag(seq) OVER (ORDER BY arrived) AS step FROM {table}) WHERE step <= 0"
@@ -117,7 +117,7 @@ async fn rows_stay_in_offset_order_after_a_failed_flush() {
     assert_eq!((pipeline.file.count(&table).await, dead_letters), (492, 8), "{}", process.text());
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 /// SQLite can store null characters in text, so these records are not bad.
@@ -128,7 +128,7 @@ async fn null_character_is_stored_unchanged() {
     let notes = ["clean", "ab\\u0000cd", "\\u0000", "clean too"];
     pipeline.kafka.produce(&pipeline.topic, (0..).zip(notes).map(|(id, note)| record(id, note))).await;
 
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
 
     let hex = format!("SELECT hex(CAST(note AS blob)) FROM \"{}\" ORDER BY id", pipeline.topic);

@@ -11,7 +11,7 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::commit::behind_proxy;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const PARTITIONS: i32 = 3;
 const ROUNDS: u64 = 12;
@@ -54,7 +54,7 @@ async fn inject_random_fault(rng: &mut Rng, pipeline: &TestPipeline, proxy: &Pro
         rng.choose(&["BEGIN", "SET last_offset", "may_defer", "pg_catalog.pg_attribute", "FOR UPDATE OF o"]);
 
     match rng.below(9) {
-        0 | 1 => proxy.arm(Point::CommitOf(pipeline.writing()), cut),
+        0 | 1 => proxy.arm(Point::CommitOf(pipeline.write_statement_text()), cut),
         2 => proxy.arm(Point::Commit, cut),
         3 => proxy.arm(Point::Statement(statement.into()), cut),
         4 => proxy.cut_sessions(),
@@ -112,15 +112,15 @@ async fn random_faults_neither_lose_nor_duplicate_records() {
         (0..PARTITIONS).flat_map(|partition| BAD_OFFSETS.map(|offset| (partition, offset))).collect();
     let sum = "SELECT sum(last_offset)::bigint FROM kafka_offsets";
     let began = std::time::Instant::now();
-    while pipeline.schema.value::<Option<i64>>(sum).await.unwrap_or(0) < pipeline.expected() {
+    while pipeline.schema.value::<Option<i64>>(sum).await.unwrap_or(0) < pipeline.expected_rows() {
         skipped.extend(skip_bad_records(&pipeline, &store).await);
-        assert!(began.elapsed() < PATIENCE, "seed {seed}, skipped {skipped:?}: {}", process.text());
+        assert!(began.elapsed() < TIMEOUT, "seed {seed}, skipped {skipped:?}: {}", process.text());
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 
     assert_eq!(skipped, expected, "seed {seed}: {}", process.text());
     let rows = format!("SELECT count(*), count(DISTINCT (partition_id, seq)) FROM \"{}\"", pipeline.topic);
     let rows = &pipeline.schema.rows(&rows).await[0];
-    let expected_rows = pipeline.expected() - expected.len() as i64;
+    let expected_rows = pipeline.expected_rows() - expected.len() as i64;
     assert_eq!((rows.get::<i64, _>(0), rows.get::<i64, _>(1)), (expected_rows, expected_rows), "seed {seed}");
 }

@@ -2,7 +2,7 @@
 
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Returns the sum of the commit latencies in seconds, as measured by the sink's own clock.
 async fn total_latency(http: &Http) -> f64 {
@@ -15,7 +15,7 @@ async fn delivery_continues_when_wall_clock_jumps_by_hours() {
     let process = pipeline.command(&["run"]).with_clock().start();
     let http = Http::of(&process).await;
     pipeline.produce(100).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     for hours in [20, -20] {
         process.set_clock(hours);
@@ -24,7 +24,7 @@ async fn delivery_continues_when_wall_clock_jumps_by_hours() {
         loop {
             let before = total_latency(&http).await;
             pipeline.produce(10).await;
-            pipeline.all_once().await;
+            pipeline.wait_for_all_rows().await;
             let added_latency = total_latency(&http).await - before;
             let noticed = if hours > 0 { added_latency > 3_600.0 } else { added_latency == 0.0 };
             if noticed {
@@ -33,9 +33,9 @@ async fn delivery_continues_when_wall_clock_jumps_by_hours() {
         }
 
         pipeline.produce(200).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }

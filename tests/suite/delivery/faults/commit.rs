@@ -5,7 +5,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
 
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
     lost_commit_response_is_resolved_by_the_stored_offset,
@@ -38,7 +38,7 @@ pub(super) async fn behind_proxy<P: TestDatabaseServer>(
     name: &str,
     partitions: i32,
 ) -> (TestPipeline<P>, Proxy) {
-    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
+    let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
     (pipeline, proxy)
@@ -51,14 +51,14 @@ async fn lost_commit_response_is_resolved_by_the_stored_offset<P: TestDatabaseSe
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     for round in 0..LOST_COMMITS {
         let cut = if round % 2 == 0 { Action::CutBefore } else { Action::CutAfter };
         proxy.arm(Point::CommitOf(P::writing(&pipeline.topic)), cut);
         pipeline.produce(RECORDS).await;
         proxy.wait_for(move |seen| seen.cuts == round as u64 + 1).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 
     for verdict in ["applied", "not_applied"] {
@@ -69,13 +69,13 @@ async fn lost_commit_response_is_resolved_by_the_stored_offset<P: TestDatabaseSe
     let in_doubt = metric::sum(&address, "oncesink_transactions_total", &["outcome=\"in_doubt\""]).await;
     assert_eq!(in_doubt, LOST_COMMITS as f64);
     for counter in ["oncesink_records_read_total", "oncesink_records_written_total"] {
-        metric::wait_for_sum(&address, counter, &[], pipeline.expected() as f64).await;
+        metric::wait_for_sum(&address, counter, &[], pipeline.expected_rows() as f64).await;
     }
     assert_eq!(metric::sum(&address, "oncesink_rewound_total", &[]).await, 0.0);
     assert_eq!(metric::sum(&address, "oncesink_fenced_total", &[]).await, 0.0, "{}", process.text());
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 /// A client that reconnected and repeated only the COMMIT would report success for an empty transaction.
@@ -83,12 +83,12 @@ async fn lost_commit_retries_the_batch_instead_of_resending_commit<P: TestDataba
     let (mut pipeline, proxy) = behind_proxy::<P>("resent", 1).await;
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let before = proxy.seen();
     proxy.arm_times(2, Point::CommitOf(P::writing(&pipeline.topic)), Action::CutBefore);
     pipeline.produce(RECORDS).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let after = proxy.seen();
     assert_eq!(after.cuts - before.cuts, 2, "the proxy must have cut both commits");
@@ -103,11 +103,11 @@ async fn batch_is_split_by_partition_after_three_lost_commits<P: TestDatabaseSer
     pipeline.sink_lines = "writers = 1\nbatch = { linger = \"1 s\" }".into();
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), TIMEOUT).await;
 
     proxy.arm_times(3, Point::CommitOf(P::writing(&pipeline.topic)), Action::CutBefore);
     pipeline.produce(RECORDS).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     for (outcome, count) in [("in_doubt", 3.0), ("committed", 2.0)] {
         let label = format!("outcome=\"{outcome}\"");
@@ -131,7 +131,7 @@ async fn many_lost_commits_neither_lose_nor_duplicate_rows<P: TestDatabaseServer
     }
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(proxy.seen().cuts, 12, "{}", process.text());
 }
 
@@ -143,15 +143,15 @@ async fn delayed_commit_has_no_effect_after_the_retry<P: TestDatabaseServer>() {
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.arm(Point::CommitOf(P::writing(&pipeline.topic)), Action::Hold);
     pipeline.produce(RECORDS).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     let commits = proxy.seen().commits_applied;
     let rows = pipeline.schema.count(&pipeline.topic).await;
-    pipeline.all_once().await;
-    assert!(rows < pipeline.expected(), "the delayed COMMIT must not have written the rows");
+    pipeline.wait_for_all_rows().await;
+    assert!(rows < pipeline.expected_rows(), "the delayed COMMIT must not have written the rows");
     proxy.wait_for(move |seen| seen.commits_applied > commits).await;
 
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
@@ -160,7 +160,7 @@ async fn delayed_commit_has_no_effect_after_the_retry<P: TestDatabaseServer>() {
     proxy.release();
     proxy.wait_for(|seen| seen.held == 0).await;
     pipeline.produce(RECORDS).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 /// A process is killed while its COMMIT is in transit. The next process starts its claim before the COMMIT
@@ -171,7 +171,7 @@ async fn next_claim_sees_delayed_commit_of_killed_process<P: TestDatabaseServer>
     pipeline.kafka_lines = "\"session.timeout.ms\" = 6000".into();
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.arm(Point::CommitOf(P::writing(&pipeline.topic)), Action::Hold);
     pipeline.produce(RECORDS).await;
@@ -180,19 +180,19 @@ async fn next_claim_sees_delayed_commit_of_killed_process<P: TestDatabaseServer>
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, RECORDS);
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("exactly once into"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("exactly once into"), TIMEOUT).await;
     // On a very busy machine the old session may have ended already, so that the claim never waits.
     let claim_waits_or_rows_arrived = async || {
         pipeline.schema.transactions(&pipeline.topic).await.iter().any(|open| open.state == "waiting")
             || pipeline.schema.count(&pipeline.topic).await > RECORDS
     };
-    eventually_within(PATIENCE, claim_waits_or_rows_arrived, |met| *met).await;
+    eventually_within(TIMEOUT, claim_waits_or_rows_arrived, |met| *met).await;
 
     proxy.release();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 /// Resolving an in-doubt transaction increments the epoch. The sink polls the offset row while the trigger
@@ -212,11 +212,11 @@ async fn resolving_own_commit_is_not_an_external_change() {
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
-    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.write_statement_text()), Action::CutBefore);
     pipeline.produce(RECORDS).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
     let tries: i64 = pipeline.schema.value("SELECT last_value FROM tries").await;
@@ -231,18 +231,18 @@ async fn change_row_while_in_doubt(name: &str, sql: &str, verdict: &str) {
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.arm(Point::Statement("FOR UPDATE OF o".into()), Action::Hold);
-    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.write_statement_text()), Action::CutBefore);
     pipeline.produce(RECORDS).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     pipeline.schema.execute_unguarded(&sql.replace("@topic@", &pipeline.topic)).await;
 
     proxy.release();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
-    let line = process.wait_for_line(|line| line.text.contains("settled: "), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("settled: "), TIMEOUT).await;
     // If the sink polls the row first, it claims the partition again, and that claim may fence the
     // resolution.
     let overtaken = line.text.contains("settled: fenced") && process.text().contains("changed from outside");

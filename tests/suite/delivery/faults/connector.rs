@@ -9,7 +9,7 @@ use oncesink::{
     SinkOutcome, SinkSettings, SinkTask, Written, async_trait, sqlx,
 };
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// The ways in which the test connector can misbehave. Its configuration selects one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -118,7 +118,7 @@ async fn run_sink(pipeline: &TestPipeline, fault: Fault) -> SinkOutcome {
     let task = SinkTask::new::<Postgres, FaultySink>(settings, Arc::new(store), source);
 
     let running = oncesink::run(vec![task], std::future::pending());
-    let mut outcomes = tokio::time::timeout(PATIENCE, running).await.expect("the sink should end in time");
+    let mut outcomes = tokio::time::timeout(TIMEOUT, running).await.expect("the sink should end in time");
     outcomes.pop().expect("one sink").1
 }
 
@@ -142,12 +142,12 @@ async fn assert_fatal(name: &str, fault: Fault, expected_message: &str) {
 
     // If the connector committed rows, it committed their offsets too, so those records are not written
     // again.
-    let stored = pipeline.stored(0).await + pipeline.stored(1).await;
+    let stored = pipeline.stored_offset(0).await + pipeline.stored_offset(1).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, stored, "{fault:?}");
 
     let second_run = run_correct_sink(&pipeline).await;
     assert!(matches!(second_run, SinkOutcome::Reached), "{second_run:?}");
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 /// Runs the same connector without any fault.
@@ -196,9 +196,9 @@ async fn a_panic_stops_the_partition_at_its_record_which_can_be_skipped() {
         assert!(failure.message.contains("stopped before their end"), "{failure}");
         let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
         assert!(reason.contains("\"crooked\" panicked"), "{reason}");
-        assert_eq!((pipeline.stored(0).await, pipeline.count().await), (PANICS_AT, PANICS_AT));
+        assert_eq!((pipeline.stored_offset(0).await, pipeline.count().await), (PANICS_AT, PANICS_AT));
 
-        pipeline.cli("skip @/0 --expect 137 --reason test").await.done();
+        pipeline.cli("skip @/0 --expect 137 --reason test").await.assert_success();
         run_sink(&pipeline, fault).await.into_result().unwrap();
         assert_eq!(pipeline.count().await, 199);
     }

@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 
 use super::commit::behind_proxy;
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -76,7 +76,7 @@ async fn serialization_failure_retries_the_transaction() {
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let retries = async |class: &str| {
         metric::sum(&address, "oncesink_retries_total", &[&format!("class=\"{class}\"")]).await
@@ -103,7 +103,7 @@ async fn transient_permanent_and_unknown_commit_failures_are_distinguished() {
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let retries = async |class: &str| {
         metric::sum(&address, "oncesink_retries_total", &[&format!("class=\"{class}\"")]).await
@@ -114,21 +114,21 @@ async fn transient_permanent_and_unknown_commit_failures_are_distinguished() {
         "40001 must count as transient"
     );
 
-    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.write_statement_text()), Action::CutBefore);
     pipeline.produce(100).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
     assert_eq!(settled, 1.0, "the transaction must be resolved as not applied");
 
     pipeline.produce(200).await;
-    let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
+    let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), TIMEOUT).await;
     assert!(
         stopped.text.contains("@700 stopped: ") && stopped.text.contains("duplicate value for a unique key"),
         "{}",
         stopped.text
     );
     assert!(retries("bad_record").await > 0.0, "23505 must count as a bad record");
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (700, 700));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (700, 700));
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\"", pipeline.topic);
     assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 700);
     assert_eq!(metric::sum(&address, "oncesink_in_doubt_total", &[]).await, 1.0);
@@ -154,8 +154,8 @@ async fn no_session_stays_in_an_aborted_transaction() {
         assert_eq!(pipeline.schema.value::<i64>(&stuck).await, 0, "{}", process.text());
         pipeline.schema.count(&pipeline.topic).await
     };
-    eventually_within(PATIENCE, count_rows_and_check_sessions, |rows| *rows == 120).await;
-    process.wait_for_line(|line| line.text.contains("@60 stopped: "), PATIENCE).await;
+    eventually_within(TIMEOUT, count_rows_and_check_sessions, |rows| *rows == 120).await;
+    process.wait_for_line(|line| line.text.contains("@60 stopped: "), TIMEOUT).await;
 
     let open = format!(
         "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}' AND xact_start IS NOT NULL",
@@ -168,7 +168,7 @@ async fn no_session_stays_in_an_aborted_transaction() {
 /// This is the part of the previous test that applies to every database. Neither a rejected record nor the
 /// search for it leaves a transaction open.
 async fn failed_transaction_is_not_left_open<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("refused", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("refused", 2).await;
     pipeline
         .schema
         .execute(&format!("ALTER TABLE \"{}\" ADD CONSTRAINT not_sixty CHECK (seq <> 60)", pipeline.topic))
@@ -176,8 +176,8 @@ async fn failed_transaction_is_not_left_open<P: TestDatabaseServer>() {
     pipeline.produce(100).await;
 
     let process = pipeline.run();
-    pipeline.rows_reach(120).await;
-    process.wait_for_line(|line| line.text.contains("@60 stopped: "), PATIENCE).await;
+    pipeline.wait_for_rows(120).await;
+    process.wait_for_line(|line| line.text.contains("@60 stopped: "), TIMEOUT).await;
 
     let open = async || pipeline.schema.open_transactions(&pipeline.topic).await;
     eventually_within(Duration::from_secs(10), open, |open| *open == 0).await;
@@ -195,11 +195,11 @@ async fn original_error_is_reported_when_rollback_fails<P: TestDatabaseServer>()
     proxy.arm_times(50, Point::RollbackOf(P::writing(&pipeline.topic)), Action::CutBefore);
 
     let process = pipeline.run();
-    let line = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("stopped: "), TIMEOUT).await;
 
     assert!(line.text.contains("@6 stopped: ") && line.text.contains("not_six"), "{}", line.text);
     assert!(proxy.seen().cuts > 2, "the proxy must have cut several rollbacks");
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (6, 6));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (6, 6));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -219,7 +219,7 @@ async fn timed_out_statement_is_cancelled_and_retried() {
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let retries = metric::sum(&address, "oncesink_retries_total", &["class=\"timeout\""]).await;
     assert_eq!(retries, 2.0, "{}", process.text());
@@ -243,7 +243,7 @@ async fn deadlock_with_another_transaction_loses_no_rows() {
         .await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let mut other_session = pipeline.schema.connection().await;
     let mut run = async |sql: &str| {
@@ -258,27 +258,27 @@ async fn deadlock_with_another_transaction_loses_no_rows() {
         "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'oncesink {}' AND wait_event_type = 'Lock'",
         pipeline.topic
     );
-    eventually_within(PATIENCE, || pipeline.schema.value::<i64>(&waiting), |waiting| *waiting > 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.value::<i64>(&waiting), |waiting| *waiting > 0).await;
 
     // The sink has locked its offset row and waits for the row in `hot`, so this update causes a deadlock.
     run("UPDATE kafka_offsets SET updated_at = updated_at").await;
     run("COMMIT").await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("rolled back, trying again"), "{}", process.text());
 }
 
 async fn connection_errors_without_sqlstate_keep_their_message<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("codeless", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("codeless", 1).await;
     pipeline.produce(10).await;
 
     // The host name does not resolve.
     let real_url = pipeline.url.clone();
     pipeline.url = with_address(&real_url, "no-such-host.invalid:5432");
     let process = pipeline.run();
-    let line = process.wait_for_line(|line| line.text.contains("waiting for the database"), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("waiting for the database"), TIMEOUT).await;
     assert!(line.text.contains("no-such-host.invalid") && line.text.contains("lookup"), "{}", line.text);
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 
     // The server speaks a different protocol.
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -289,22 +289,22 @@ async fn connection_errors_without_sqlstate_keep_their_message<P: TestDatabaseSe
         }
     });
     let process = pipeline.run();
-    let line = process.wait_for_line(|line| line.text.contains("waiting for the database"), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("waiting for the database"), TIMEOUT).await;
     assert!(line.text.contains(&format!("connecting to {} at 127.0.0.1", P::NAME)), "{}", line.text);
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     http_server.abort();
 
     // The URL requires TLS, which the server does not offer. This is a configuration error, so the sink
     // exits.
     pipeline.url = format!("{real_url}{}", P::DEMANDS_TLS);
-    let (code, lines) = pipeline.command(&["run"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "{lines:?}");
     assert!(lines.iter().any(|line| line.text.contains("TLS")), "{lines:?}");
 
     pipeline.url = real_url;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 /// Two connection resets during COPY produce one log line, which names the error class and the operation.
@@ -313,11 +313,11 @@ async fn connection_reset_during_copy_is_logged_once_and_retried() {
     let (mut pipeline, proxy) = behind_proxy::<Schema>("reset", 1).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.arm_times(2, Point::CopyBytes(1), Action::CutBefore);
     pipeline.produce(5_000).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let warnings: Vec<_> =
         process.lines().into_iter().filter(|line| line.text.contains("rolled back, trying again")).collect();

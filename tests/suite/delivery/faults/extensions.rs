@@ -143,5 +143,5 @@ async fn check_for_existing_rows_avoids_an_empty_select_list() {
     pipeline.produce(10).await;
 
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }

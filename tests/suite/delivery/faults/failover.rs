@@ -4,7 +4,7 @@
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::{PostgresServer, with_address};
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Returns the number of records that failovers lost, according to the events that the sink recorded.
 const REWOUND: &str =
@@ -18,7 +18,7 @@ async fn rows_missing_from_promoted_standby_are_written_again() {
         let second = first.standby().await;
         (first, second)
     };
-    let mut pipeline = TestPipeline::on(&primary, "failover", 2).await;
+    let mut pipeline = TestPipeline::on_postgres(&primary, "failover", 2).await;
     pipeline.url = with_address(&pipeline.url, &format!("{},{}", primary.address(), standby.address()));
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     let mut process = pipeline.run();
@@ -26,18 +26,18 @@ async fn rows_missing_from_promoted_standby_are_written_again() {
     // The test fails over twice. Between the two failovers, the former primary is the standby.
     for failover in 1..=2 {
         pipeline.produce(500).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         let standby_schema = pipeline.schema.on(&standby);
         eventually_within(
-            PATIENCE,
+            TIMEOUT,
             || standby_schema.count(&pipeline.topic),
-            |count| *count == pipeline.expected(),
+            |count| *count == pipeline.expected_rows(),
         )
         .await;
 
         standby.fall_behind().await;
         pipeline.produce(2_000).await;
-        pipeline.rows_reach(pipeline.expected() - 2_000).await;
+        pipeline.wait_for_rows(pipeline.expected_rows() - 2_000).await;
         let before = pipeline.schema.count(&pipeline.topic).await;
 
         primary.kill9();
@@ -52,23 +52,23 @@ async fn rows_missing_from_promoted_standby_are_written_again() {
         );
 
         process.thaw();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         let rewound = || pipeline.schema.value::<i64>(REWOUND);
-        eventually_within(PATIENCE, rewound, |rewound| *rewound >= before - remaining).await;
+        eventually_within(TIMEOUT, rewound, |rewound| *rewound >= before - remaining).await;
 
         primary.follow(&standby).await;
         std::mem::swap(&mut primary, &mut standby);
         pipeline.produce(500).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
 
         // A new process must also find the primary, whether the URL lists the read-only server first or
         // second.
         process.kill9();
         process = pipeline.run();
         pipeline.produce(500).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

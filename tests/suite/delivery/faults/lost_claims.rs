@@ -2,7 +2,7 @@
 
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Stalls one statement of a claim, as when a firewall drops the state of a single connection. The sink must
 /// time out and claim again.
@@ -13,7 +13,7 @@ async fn assert_stalled_claim_is_retried(name: &str, point: Point, action: Actio
     pipeline.url = proxy.url().to_owned();
     pipeline.produce(10).await;
     let _process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.arm(point, action);
     // A change of the owner makes the sink claim the partition again.
@@ -23,7 +23,7 @@ async fn assert_stalled_claim_is_retried(name: &str, point: Point, action: Actio
     proxy.wait_for(|seen| seen.stalls == 1).await;
 
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -57,11 +57,11 @@ async fn truncating_internal_tables_stops_the_partition() {
     let mut pipeline = TestPipeline::new("emptied", 1).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute_unguarded("TRUNCATE kafka_offsets, oncesink_topics").await;
     pipeline.produce(10).await;
-    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), TIMEOUT).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 10, "{}", process.text());
 }
 
@@ -71,8 +71,8 @@ async fn idle_partition_stops_when_its_offset_row_is_deleted() {
     let mut pipeline = TestPipeline::new("deleted", 1).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute_unguarded("DELETE FROM kafka_offsets").await;
-    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), TIMEOUT).await;
 }

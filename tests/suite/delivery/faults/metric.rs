@@ -7,12 +7,12 @@ use oncesink_test_support::process::Process;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Returns the address at which the process serves its metrics. The process logs the port that it was given.
 pub(crate) async fn address(process: &Process) -> String {
     let line =
-        process.wait_for_line(|line| line.text.contains("metrics and health at http://"), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains("metrics and health at http://"), TIMEOUT).await;
     let (_, rest) = line.text.split_once("http://").expect("found above");
     rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect()
 }
@@ -43,5 +43,5 @@ pub(crate) async fn sum(address: &str, name: &str, labels: &[&str]) -> f64 {
 
 /// Waits until [`sum`] returns exactly `expected`. A row can be visible before its transaction is counted.
 pub(crate) async fn wait_for_sum(address: &str, name: &str, labels: &[&str], expected: f64) {
-    eventually_within(PATIENCE, || sum(address, name, labels), |seen| *seen == expected).await;
+    eventually_within(TIMEOUT, || sum(address, name, labels), |seen| *seen == expected).await;
 }

@@ -2,6 +2,7 @@
 //! the tables.
 
 mod asynchronous;
+mod bad_records;
 mod chaos;
 mod clock;
 mod commit;
@@ -10,7 +11,6 @@ mod disk_full;
 mod errors;
 mod extensions;
 mod failover;
-mod isolation;
 mod lost_claims;
 mod metric;
 mod mysql_locks;
@@ -21,9 +21,9 @@ mod partitioned;
 mod policies;
 mod read_only;
 pub(crate) mod rotated;
-mod several;
-mod sick;
+mod several_sinks;
 mod slow_statements;
 mod terminated;
 mod unexplained;
+mod unusable_tables;
 mod waiting_sessions;

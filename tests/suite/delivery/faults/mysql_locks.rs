@@ -14,16 +14,16 @@ use oncesink_test_support::mysql::{MysqlServer, Transaction};
 use oncesink_test_support::process::Process;
 
 use crate::delivery::faults::metric;
-use crate::delivery::rebalance::group::SESSION;
+use crate::delivery::rebalance::group::SESSION_TIMEOUT;
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline};
 
 const PARTITIONS: i32 = 4;
 const ROUNDS: usize = 6;
 
 async fn pipeline(server: &MysqlServer) -> TestPipeline<Mysql> {
     let mut pipeline = TestPipeline::on_server(server, "locks", PARTITIONS).await;
-    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
+    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION_TIMEOUT.as_millis());
     let topic = &pipeline.topic;
     pipeline.schema
         .execute(&format!(
@@ -66,7 +66,7 @@ async fn block_sink(pipeline: &TestPipeline<Mysql>, partition: usize) -> MySqlCo
     other_session.execute(sqlx::raw_sql(&hold)).await.expect("locking the counter row");
 
     let waits = |open: &Vec<Transaction>| open.iter().any(|open| open.waits);
-    eventually_within(PATIENCE, || pipeline.schema.database.transactions(), waits).await;
+    eventually_within(TIMEOUT, || pipeline.schema.database.transactions(), waits).await;
     other_session
 }
 
@@ -85,7 +85,7 @@ async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
     for process in &processes {
         addresses.push(metric::address(process).await);
     }
-    pipeline.shared_by(&[&processes[0], &processes[1]]).await;
+    pipeline.wait_until_shared_by(&[&processes[0], &processes[1]]).await;
 
     let load = Load::start(&pipeline, 20, Duration::from_millis(20));
     let mut timeouts = 0;
@@ -97,7 +97,7 @@ async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
         let mut other_session = block_sink(&pipeline, partition).await;
         if round % 2 == 0 {
             let lock_retries = async || retries(&addresses, "sick_object").await;
-            eventually_within(PATIENCE, lock_retries, |now| *now > retries_before).await;
+            eventually_within(TIMEOUT, lock_retries, |now| *now > retries_before).await;
             timeouts += 1;
         } else {
             let lock_offset_row = format!(
@@ -117,7 +117,7 @@ async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
     }
 
     load.stop(&mut pipeline).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let context = format!("{timeouts} lock timeouts, {victims} deadlocks: {}", processes[0].text());
     assert!(timeouts >= ROUNDS && victims >= ROUNDS, "{context}");
@@ -127,10 +127,10 @@ async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
     // The counters show that each record was upserted by exactly one committed transaction.
     let counts: Vec<i64> =
         pipeline.schema.database.column("SELECT n FROM counts ORDER BY partition_id").await;
-    assert_eq!(counts, pipeline.produced_each(), "{context}");
+    assert_eq!(counts, pipeline.produced_per_partition(), "{context}");
 
     for process in processes {
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0);
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     }
 }

@@ -3,7 +3,7 @@
 use oncesink_test_support::{eventually_within, unique};
 
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(sink_waits_for_a_missing_offsets_table,);
 
@@ -17,25 +17,25 @@ async fn assert_recovers<P: TestDatabaseServer>(
     pipeline.produce(100).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute(fault_sql).await;
     pipeline.produce(100).await;
     let retries = async || metric::sum(&address, "oncesink_retries_total", &[]).await;
-    eventually_within(PATIENCE, retries, |count| *count >= 2.0).await;
-    assert!(pipeline.schema.count(&pipeline.topic).await < pipeline.expected());
+    eventually_within(TIMEOUT, retries, |count| *count >= 2.0).await;
+    assert!(pipeline.schema.count(&pipeline.topic).await < pipeline.expected_rows());
 
     pipeline.schema.execute(fix_sql).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let bad_record_retries = metric::sum(&address, "oncesink_retries_total", &["class=\"bad_record\""]).await;
     assert!(bad_record_retries == 0.0 && !process.text().contains("stopped"), "{}", process.text());
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 async fn sink_waits_for_a_missing_offsets_table<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("nowhere", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("nowhere", 2).await;
     assert_recovers(
         &mut pipeline,
         "ALTER TABLE kafka_offsets RENAME TO elsewhere",

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::eventually_within;
 
 use super::metric;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Creates a pipeline in which each row of partition 1 references the row of `parents` with the same `seq`. A
 /// trigger inserts that parent row when the matching row of partition 0 is written.
@@ -35,15 +35,15 @@ async fn child_waits_for_late_parent_on_the_same_writer() {
     pipeline.sink_lines = "writers = 1".into();
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("2 partitions claimed"), TIMEOUT).await;
 
     let children = pipeline.records(1, 40);
     pipeline.kafka.produce(&pipeline.topic, children).await;
-    process.wait_for_line(|line| line.text.contains("waiting up to 5 s"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("waiting up to 5 s"), TIMEOUT).await;
 
     let parents = pipeline.records(0, 40);
     pipeline.kafka.produce(&pipeline.topic, parents).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(!process.text().contains("stopped: "), "{}", process.text());
     assert_eq!(metric::sum(&address, "oncesink_partition_state", &["state=\"stopped\""]).await, 0.0);
 }
@@ -59,16 +59,16 @@ async fn missing_parent_stops_the_partition_after_the_wait() {
 
     let began = Instant::now();
     let process = pipeline.run();
-    let line = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
+    let line = process.wait_for_line(|line| line.text.contains("stopped: "), TIMEOUT).await;
     let elapsed = began.elapsed();
 
     assert!(line.text.contains("/1@25 stopped: ") && line.text.contains("needs_parent"), "{}", line.text);
     assert!(elapsed > Duration::from_secs(5), "waited for {elapsed:?}");
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(1).await), (25, 25));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(1).await), (25, 25));
 
     pipeline.schema.execute("INSERT INTO parents SELECT generate_series(25, 59)").await;
     let partition = format!("{}/1", pipeline.topic);
-    let (code, lines) = pipeline.command(&["resume", "ledger", &partition]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["resume", "ledger", &partition]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
-    eventually_within(PATIENCE, || pipeline.schema.count(&pipeline.topic), |rows| *rows == 60).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&pipeline.topic), |rows| *rows == 60).await;
 }

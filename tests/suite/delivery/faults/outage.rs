@@ -9,7 +9,7 @@ use oncesink_test_support::proxy::{Action, Point};
 
 use super::commit::behind_proxy;
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
     #[ignore = "slow"]
@@ -45,11 +45,11 @@ async fn sink_stops_and_resumes_when_a_statement_hangs<P: TestDatabaseServer>() 
 
     let terminated_at = Instant::now();
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert!(terminated_at.elapsed() < Duration::from_secs(12), "{:?}", terminated_at.elapsed());
     assert_eq!(
         pipeline.schema.count(&pipeline.topic).await,
-        pipeline.stored_in_all().await,
+        pipeline.stored_offset_sum().await,
         "the rows must match the stored offsets"
     );
     if P::KIND == "postgres" {
@@ -63,7 +63,7 @@ async fn sink_stops_and_resumes_when_a_statement_hangs<P: TestDatabaseServer>() 
     // No Postgres timeout ends a session that hangs in COPY, so the next claim terminates it. MySQL ends a
     // silent session by itself.
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 /// SIGTERM also stops the sink while it is only trying to connect.
@@ -73,18 +73,18 @@ async fn sink_stops_while_a_connection_attempt_hangs<P: TestDatabaseServer>() {
     pipeline.produce(10).await;
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     proxy.black_hole();
     proxy.cut_sessions();
     pipeline.produce(10).await;
-    process.wait_for_line(|line| line.text.contains("trying again"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("trying again"), TIMEOUT).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 
     proxy.pass();
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 async fn outage_longer_than_max_poll_interval_causes_no_rebalance<P: TestDatabaseServer>() {
@@ -95,7 +95,7 @@ async fn outage_longer_than_max_poll_interval_causes_no_rebalance<P: TestDatabas
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let rebalances = async || metric::sum(&address, "oncesink_rebalances_total", &[]).await;
     let before = rebalances().await;
@@ -111,32 +111,31 @@ async fn outage_longer_than_max_poll_interval_causes_no_rebalance<P: TestDatabas
         assert!(buffered <= 9_000.0, "the sink must stop reading, but buffers {buffered} records");
         outage_began.elapsed()
     };
-    eventually_within(PATIENCE, check_buffer_limit, |elapsed| *elapsed > Duration::from_secs(9)).await;
+    eventually_within(TIMEOUT, check_buffer_limit, |elapsed| *elapsed > Duration::from_secs(9)).await;
     assert_eq!(rebalances().await, before, "{}", process.text());
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 20);
 
     proxy.pass();
     let restored_at = Instant::now();
-    pipeline.rows_reach(21).await;
+    pipeline.wait_for_rows(21).await;
     assert!(restored_at.elapsed() < Duration::from_secs(20), "resumed after {:?}", restored_at.elapsed());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(rebalances().await, before);
     let fenced = metric::sum(&address, "oncesink_fenced_total", &[]).await;
     assert_eq!(fenced, 0.0, "the records behind the failing batch must be kept: {}", process.text());
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeated_server_crashes_leave_each_row_once() {
     let server = PostgresServer::start().await;
-    let pipeline = TestPipeline::on(&server, "killed", 2).await;
-    server_killed(pipeline, || server.kill9(), async || server.restart().await).await;
+    let pipeline = TestPipeline::on_postgres(&server, "killed", 2).await;
+    assert_survives_server_crashes(pipeline, || server.kill9(), async || server.restart().await).await;
 }
 
 /// Kills and restarts a dedicated server three times while the sink writes. Every row must be written once.
-#[deprecated = "RENAME assert_survives_server_crashes"]
-pub(crate) async fn server_killed<P: TestDatabaseServer>(
+pub(crate) async fn assert_survives_server_crashes<P: TestDatabaseServer>(
     mut pipeline: TestPipeline<P>,
     kill: impl Fn(),
     restart: impl AsyncFn(),
@@ -147,13 +146,13 @@ pub(crate) async fn server_killed<P: TestDatabaseServer>(
     let process = pipeline.run();
 
     for round in 0..3 {
-        pipeline.rows_reach(pipeline.expected() - 4_000 + 500 * round).await;
+        pipeline.wait_for_rows(pipeline.expected_rows() - 4_000 + 500 * round).await;
         kill();
         pipeline.produce(1_000).await;
         restart().await;
     }
 
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("committing again after"), "{}", process.text());
 }
 
@@ -165,7 +164,7 @@ async fn every_database_call_is_retried_after_a_disconnect<P: TestDatabaseServer
     pipeline.produce(10).await;
 
     let _process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     for text in P::CALLS.iter().copied().chain([&*pipeline.topic.clone()]) {
         for cut in [Action::CutBefore, Action::CutAfter] {
@@ -173,7 +172,7 @@ async fn every_database_call_is_retried_after_a_disconnect<P: TestDatabaseServer
             proxy.cut_sessions();
             proxy.arm(Point::Statement(text.into()), cut);
             pipeline.produce(10).await;
-            pipeline.all_once().await;
+            pipeline.wait_for_all_rows().await;
             // If the cut follows the server's work, the rows can be visible before the proxy counts the cut.
             proxy.wait_for(move |seen| seen.cuts == cuts + 1).await;
         }
@@ -187,12 +186,12 @@ async fn every_database_call_is_retried_after_a_disconnect<P: TestDatabaseServer
             proxy.arm(Point::CommitOf(P::writing(&pipeline.topic)), Action::CutAfter);
             proxy.arm(Point::Statement((*text).into()), cut);
             pipeline.produce(10).await;
-            pipeline.all_once().await;
+            pipeline.wait_for_all_rows().await;
             proxy.wait_for(move |seen| seen.cuts == cuts + 2).await;
         }
     }
 
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 /// The network delivers nothing for 1 s, and later for 7 s. The delayed data then arrives, and the same
@@ -205,15 +204,15 @@ async fn temporary_network_partition_loses_no_rows<P: TestDatabaseServer>() {
     let process = pipeline.run();
 
     for silence in [1, 7] {
-        pipeline.rows_reach(1).await;
+        pipeline.wait_for_rows(1).await;
         proxy.black_hole();
         let began = Instant::now();
         pipeline.produce(1_000).await;
-        eventually_within(PATIENCE, async || began.elapsed().as_secs(), |passed| *passed >= silence).await;
+        eventually_within(TIMEOUT, async || began.elapsed().as_secs(), |passed| *passed >= silence).await;
 
         proxy.pass();
         let restored_at = Instant::now();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         assert!(
             restored_at.elapsed() < Duration::from_secs(20),
             "{:?}: {}",

@@ -47,7 +47,7 @@ impl Partitioned for Mysql {
 }
 
 async fn partitioned_pipeline<P: Partitioned>(policy: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("partitioned", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("partitioned", 1).await;
     pipeline.sink_lines = format!("on_bad_record = \"{policy}\"");
     pipeline
         .schema
@@ -65,7 +65,7 @@ async fn a_missing_partition_is_waited_for<P: Partitioned>() {
     assert!(reason.contains("no partition for the row") && !reason.contains("check"), "{reason}");
 
     pipeline.schema.execute(&P::extend(&pipeline.topic)).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 async fn an_operator_can_skip_a_row_without_a_partition<P: Partitioned>() {
@@ -81,6 +81,6 @@ async fn an_operator_can_skip_a_row_without_a_partition<P: Partitioned>() {
     assert_ne!(skip(&pipeline, 11).await.0, 0, "skip must refuse an offset other than the blocked one");
     let (code, output) = skip(&pipeline, 10).await;
     assert_eq!(code, 0, "{output}");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(dead_letters(&pipeline).await.is_empty());
 }

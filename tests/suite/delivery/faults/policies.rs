@@ -38,7 +38,7 @@ async fn assert_violation_can_be_skipped(batch_rows: usize) {
 
     let (code, output) = skip(&pipeline, 1).await;
     assert_eq!(code, 0, "{output}");
-    pipeline.rows_reach_in("t", 2).await;
+    pipeline.wait_for_rows_in("t", 2).await;
     assert_eq!(rows(&pipeline).await, ["1a", "3a"]);
     assert!(dead_letters(&pipeline).await.is_empty());
 }
@@ -61,6 +61,6 @@ async fn an_upsert_of_a_hidden_row_waits_until_a_policy_allows_it() {
     assert_eq!(rows(&pipeline).await, ["1a", "2b"]);
 
     pipeline.schema.execute("ALTER POLICY tenants ON t USING (true)").await;
-    pipeline.rows_reach_in("t", 3).await;
+    pipeline.wait_for_rows_in("t", 3).await;
     assert_eq!(rows(&pipeline).await, ["1a", "2a", "3a"]);
 }

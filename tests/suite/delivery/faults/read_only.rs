@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;
 
 use super::metric;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Lets the test's own session write, whatever the server's default is.
 const WRITABLE: &str = "SET default_transaction_read_only = off";
@@ -23,11 +23,11 @@ async fn execute_all(server: &PostgresServer, statements: &[&str]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn sink_waits_until_read_only_server_is_writable() {
     let server = PostgresServer::start().await;
-    let mut pipeline = TestPipeline::on(&server, "readonly", 1).await;
+    let mut pipeline = TestPipeline::on_postgres(&server, "readonly", 1).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let wrong_server_retries =
         async || metric::sum(&address, "oncesink_retries_total", &["class=\"wrong_server\""]).await;
@@ -51,15 +51,15 @@ async fn sink_waits_until_read_only_server_is_writable() {
         let rows = pipeline.schema.count(&pipeline.topic).await;
         pipeline.produce(100).await;
         // The sink must retry several times without writing anything.
-        eventually_within(PATIENCE, wrong_server_retries, |count| *count >= before + 3.0).await;
+        eventually_within(TIMEOUT, wrong_server_retries, |count| *count >= before + 3.0).await;
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, rows, "{}", process.text());
 
         execute_all(&server, make_writable).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         before = wrong_server_retries().await;
     }
 
     assert!(!process.text().contains("stopped"), "{}", process.text());
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

@@ -20,10 +20,10 @@ async fn slow_table_gets_short_transactions() {
     pipeline.produce(300).await;
 
     let _process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     for records in [1, 1, 300] {
         pipeline.produce(records).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 
     let largest =
@@ -41,6 +41,6 @@ async fn batch_that_exceeds_statement_timeout_is_split() {
     pipeline.produce(100).await;
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("57014"), "a statement must have timed out: {}", process.text());
 }

@@ -3,7 +3,7 @@
 
 use oncesink_test_support::eventually_within;
 
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
     #[ignore = "slow"]
@@ -30,23 +30,23 @@ async fn repeatedly_terminated_sessions_lose_no_rows() {
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(2_000).await;
     let process = pipeline.run();
-    pipeline.rows_reach(1).await;
+    pipeline.wait_for_rows(1).await;
 
     let mut terminated = 0;
-    while terminated < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected() - 500 {
+    while terminated < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected_rows() - 500 {
         terminated += terminate_busy_sessions(&pipeline).await;
     }
     assert!(terminated > 0, "at least one transaction must have been terminated");
 
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 /// A sink that relied on idempotent upserts would fail this test, because the trigger would fire again for
 /// each repeated record.
 async fn trigger_fires_once_per_record_despite_crashes<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("audit", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("audit", 2).await;
     pipeline.sink_lines = "batch = { rows = 50 }".into();
     let insert_audit_row = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
     let trigger = P::after_insert("note", &pipeline.topic, "NEW.seq >= 0", insert_audit_row);
@@ -59,18 +59,18 @@ async fn trigger_fires_once_per_record_despite_crashes<P: TestDatabaseServer>() 
     for crash in 1..=3 {
         let process = pipeline.run();
         let enough = crash * 500;
-        eventually_within(PATIENCE, || pipeline.schema.count("audit"), |count| *count >= enough).await;
+        eventually_within(TIMEOUT, || pipeline.schema.count("audit"), |count| *count >= enough).await;
         process.kill9();
     }
     assert!(
-        pipeline.schema.count("audit").await < pipeline.expected(),
+        pipeline.schema.count("audit").await < pipeline.expected_rows(),
         "the crashes must happen before the last record is written"
     );
 
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     let audited: i64 = pipeline.schema.count("audit").await;
     let distinct = "SELECT count(*) FROM (SELECT DISTINCT partition_id, seq FROM audit) AS once";
     let distinct = pipeline.schema.number(distinct).await;
-    assert_eq!((audited, distinct), (pipeline.expected(), pipeline.expected()));
+    assert_eq!((audited, distinct), (pipeline.expected_rows(), pipeline.expected_rows()));
 }

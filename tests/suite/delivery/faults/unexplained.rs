@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::{Line, Process};
 
 use super::metric;
-use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase, TestPipeline, on_all};
+use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(sqlite)]
@@ -58,7 +58,7 @@ impl Failing for Sqlite {
 
 /// Sets up one partition whose rows fail if the table `failing` lists their `seq`, or lists -1.
 async fn failing_pipeline<P: Failing>(name: &str, policy: &str, seqs: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, 1).await;
+    let mut pipeline = TestPipeline::<P>::create(name, 1).await;
     pipeline.sink_lines = format!("on_bad_record = \"{policy}\"");
     pipeline
         .schema
@@ -81,7 +81,7 @@ pub(super) async fn command<P: TestDatabase>(
     let (code, lines) = pipeline
         .command(arguments)
         .env("RUST_LOG", "info,oncesink_engine::runtime::writer=debug")
-        .run(PATIENCE)
+        .run(TIMEOUT)
         .await;
     let text = text(&lines);
     assert!(!text.contains("SECRET"), "{text}");
@@ -110,14 +110,13 @@ pub(super) async fn wait_for_state<P: TestDatabase>(
 ) -> String {
     let sql =
         format!("SELECT state_reason FROM kafka_offsets WHERE state = '{state}' AND last_offset = {offset}");
-    let reasons =
-        eventually_within(PATIENCE, || pipeline.schema.texts(&sql), |found| !found.is_empty()).await;
+    let reasons = eventually_within(TIMEOUT, || pipeline.schema.texts(&sql), |found| !found.is_empty()).await;
     assert!(!reasons[0].contains("SECRET"), "{reasons:?}");
     reasons[0].clone()
 }
 
 async fn wait_for_log(process: &Process, message: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(message), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(message), TIMEOUT).await;
 }
 
 async fn records_that_fail_alone_become_dead_letters_and_can_be_replayed<P: Failing>() {
@@ -132,7 +131,7 @@ async fn records_that_fail_alone_become_dead_letters_and_can_be_replayed<P: Fail
         dead_letters(&pipeline).await,
         [0, 37, 38, 39, 99].map(|offset| format!("{offset} server_data"))
     );
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (95, 100));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (95, 100));
 
     pipeline.schema.execute("DELETE FROM failing WHERE seq <> 38").await;
     let (code, output) = command(&pipeline, &["dead-letters", "replay"]).await;
@@ -140,7 +139,7 @@ async fn records_that_fail_alone_become_dead_letters_and_can_be_replayed<P: Fail
 
     pipeline.schema.execute("DELETE FROM failing").await;
     assert_eq!(command(&pipeline, &["dead-letters", "replay"]).await.0, 0);
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 async fn skip_stops_before_a_record_that_fails_alone<P: Failing>() {
@@ -153,7 +152,7 @@ async fn skip_stops_before_a_record_that_fails_alone<P: Failing>() {
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 37);
 
     assert_eq!(skip(&pipeline, 37).await.0, 0);
-    pipeline.rows_reach(99).await;
+    pipeline.wait_for_rows(99).await;
     assert!(!process.text().contains("SECRET"), "{}", process.text());
 }
 
@@ -169,7 +168,7 @@ async fn no_record_is_blamed_when_every_record_fails<P: Failing>() {
     assert!(code != 0 && output.contains("blocked"), "{output}");
 
     pipeline.schema.execute("DELETE FROM failing").await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(
         dead_letters(&pipeline).await.is_empty() && !process.text().contains("SECRET"),
         "{}",
@@ -178,7 +177,7 @@ async fn no_record_is_blamed_when_every_record_fails<P: Failing>() {
 }
 
 async fn a_batch_that_exceeds_a_limit_is_written_in_smaller_transactions<P: Failing>() {
-    let mut pipeline = TestPipeline::<P>::of("limit", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("limit", 1).await;
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"\nbatch = { rows = 100 }".into();
     // The offset has already moved to the end of the transaction.
     let more_than_40 = "(SELECT last_offset FROM kafka_offsets) - NEW.seq > 40";
@@ -187,7 +186,7 @@ async fn a_batch_that_exceeds_a_limit_is_written_in_smaller_transactions<P: Fail
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     wait_for_log(&process, "commits at most").await;
 
     let failed = metric::sum(&address, "oncesink_retries_total", &[]).await;
@@ -212,7 +211,7 @@ async fn the_smaller_size_is_kept_after_a_timeout() {
 
     let process = pipeline.run();
     let address = metric::address(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(metric::sum(&address, "oncesink_retries_total", &["class=\"timeout\""]).await, 2.0);
 }
 
@@ -228,7 +227,7 @@ async fn lone_failing_record_waits_for_another_record() {
     assert!(dead_letters(&pipeline).await.is_empty());
 
     pipeline.produce(1).await;
-    pipeline.rows_reach(1).await;
+    pipeline.wait_for_rows(1).await;
     assert_eq!(dead_letters(&pipeline).await, ["0 server_data"]);
 }
 
@@ -246,7 +245,7 @@ async fn intermittent_outage_during_the_search_blames_no_record() {
 
         let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
         assert_eq!((code, dead_letters(&pipeline).await), (0, Vec::new()), "{script}: {log}");
-        pipeline.each_once().await;
+        pipeline.assert_exactly_once().await;
     };
     tokio::join!(
         scripted("FFF.FFFFFF".to_owned()),
@@ -269,7 +268,7 @@ async fn records_of_another_section_do_not_prove_that_a_record_is_at_fault() {
     wait_for_state(&pipeline, "blocked", 3).await;
 
     pipeline.schema.execute("DROP TRIGGER fail ON broken").await;
-    pipeline.rows_reach(6).await;
+    pipeline.wait_for_rows(6).await;
     assert_eq!((pipeline.schema.count("broken").await, dead_letters(&pipeline).await), (2, Vec::new()));
 }
 

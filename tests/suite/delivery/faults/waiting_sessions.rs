@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use oncesink::sqlx::{Connection, Executor};
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const PARTITIONS: i32 = 40;
 /// This allows for the writers, the queries that poll the offset rows, and the waiting claims. Each waiting
@@ -42,11 +42,11 @@ async fn waiting_for_many_locked_rows_uses_few_connections() {
         if waited {
             first_wait.get_or_insert_with(Instant::now);
         }
-        assert!(began.elapsed() < PATIENCE, "{}", process.text());
+        assert!(began.elapsed() < TIMEOUT, "{}", process.text());
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 
     transaction.rollback().await.expect("releasing the locks");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(peak_sessions <= SESSIONS_MAX, "{peak_sessions} sessions at once");
 }

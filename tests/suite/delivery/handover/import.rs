@@ -11,7 +11,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::{Servers, unique};
 
 use super::{RUN_UNTIL_END, assert_exit, command_with_config};
-use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase};
+use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase};
 
 /// Returns the contents of a file in `tests/connectors`.
 fn read_connector(name: &str) -> String {
@@ -23,7 +23,7 @@ fn read_connector(name: &str) -> String {
 async fn run_import(connector: &str, brokers: &str, code: i32) -> Option<String> {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("old", connector);
     let process = launch.args(["import", "old", "--brokers", brokers]).start();
-    assert_eq!(process.wait_exit(PATIENCE).await, code, "{connector}{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, code, "{connector}{}", process.text());
 
     let path = process.folder().join("oncesink.toml");
     assert_eq!(fs::metadata(&path).ok()?.permissions().mode() & 0o777, 0o600);

@@ -6,8 +6,8 @@ use oncesink_test_support::{eventually, eventually_within};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::{RUN_UNTIL_END, assert_exit, command_with_config, member, written_by};
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
+use super::{RUN_UNTIL_END, assert_exit, command_with_config, join_as_connect, write_as_other_program};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -28,8 +28,7 @@ async fn mirrored_offsets(pipeline: &TestPipeline) -> Option<Vec<i64>> {
 }
 
 async fn wait_for_mirrored_offsets(pipeline: &TestPipeline, offsets: Vec<i64>) {
-    eventually_within(PATIENCE, || mirrored_offsets(pipeline), |found| found.as_ref() == Some(&offsets))
-        .await;
+    eventually_within(TIMEOUT, || mirrored_offsets(pipeline), |found| found.as_ref() == Some(&offsets)).await;
 }
 
 /// Returns the configuration file of a sink that takes over the offsets of the pipeline's group.
@@ -44,11 +43,11 @@ async fn shutdown_mirrors_stored_offsets_and_takeover_refuses_them() {
     pipeline.produce(2_000).await;
 
     let process = pipeline.run();
-    pipeline.rows_reach(20).await;
+    pipeline.wait_for_rows(20).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 
-    assert_eq!(mirrored_offsets(&pipeline).await, Some(pipeline.stored_all().await));
+    assert_eq!(mirrored_offsets(&pipeline).await, Some(pipeline.stored_offsets().await));
     assert_exit(
         command_with_config(&successor_config(&pipeline), RUN_UNTIL_END),
         3,
@@ -66,20 +65,20 @@ async fn stored_offsets_are_refused_after_migrating_back_to_connect() {
     pipeline.run_until_end().await;
     pipeline.produce(10).await;
 
-    let member = member(&pipeline, &pipeline.topic, "classic").await;
+    let member = join_as_connect(&pipeline, &pipeline.topic, "classic").await;
     assert_exit(pipeline.command(&["check"]), 3, &["FIX"]).await;
     assert_exit(pipeline.command(RUN_UNTIL_END), 3, &["has Kafka Connect as a member"]).await;
 
     drop(member);
-    written_by(&pipeline, &pipeline.topic, 0, 10..15).await;
+    write_as_other_program(&pipeline, &pipeline.topic, 0, 10..15).await;
     assert_exit(pipeline.command(RUN_UNTIL_END), 3, &["/0 at 15 (stored: 10)", "set group to a new name"])
         .await;
     assert_exit(command_with_config(&successor_config(&pipeline), RUN_UNTIL_END), 0, &[]).await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 async fn foreign_commits_are_detected_after_mirroring_is_disabled<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("unmirrored", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("unmirrored", 1).await;
     pipeline.produce(10).await;
     pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.run_until_end().await;
@@ -87,11 +86,11 @@ async fn foreign_commits_are_detected_after_mirroring_is_disabled<P: TestDatabas
     pipeline.sink_lines.clear();
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert!(code == 0 && !lines.iter().any(|line| line.text.contains("Kafka lacks")), "{lines:?}");
 
     pipeline.produce(5).await;
-    written_by(&pipeline, &pipeline.topic, 0, 15..20).await;
+    write_as_other_program(&pipeline, &pipeline.topic, 0, 15..20).await;
     let refusal = ["was advanced by another program", "/0 at 20 (stored: 15)"];
     assert_exit(pipeline.command(&["check"]), 3, &refusal).await;
     assert_exit(pipeline.command(RUN_UNTIL_END), 3, &refusal).await;
@@ -122,7 +121,7 @@ async fn rows_written_by_temporary_group_member_are_not_duplicated() {
         other_member.poll(Duration::ZERO);
         other_member.assignment().unwrap().elements().first().map(|element| element.partition())
     };
-    let partition = eventually(PATIENCE, assigned).await;
+    let partition = eventually(TIMEOUT, assigned).await;
 
     pipeline.produce(2).await;
     pipeline
@@ -137,9 +136,9 @@ async fn rows_written_by_temporary_group_member_are_not_duplicated() {
     // The sink logs the `reset` that skips this record, and the test runs it.
     let reset = format!("reset ledger {}/{partition} --to 11 --reason", pipeline.topic);
     let expected = reset.clone();
-    process.wait_for_line(move |line| line.text.contains(&expected), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(&expected), TIMEOUT).await;
     assert_exit(pipeline.command(&Vec::from_iter(reset.split(' ').chain(["visitor"]))), 0, &[]).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,7 +157,7 @@ async fn stored_offsets_take_precedence_over_mirrored_offsets() {
     // Now the offset in Kafka is behind the stored offset.
     pipeline.kafka.commit_offsets(&pipeline.topic, &pipeline.topic, &[(0, 2)]).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     assert_exit(pipeline.command(&["check"]), 0, &["has the stored offsets of 1 partition"]).await;
 }
 
@@ -177,13 +176,13 @@ async fn replaced_owner_does_not_rewind_mirrored_offsets() {
         wait_for_mirrored_offsets(&pipeline, vec![20, 20]).await;
 
         first.thaw();
-        pipeline.shared_by(&[&first, &second]).await;
+        pipeline.wait_until_shared_by(&[&first, &second]).await;
         for process in [second, first] {
             process.terminate();
-            assert_eq!(process.wait_exit(PATIENCE).await, 0);
+            assert_eq!(process.wait_exit(TIMEOUT).await, 0);
             assert_eq!(mirrored_offsets(&pipeline).await, Some(vec![20, 20]));
         }
-        pipeline.each_once().await;
+        pipeline.assert_exactly_once().await;
     }
 }
 

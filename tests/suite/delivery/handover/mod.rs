@@ -12,7 +12,7 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::process::Launch;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 /// Prepares the command with this configuration file.
 fn command_with_config(config: &str, args: &[&str]) -> Launch {
@@ -24,7 +24,7 @@ const RUN_UNTIL_END: &[&str] = &["run", "--until-end"];
 /// Runs a command, and asserts its exit code and that its output contains all of the expected texts.
 async fn assert_exit(launch: Launch, code: i32, expected: &[&str]) {
     let process = launch.start();
-    let exit_code = process.wait_exit(PATIENCE).await;
+    let exit_code = process.wait_exit(TIMEOUT).await;
     // The log is in JSON.
     let text = process.text().replace("\\\"", "\"");
     assert!(
@@ -34,8 +34,7 @@ async fn assert_exit(launch: Launch, code: i32, expected: &[&str]) {
 }
 
 /// Acts as another program: inserts the rows of these records, and commits the next offset for `group`.
-#[deprecated = "RENAME write_as_other_program"]
-pub(crate) async fn written_by<P: TestDatabase>(
+pub(crate) async fn write_as_other_program<P: TestDatabase>(
     pipeline: &TestPipeline<P>,
     group: &str,
     partition: i32,
@@ -51,8 +50,7 @@ pub(crate) async fn written_by<P: TestDatabase>(
 
 /// Joins a group with a client id like that of Kafka Connect, and waits for an assignment. The returned
 /// consumer commits nothing.
-#[deprecated = "RENAME join_as_connect"]
-pub(crate) async fn member(pipeline: &TestPipeline, group: &str, protocol: &str) -> BaseConsumer {
+pub(crate) async fn join_as_connect(pipeline: &TestPipeline, group: &str, protocol: &str) -> BaseConsumer {
     let mut config = pipeline.kafka.client_config();
     config.set("group.id", group).set("group.protocol", protocol);
     config.set("enable.auto.commit", "false").set("client.id", "connector-consumer-old-0");
@@ -63,6 +61,6 @@ pub(crate) async fn member(pipeline: &TestPipeline, group: &str, protocol: &str)
         consumer.poll(Duration::ZERO);
         (consumer.assignment().unwrap().count() > 0).then_some(())
     };
-    eventually(PATIENCE, joined).await;
+    eventually(TIMEOUT, joined).await;
     consumer
 }

@@ -3,8 +3,8 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use super::{RUN_UNTIL_END, assert_exit, command_with_config, member, written_by};
-use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, on_all};
+use super::{RUN_UNTIL_END, assert_exit, command_with_config, join_as_connect, write_as_other_program};
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -14,20 +14,20 @@ on_all!(
 /// Creates a pipeline that takes over from an old group, and returns it with the name of that group. Each
 /// partition has ten records, and the old group has written the first six of partition 0.
 async fn takeover_pipeline<P: TestDatabase>(partitions: i32) -> (TestPipeline<P>, String) {
-    let mut pipeline = TestPipeline::<P>::of("moving", partitions).await;
+    let mut pipeline = TestPipeline::<P>::create("moving", partitions).await;
     let old_group = format!("connect-{}", pipeline.topic);
     pipeline.sink_lines = format!("start = \"group:{old_group}\"");
     pipeline.produce(10).await;
-    written_by(&pipeline, &old_group, 0, 0..6).await;
+    write_as_other_program(&pipeline, &old_group, 0, 0..6).await;
     (pipeline, old_group)
 }
 
 async fn takeover_continues_from_group_offsets_and_cannot_be_repeated<P: TestDatabase>() {
     let (pipeline, old_group) = takeover_pipeline::<P>(2).await;
-    written_by(&pipeline, &old_group, 1, 0..3).await;
+    write_as_other_program(&pipeline, &old_group, 1, 0..3).await;
 
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     let renamed = pipeline.config().replace("group = \"", "group = \"new_");
     assert_exit(command_with_config(&renamed, RUN_UNTIL_END), 3, &["was taken over before"]).await;
@@ -78,7 +78,7 @@ async fn a_group_with_members_is_refused() {
     for protocol in ["consumer", "classic"] {
         let (mut pipeline, old_group) = takeover_pipeline::<Schema>(1).await;
         pipeline.kafka_lines = format!("group.protocol = \"{protocol}\"\ngroup.instance.id = \"one\"");
-        let member = member(&pipeline, &old_group, protocol).await;
+        let member = join_as_connect(&pipeline, &old_group, protocol).await;
 
         for args in [&["check"], RUN_UNTIL_END] {
             assert_exit(pipeline.command(args), 3, &["still has members (1)"]).await;
@@ -87,7 +87,7 @@ async fn a_group_with_members_is_refused() {
 
         drop(member);
         pipeline.run_until_end().await;
-        pipeline.each_once().await;
+        pipeline.assert_exactly_once().await;
     }
 }
 
@@ -96,10 +96,10 @@ async fn a_group_with_members_is_refused() {
 async fn sink_exits_if_old_group_becomes_active_again() {
     let (mut pipeline, old_group) = takeover_pipeline::<Schema>(1).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
-    let member = member(&pipeline, &old_group, "classic").await;
-    assert_eq!(process.wait_exit(PATIENCE).await, 4);
+    let member = join_as_connect(&pipeline, &old_group, "classic").await;
+    assert_eq!(process.wait_exit(TIMEOUT).await, 4);
     assert!(process.text().contains("has a member again"), "{}", process.text());
 
     // The old group has committed since the takeover, so the sink starts only without the option.
@@ -108,7 +108,7 @@ async fn sink_exits_if_old_group_becomes_active_again() {
     assert_exit(pipeline.command(RUN_UNTIL_END), 3, &["/0 at 8 (stored: 10)"]).await;
     pipeline.sink_lines.clear();
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -126,7 +126,7 @@ async fn partitions_and_topics_added_after_takeover_start_at_beginning() {
         assert_exit(command_with_config(&config, RUN_UNTIL_END), 0, &[]),
         assert_exit(command_with_config(&config, RUN_UNTIL_END), 0, &[])
     );
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     pipeline.kafka.grow(topic, 3).await;
     pipeline.kafka.create_topic(&later, 1, &[]).await;
@@ -155,7 +155,7 @@ async fn a_takeover_warns_if_the_mysql_server_is_not_in_utc() {
 
     for lines in [format!("{start}\ntable.zone = '+05:00'"), "table.zone = 'UTC'".to_owned()] {
         pipeline.sink_lines = lines;
-        let (code, output) = pipeline.command(&["check"]).run(PATIENCE).await;
+        let (code, output) = pipeline.command(&["check"]).run(TIMEOUT).await;
         assert!(
             code == 0 && output.iter().all(|line| !line.text.contains("set zone")),
             "{}",
@@ -167,7 +167,7 @@ async fn a_takeover_warns_if_the_mysql_server_is_not_in_utc() {
 /// Creates a pipeline with `create = true`, which writes the topic `TOPIC` to the table `copy_TOPIC`. It
 /// produces two records to the topic with each of these suffixes.
 async fn pipeline_that_creates_tables(suffixes: &[&str]) -> TestPipeline {
-    let mut pipeline = TestPipeline::<Schema>::of("creating", 1).await;
+    let mut pipeline = TestPipeline::<Schema>::create("creating", 1).await;
     pipeline.sink_lines = "table = { table = 'copy_${topic}', create = true }".to_owned();
     let value = r#"{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}"#;
     for suffix in suffixes {

@@ -48,7 +48,7 @@ async fn imported_sink_stores_same_values_as_confluent_connector<P: TestDatabase
 /// The key has a fraction of a second that the column cannot store. Postgres and MySQL round it, and MariaDB
 /// truncates it.
 async fn timestamp_key_matches_row_written_by_another_client<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("time_key", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("time_key", 1).await;
     let column_type = if P::KIND == "mysql" { "datetime" } else { "timestamp(0)" };
     pipeline.schema.execute(&format!("CREATE TABLE t (at {column_type} PRIMARY KEY, note text)")).await;
     pipeline.schema.execute("INSERT INTO t VALUES ('2026-11-30 12:00:00.9', 'old')").await;

@@ -7,7 +7,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all, row};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all, row};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -17,7 +17,7 @@ on_all!(
 );
 
 fn now_millis() -> i64 {
-    SystemTime::now_millis().duration_since(UNIX_EPOCH).expect("a clock").as_millis() as i64
+    SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock").as_millis() as i64
 }
 
 /// Returns the time in `oncesink_complete_until` in milliseconds since the epoch, or 0 if there is none.
@@ -38,7 +38,7 @@ fn documented_query<P: TestDatabase>(pipeline: &TestPipeline<P>, nth: usize) -> 
 }
 
 async fn completeness_advances_past_idle_partitions_but_not_unwritten_records<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("complete", 3).await;
+    let mut pipeline = TestPipeline::<P>::create("complete", 3).await;
     // Partition 0 gets a record from the future, partition 1 gets one from the past, and partition 2 stays
     // empty.
     let times = [(0, now_millis() + 1_800_000), (1, now_millis() - 1_800_000)];
@@ -63,12 +63,12 @@ async fn completeness_advances_past_idle_partitions_but_not_unwritten_records<P:
         .kafka
         .produce(&pipeline.topic, [Record::to(1).value("no JSON"), Record::to(0).value(row(0, 1))])
         .await;
-    assert_eq!(pipeline.command(&["run", "--until-end"]).run(PATIENCE).await.0, 4);
+    assert_eq!(pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await.0, 4);
     assert_eq!(complete_until(&pipeline).await, complete);
 }
 
 async fn documented_query_reports_whether_record_was_written<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("is_there", 4).await;
+    let mut pipeline = TestPipeline::<P>::create("is_there", 4).await;
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
     pipeline
         .kafka
@@ -88,10 +88,10 @@ async fn documented_query_reports_whether_record_was_written<P: TestDatabase>() 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn completeness_waits_for_record_after_open_transaction() {
-    let mut pipeline = TestPipeline::<Schema>::of("behind_open", 2).await;
+    let mut pipeline = TestPipeline::<Schema>::create("behind_open", 2).await;
     let first = pipeline.records(0, 1);
     let second = pipeline.records(0, 1);
-    let mut open = pipeline.kafka.begin(PATIENCE).await;
+    let mut open = pipeline.kafka.begin(TIMEOUT).await;
     open.produce(&pipeline.topic, first).await;
     pipeline.kafka.produce(&pipeline.topic, second).await;
 
@@ -100,6 +100,6 @@ async fn completeness_waits_for_record_after_open_transaction() {
 
     let _sink = pipeline.run();
     open.commit().await;
-    eventually_within(PATIENCE, || complete_until(&pipeline), |until| *until > 0).await;
-    pipeline.each_once().await;
+    eventually_within(TIMEOUT, || complete_until(&pipeline), |until| *until > 0).await;
+    pipeline.assert_exactly_once().await;
 }

@@ -8,13 +8,14 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{numbered_records, sequence_numbers, shut_down, wait_for_log, wait_for_offset, wait_for_stop};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn corrupted_batch_blocks_its_partition_until_repaired() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "damaged", 2).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "damaged", 2).await;
     let batches = [pipeline.records(0, 50), pipeline.records(0, 10)];
     for batch in batches {
         pipeline.kafka.produce(&pipeline.topic, batch).await;
@@ -35,16 +36,16 @@ async fn corrupted_batch_blocks_its_partition_until_repaired() {
     let http = Http::of(&process).await;
     let is_reported =
         async || http.get("/readyz").await.1.contains(&format!("{}/0: Error on its queue", pipeline.topic));
-    eventually_within(PATIENCE, is_reported, |is_reported| *is_reported).await;
+    eventually_within(TIMEOUT, is_reported, |is_reported| *is_reported).await;
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..50).collect::<Vec<i64>>());
-    assert_eq!(pipeline.stored(0).await, 50);
+    assert_eq!(pipeline.stored_offset(0).await, 50);
 
     let more = pipeline.records(1, 10);
     pipeline.kafka.produce(&pipeline.topic, more).await;
     wait_for_offset(&pipeline, &pipeline.topic, 1, 110).await;
 
-    flipped.mend();
-    pipeline.all_once().await;
+    flipped.restore();
+    pipeline.wait_for_all_rows().await;
     wait_for_log(&process, &["metrics and health"]).await;
     shut_down(process).await;
 }
@@ -58,7 +59,8 @@ async fn corrupted_batch_blocks_its_partition_until_repaired() {
 async fn corrupted_batch_that_crashes_the_process_loses_no_rows() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "asserted", 1).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "asserted", 1).await;
     for count in [50, 1] {
         let batch = pipeline.records(0, count);
         pipeline.send_idempotently(batch).await;
@@ -70,12 +72,12 @@ async fn corrupted_batch_that_crashes_the_process_loses_no_rows() {
     let process = pipeline.run();
     // A version of librdkafka without this bug retries instead, as in the previous test.
     let has_reached_batch = || async { !process.is_running() || process.text().contains("reading again") };
-    eventually_within(PATIENCE, has_reached_batch, |has_reached| *has_reached).await;
+    eventually_within(TIMEOUT, has_reached_batch, |has_reached| *has_reached).await;
     assert!(pipeline.schema.count(&pipeline.topic).await <= 50);
 
-    flipped.mend();
+    flipped.restore();
     let _next = (!process.is_running()).then(|| pipeline.run());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,7 +96,8 @@ async fn truncated_log_stops_partition_of_running_sink() {
 async fn assert_truncation_stops_partition(running: bool) {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "lost_tail", 2).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "lost_tail", 2).await;
     let broker = cluster.broker(1);
     let segment = broker.segment(&pipeline.topic, 0);
 
@@ -125,7 +128,7 @@ async fn assert_truncation_stops_partition(running: bool) {
     let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated below the stored offset"), "{reason}");
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
-    assert_eq!(pipeline.stored(0).await, 100);
+    assert_eq!(pipeline.stored_offset(0).await, 100);
 
     let more = pipeline.records(1, 10);
     pipeline.kafka.produce(&pipeline.topic, more).await;

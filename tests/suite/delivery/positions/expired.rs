@@ -20,7 +20,7 @@ on_both!(
 
 /// Creates a pipeline whose partition 0 has the stored offset 100, while its log has only offsets 500 to 900.
 async fn pipeline_with_expired_offset<P: TestDatabaseServer>(name: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, 3).await;
+    let mut pipeline = TestPipeline::<P>::create(name, 3).await;
     pipeline.produce(100).await;
     pipeline.run_until_end().await;
 
@@ -71,7 +71,7 @@ async fn offset_that_expires_while_running_stops_only_its_partition() {
     let mut pipeline = TestPipeline::new("c137", 2).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // A bad record stops partition 0, and its stored offset then expires.
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no object")]).await;
@@ -81,7 +81,7 @@ async fn offset_that_expires_while_running_stops_only_its_partition() {
     pipeline.kafka.delete_records(&pipeline.topic, 0, 500).await;
 
     let rebalances = metric(&process, &["oncesink_rebalances_total"]).await;
-    pipeline.cli("resume @/0").await.failed(1, "The stored offset has expired");
+    pipeline.cli("resume @/0").await.assert_failure(1, "The stored offset has expired");
     let more = pipeline.records(1, 10);
     pipeline.kafka.produce(&pipeline.topic, more).await;
     wait_for_offset(&pipeline, &pipeline.topic, 1, 110).await;
@@ -111,7 +111,7 @@ async fn on_expired_earliest_continues_at_log_start_and_records_loss<P: TestData
     let expected: Vec<i64> = (0..100).chain(500..901).collect();
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, expected);
     assert_eq!(events(&pipeline).await, ["expired T/0 100->500"]);
-    assert_eq!(pipeline.stored(0).await, 901);
+    assert_eq!(pipeline.stored_offset(0).await, 901);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -120,18 +120,18 @@ async fn log_end_is_valid_position_even_in_empty_partition() {
     let first = pipeline.records(0, 42);
     pipeline.kafka.produce(&pipeline.topic, first).await;
     pipeline.run_until_end().await;
-    assert_eq!((pipeline.stored(0).await, pipeline.stored(1).await), (42, 0));
+    assert_eq!((pipeline.stored_offset(0).await, pipeline.stored_offset(1).await), (42, 0));
 
     let process = pipeline.run();
     wait_for_log(&process, &["2 partitions claimed"]).await;
     pipeline.produce(1).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(events(&pipeline).await, [""; 0]);
     shut_down(process).await;
 }
 
 async fn offset_above_high_watermark_stops_partition<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("beyond", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("beyond", 2).await;
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
     pipeline
@@ -145,12 +145,12 @@ async fn offset_above_high_watermark_stops_partition<P: TestDatabaseServer>() {
     assert!(reason.contains("1000") && reason.contains("high watermark 25"), "{reason}");
     wait_for_rows(&pipeline, &pipeline.topic, 45).await;
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await.len(), 20);
-    assert_eq!(pipeline.stored(0).await, 1000);
+    assert_eq!(pipeline.stored_offset(0).await, 1000);
     shut_down(process).await;
 }
 
 async fn unknown_leader_epoch_stops_partition<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("truncated", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("truncated", 2).await;
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
     assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "leader_epoch").await.as_deref(), Some("0"));

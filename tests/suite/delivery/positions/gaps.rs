@@ -7,7 +7,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 
 use super::{metric, numbered_records, sequence_numbers, shut_down, wait_for_offset};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Builds records that all have the given key, or that each have a unique key if none is given.
 fn keyed_records(seqs: std::ops::Range<i64>, key: Option<&str>) -> Vec<Record> {
@@ -24,7 +24,7 @@ async fn gaps_in_compacted_log_are_counted_and_no_record_is_lost() {
         .set("log.cleaner.min.cleanable.ratio", "0.01");
     let cluster = KafkaCluster::start(options).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "gaps", 1).await;
+    let pipeline = TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "gaps", 1).await;
 
     // All 20 records have the same key, so compaction keeps only offset 19. Each further record may roll the
     // segment, which is then compacted.
@@ -36,7 +36,7 @@ async fn gaps_in_compacted_log_are_counted_and_no_record_is_lost() {
     let mut next = 20;
     let started = Instant::now();
     while size() >= original_size {
-        assert!(started.elapsed() < PATIENCE, "the log is not compacted");
+        assert!(started.elapsed() < TIMEOUT, "the log is not compacted");
         pipeline.kafka.produce(&pipeline.topic, keyed_records(next..next + 1, None)).await;
         next += 1;
         tokio::time::sleep(Duration::from_millis(50)).await;

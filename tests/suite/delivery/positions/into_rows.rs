@@ -3,7 +3,7 @@
 use oncesink_test_support::database::Session;
 
 use super::{command_with_config, config_with_topic, numbered_records, shut_down, wait_for_log};
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -13,13 +13,13 @@ on_both!(
 );
 
 async fn renamed_group_is_refused_unless_into_rows_is_accept<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("renamed", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("renamed", 1).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
 
     let group = format!("group = \"{}\"", pipeline.topic);
     let renamed = pipeline.config().replace(&group, &format!("group = \"{}_new\"", pipeline.topic));
-    let (code, lines) = command_with_config(&renamed, &["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = command_with_config(&renamed, &["run", "--until-end"]).run(TIMEOUT).await;
     let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     // The log is in JSON.
     let text = text.join("\n").replace("\\\"", "\"");
@@ -29,7 +29,7 @@ async fn renamed_group_is_refused_unless_into_rows_is_accept<P: TestDatabaseServ
         assert!(text.contains(part), "{part} in {text}");
     }
 
-    let (code, lines) = command_with_config(&renamed, &["check"]).run(PATIENCE).await;
+    let (code, lines) = command_with_config(&renamed, &["check"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "`check` must fail like `run`: {lines:#?}");
     assert!(
         lines.iter().any(|line| line.text.contains("FIX") && line.text.contains("holds rows already")),
@@ -43,20 +43,20 @@ async fn renamed_group_is_refused_unless_into_rows_is_accept<P: TestDatabaseServ
     // "accept"`, the operator accepts the duplicates.
     let latest = renamed.replace("[sinks.ledger]", "[sinks.ledger]\nstart = \"latest\"");
     let other = latest.replace("_new\"", "_end\"");
-    assert_eq!(command_with_config(&other, &["run", "--until-end"]).run(PATIENCE).await.0, 0);
+    assert_eq!(command_with_config(&other, &["run", "--until-end"]).run(TIMEOUT).await.0, 0);
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 10);
     let accepted = renamed.replace("[sinks.ledger]", "[sinks.ledger]\ninto_rows = \"accept\"");
-    assert_eq!(command_with_config(&accepted, &["run", "--until-end"]).run(PATIENCE).await.0, 0);
+    assert_eq!(command_with_config(&accepted, &["run", "--until-end"]).run(TIMEOUT).await.0, 0);
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 20);
 
     // The group now has stored offsets, so it no longer needs the option.
-    assert_eq!(command_with_config(&renamed, &["run", "--until-end"]).run(PATIENCE).await.0, 0);
+    assert_eq!(command_with_config(&renamed, &["run", "--until-end"]).run(TIMEOUT).await.0, 0);
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 20);
 }
 
 /// A migration may hold such a lock. The sink must wait, and not ask for a privilege or for `into_rows`.
 async fn a_first_start_waits_for_a_table_that_is_locked<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("locked_at_first", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("locked_at_first", 1).await;
     pipeline.produce(10).await;
     let mut holder = Session::open(pipeline.schema.url()).await.expect("a session");
     let (lock, unlock) = match holder {
@@ -69,7 +69,7 @@ async fn a_first_start_waits_for_a_table_that_is_locked<P: TestDatabaseServer>()
     wait_for_log(&process, &["waiting for the database", "is locked by another session"]).await;
 
     holder.execute(unlock).await.expect("releasing the lock");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }
 
@@ -84,7 +84,7 @@ async fn second_topic_may_share_table_of_same_group() {
     let joined = pipeline.kafka.topic("joined", 1).await;
     pipeline.kafka.produce(&joined, numbered_records(0, 100..105)).await;
     let (code, lines) = command_with_config(&config_with_topic(&pipeline, &joined), &["run", "--until-end"])
-        .run(PATIENCE)
+        .run(TIMEOUT)
         .await;
 
     assert_eq!(code, 0, "{lines:#?}");

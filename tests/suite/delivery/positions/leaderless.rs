@@ -6,7 +6,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 
 use super::{shut_down, wait_for_offset};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// How long a command waits for a leader.
 const LEADER_WAIT: Duration = Duration::from_secs(30);
@@ -19,7 +19,7 @@ async fn other_partitions_continue_while_one_has_no_leader() {
     let cluster = KafkaCluster::start(options).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
-        TestPipeline::between(kafka, Servers::shared().await.postgres(), "leaderless", 3).await;
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "leaderless", 3).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
     let more = [pipeline.records(1, 5), pipeline.records(2, 5)].concat();
@@ -42,17 +42,17 @@ async fn other_partitions_continue_while_one_has_no_leader() {
         || pipeline.command(&["reset", &topic_partition, "--to", "10", "--reason", "to where it is"]).start();
     let started = Instant::now();
     let mut reset = start_reset();
-    let exit = async { (reset.wait_exit(PATIENCE).await, started.elapsed()) };
+    let exit = async { (reset.wait_exit(TIMEOUT).await, started.elapsed()) };
     let ((), (code, waited)) = tokio::join!(dead.restart(), exit);
     if code != 0 {
         // On a busy machine, the broker may take longer to start than the command waits.
         assert!(waited >= LEADER_WAIT, "the command failed after only {waited:?}: {}", reset.text());
         reset = start_reset();
     }
-    assert_eq!(reset.wait_exit(PATIENCE).await, 0, "{}", reset.text());
+    assert_eq!(reset.wait_exit(TIMEOUT).await, 0, "{}", reset.text());
 
     let more = pipeline.records(0, 5);
     pipeline.kafka.produce(&pipeline.topic, more).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }

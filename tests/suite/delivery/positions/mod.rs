@@ -6,19 +6,19 @@ mod expired;
 mod gaps;
 mod into_rows;
 mod leaderless;
+mod missing_markers;
+mod missing_topic_ids;
+mod operator_commands;
 mod oversized;
 mod patterns;
 mod progress;
 mod recreated;
 mod rewound;
+mod stalled_fetches;
 mod start;
-mod starved;
-mod stray_topics;
 mod unclean_election;
-mod undecided;
-mod unidentified;
 mod until_end;
-mod words;
+mod unwritable_topics;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -27,7 +27,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, Line, Process};
 
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, row};
 
 /// A Kafka property with which the sink finds new partitions and topics within a second.
 const FAST_METADATA_REFRESH: &str = "\"topic.metadata.refresh.interval.ms\" = \"1000\"\n";
@@ -61,7 +61,7 @@ async fn create_table<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &
 
 /// Runs a subcommand, asserts that it succeeds, and returns its output.
 async fn run_command<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, args: &[&str]) -> String {
-    let (code, lines) = pipeline.command(args).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(args).run(TIMEOUT).await;
     assert_eq!(code, 0, "{args:?}: {lines:#?}");
     lines.into_iter().map(|line| line.text + "\n").collect()
 }
@@ -95,7 +95,7 @@ async fn wait_for_offset<P: TestDatabaseServer>(
 ) {
     let wanted = Some(offset.to_string());
     eventually_within(
-        PATIENCE,
+        TIMEOUT,
         || offset_column(pipeline, topic, partition, "last_offset"),
         |found| *found == wanted,
     )
@@ -109,7 +109,7 @@ async fn wait_for_stop<P: TestDatabaseServer>(
     partition: i32,
 ) -> String {
     let stopped = |state: &Option<String>| matches!(state.as_deref(), Some("stopped" | "stuck"));
-    eventually_within(PATIENCE, || offset_column(pipeline, topic, partition, "state"), stopped).await;
+    eventually_within(TIMEOUT, || offset_column(pipeline, topic, partition, "state"), stopped).await;
     offset_column(pipeline, topic, partition, "state_reason").await.expect("a stopped partition has a reason")
 }
 
@@ -126,7 +126,7 @@ async fn sequence_numbers<P: TestDatabaseServer>(
 /// Waits until a table has at least this many rows.
 async fn wait_for_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, rows: i64) {
     let table = format!("\"{table}\"");
-    eventually_within(PATIENCE, || pipeline.schema.count(&table), |count| *count >= rows).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&table), |count| *count >= rows).await;
 }
 
 /// Returns each event as `KIND TOPIC/PARTITION OLD->NEW`, with `T` in place of the pipeline's topic.
@@ -139,13 +139,13 @@ async fn events<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Vec<String
 /// Waits for a log line that contains all of these texts.
 async fn wait_for_log(process: &Process, parts: &[&str]) -> Line {
     let parts: Vec<String> = parts.iter().map(|&part| part.to_owned()).collect();
-    process.wait_for_line(move |line| parts.iter().all(|part| line.text.contains(part)), PATIENCE).await
+    process.wait_for_line(move |line| parts.iter().all(|part| line.text.contains(part)), TIMEOUT).await
 }
 
 /// Sends SIGTERM to a process, and asserts that it exits with code 0.
 async fn shut_down(process: Process) {
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }
 
 /// Returns the sum of the metric samples whose line contains all of these texts, or `None` if there are none.

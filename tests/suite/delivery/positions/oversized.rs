@@ -46,6 +46,6 @@ async fn oversized_record_stops_partition_until_limit_is_raised() {
 
     pipeline.kafka_lines = SIZE_LIMITS.replace("200_000", "2_000_000");
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }

@@ -5,7 +5,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;
 
 use super::{FAST_METADATA_REFRESH, run_command, shut_down, wait_for_log, wait_for_offset};
-use crate::harness::{PATIENCE, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 const PROTOCOLS: [&str; 2] = ["classic", "consumer"];
 
@@ -49,7 +49,7 @@ fn tagged_records(partition: i32, tag: i32, seqs: std::ops::Range<i64>) -> Vec<R
 async fn wait_for_tagged_rows(pipeline: &TestPipeline, tag: i32, seqs: std::ops::Range<i64>) {
     let wanted: Vec<i64> = seqs.collect();
     let found = || super::sequence_numbers(pipeline, &pipeline.topic, tag);
-    eventually_within(PATIENCE, found, |found| found.len() >= wanted.len()).await;
+    eventually_within(TIMEOUT, found, |found| found.len() >= wanted.len()).await;
     assert_eq!(super::sequence_numbers(pipeline, &pipeline.topic, tag).await, wanted, "tag {tag}");
 }
 
@@ -107,7 +107,7 @@ async fn assert_existing_and_later_matches_are_read(protocol: &str) {
     shut_down(process).await;
 
     // `status` lists three partitions of `in-a` and two of each later topic.
-    let status = pipeline.command(&["status"]).run(PATIENCE).await.1;
+    let status = pipeline.command(&["status"]).run(TIMEOUT).await.1;
     let listed = status.iter().filter(|line| line.text.contains(".in-")).count();
     assert_eq!(listed, 9, "{status:?}");
     assert_eq!(
@@ -141,7 +141,7 @@ async fn topic_created_between_runs_is_read_from_beginning() {
     // No topic matches on the first start. This is not an error, and the sink shuts down normally.
     let process = start_sink(&pipeline, &pattern(&pipeline));
     wait_for_log(&process, &["no topic matches", "in-"]).await;
-    eventually_within(PATIENCE, || recorded_topics(&pipeline), |all| *all == ["^T\\.in- 0 latest"]).await;
+    eventually_within(TIMEOUT, || recorded_topics(&pipeline), |all| *all == ["^T\\.in- 0 latest"]).await;
     shut_down(process).await;
 
     let topic = create_topic(&pipeline, "in-a", 1).await;
@@ -154,7 +154,7 @@ async fn topic_created_between_runs_is_read_from_beginning() {
         &config_with_topics(&pipeline, &pattern(&pipeline)),
         &["run", "--until-end"],
     )
-    .run(PATIENCE)
+    .run(TIMEOUT)
     .await;
     assert_eq!(code, 0, "{lines:?}");
     wait_for_tagged_rows(&pipeline, 0, 0..10).await;
@@ -227,14 +227,14 @@ async fn recreated_matching_topic_stops_until_reset() {
 
     let config = config_with_topics(&pipeline, &pattern(&pipeline));
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "made again"];
-    let (code, lines) = super::command_with_config(&config, &reset).run(PATIENCE).await;
+    let (code, lines) = super::command_with_config(&config, &reset).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
     wait_for_tagged_rows(&pipeline, 0, 0..15).await;
     shut_down(process).await;
 
     // A topic that does not match the pattern cannot be reset.
     let other = ["reset", &format!("{}.out", pipeline.topic), "--reason", "none of ours"];
-    let (code, lines) = super::command_with_config(&config, &other).run(PATIENCE).await;
+    let (code, lines) = super::command_with_config(&config, &other).run(TIMEOUT).await;
     assert_eq!(code, 1, "{lines:?}");
     assert!(lines.iter().any(|line| line.text.contains("does not read topic")), "{lines:?}");
 }
@@ -246,7 +246,7 @@ async fn check_reports_currently_matching_topics() {
     let config =
         config_with_topics(&pipeline, &format!("{}, \"^nothing\\\\.of\\\\.this\"", pattern(&pipeline)));
 
-    let (code, lines) = super::command_with_config(&config, &["check"]).run(PATIENCE).await;
+    let (code, lines) = super::command_with_config(&config, &["check"]).run(TIMEOUT).await;
 
     assert_eq!(code, 0, "{lines:?}");
     let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();

@@ -22,7 +22,7 @@ async fn offsets_advance_past_trailing_markers_and_aborted_records() {
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 1).await, [0_i64; 0]);
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 2).await, [0, 1, 2]);
     for (partition, last) in [(0, 6), (1, 6), (2, 7)] {
-        assert_eq!(pipeline.stored(partition).await, last);
+        assert_eq!(pipeline.stored_offset(partition).await, last);
         assert_eq!(pipeline.kafka.high_watermark(&pipeline.topic, partition).await, last);
     }
 }
@@ -65,7 +65,7 @@ async fn open_transaction_counts_as_lag_but_not_readable_lag() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert_eq!(lag("oncesink_lag_readable_records").await, Some(0.0));
-    assert_eq!(pipeline.stored(0).await, 5);
+    assert_eq!(pipeline.stored_offset(0).await, 5);
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await.len(), 5);
 
     open.commit().await;

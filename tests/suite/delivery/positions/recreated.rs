@@ -9,7 +9,7 @@ use super::{
     command_with_config, config_with_topic, create_table, numbered_records, offset_column, run_command,
     sequence_numbers, shut_down, wait_for_log, wait_for_offset, wait_for_rows,
 };
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Deletes the pipeline's topic, creates it again, and produces records with these sequence numbers.
 async fn recreate_topic(pipeline: &TestPipeline, records: std::ops::Range<i64>) {
@@ -32,7 +32,7 @@ async fn topic_recreated_while_running_stops_until_reset() {
     // Either the periodic check of the topic ids detects this, or the claim after a rebalance does.
     let topic_partition = format!("{}/0", pipeline.topic);
     let halted = eventually_within(
-        PATIENCE,
+        TIMEOUT,
         || async {
             process
                 .text()
@@ -67,7 +67,7 @@ async fn topic_recreated_while_running_stops_until_reset() {
 
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE seq >= 1000", pipeline.topic);
-    eventually_within(PATIENCE, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
+    eventually_within(TIMEOUT, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
     wait_for_offset(&pipeline, &pipeline.topic, 0, 300).await;
     shut_down(process).await;
 }
@@ -80,26 +80,26 @@ async fn topic_recreated_on_another_broker_is_read_after_reset() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
-        TestPipeline::between(kafka, Servers::shared().await.postgres(), "led_elsewhere", 1).await;
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "led_elsewhere", 1).await;
     // Any stalled client is replaced after twice this timeout. That must be well beyond the deadline of this
     // test.
-    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", PATIENCE.as_millis());
+    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", TIMEOUT.as_millis());
     let process = pipeline.run();
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // A leader change raises the epoch of the old topic.
     let former_leader = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
     former_leader.stop().await;
     eventually_within(
-        PATIENCE,
+        TIMEOUT,
         || pipeline.kafka.leader(&pipeline.topic, 0),
         |id| ![-1, former_leader.id()].contains(id),
     )
     .await;
     former_leader.restart().await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic_on(&pipeline.topic, &[former_leader.id()]).await;
@@ -121,10 +121,10 @@ async fn a_client_that_stalls_on_a_recreated_topic_is_replaced_before_its_timeou
     let mut pipeline = TestPipeline::new("recreated_stall", 1).await;
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
     pipeline.brokers = network.bootstrap();
-    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", 2 * PATIENCE.as_millis());
+    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", 2 * TIMEOUT.as_millis());
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
@@ -178,7 +178,7 @@ async fn until_end_does_not_treat_recreated_topic_as_complete() {
 
         for count in [60, 100] {
             recreate_topic(&pipeline, 1000..1000 + count).await;
-            let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+            let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
             assert_eq!(code, 4, "{protocol}: {lines:#?}");
             assert!(
                 lines.iter().any(|line| line.text.contains("topic id differs")),
@@ -201,7 +201,7 @@ async fn second_sink_in_group_is_refused_without_fencing_the_first() {
     let mut pipeline = TestPipeline::new("second", 2).await;
     pipeline.produce(10).await;
     let healthy = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let epochs = [
         offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await,
         offset_column(&pipeline, &pipeline.topic, 1, "owner_epoch").await,
@@ -223,7 +223,7 @@ async fn second_sink_in_group_is_refused_without_fencing_the_first() {
     assert_eq!(offset_column(&pipeline, &pipeline.topic, kept, "owner_epoch").await, epochs[kept as usize]);
     shut_down(second).await;
     pipeline.produce(5).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(healthy).await;
 }
 
@@ -236,7 +236,7 @@ async fn offsets_from_another_cluster_are_refused() {
     let epoch = offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await;
     pipeline.produce(5).await;
 
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 4, "{lines:#?}");
     assert!(lines.iter().any(|line| line.text.contains("cluster differs")), "{lines:#?}");
     assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "owner_epoch").await, epoch);

@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::{events, metric, shut_down, wait_for_offset, wait_for_rows};
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -31,22 +31,22 @@ async fn restore<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, offset: i64,
 
 /// Restores an earlier state while the sink is idle, and asserts that the lost rows are written again.
 async fn assert_idle_owner_detects_restore<P: TestDatabaseServer>(name: &str, older_fence: bool) {
-    let mut pipeline = TestPipeline::<P>::of(name, 2).await;
+    let mut pipeline = TestPipeline::<P>::create(name, 2).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     restore(&pipeline, 60, older_fence).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 160, "the restore must have removed rows");
 
     // No record is produced, so the owner must detect the restore without a write.
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     wait_for_offset(&pipeline, &pipeline.topic, 0, 100).await;
-    eventually_within(PATIENCE, || events(&pipeline), |events| *events == ["rewound T/0 100->60"]).await;
+    eventually_within(TIMEOUT, || events(&pipeline), |events| *events == ["rewound T/0 100->60"]).await;
     assert_eq!(metric(&process, &["oncesink_rewound_total{", &pipeline.topic]).await, Some(1.0));
 
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }
 
@@ -77,11 +77,11 @@ async fn busy_owner_rewrites_rows_lost_in_restore() {
 
     wait_for_rows(&pipeline, &pipeline.topic, 2_000).await;
     restore(&pipeline, 700, false).await;
-    assert!(pipeline.stored(0).await < 20_000, "the restore must happen while the owner is busy");
+    assert!(pipeline.stored_offset(0).await < 20_000, "the restore must happen while the owner is busy");
 
     producing.await.expect("producing");
     wait_for_offset(&pipeline, &pipeline.topic, 0, 20_000).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let rewound: i64 = pipeline
         .schema
         .value("SELECT count(*) FROM oncesink_events WHERE kind = 'rewound' AND new_offset = 700")
@@ -97,10 +97,10 @@ async fn rewind_during_in_doubt_commit_is_recorded_as_event() {
     pipeline.url = proxy.url().to_owned();
     pipeline.produce(100).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // The connection is cut at COMMIT. The restore happens before the sink can look up the outcome.
-    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.write_statement_text()), Action::CutBefore);
     proxy.arm(Point::Statement("FOR UPDATE OF o".into()), Action::Hold);
     pipeline.produce(10).await;
     proxy.wait_for(|seen| seen.held == 1).await;
@@ -110,10 +110,10 @@ async fn rewind_during_in_doubt_commit_is_recorded_as_event() {
     // periodic check of the offset rows sees the rewind first.
     proxy.arm(Point::CommitOf("SET owner_epoch = w.epoch + 1".into()), Action::Hold);
     proxy.release();
-    process.wait_for_line(|line| line.text.contains("changed from outside"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("changed from outside"), TIMEOUT).await;
     proxy.release();
 
-    pipeline.all_once().await;
-    eventually_within(PATIENCE, || events(&pipeline), |events| *events == ["rewound T/0 100->60"]).await;
+    pipeline.wait_for_all_rows().await;
+    eventually_within(TIMEOUT, || events(&pipeline), |events| *events == ["rewound T/0 100->60"]).await;
     shut_down(process).await;
 }

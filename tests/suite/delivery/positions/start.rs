@@ -20,7 +20,7 @@ on_both!(
 );
 
 async fn start_policy_is_ignored_after_first_run<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("latest", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("latest", 2).await;
     pipeline.produce(10).await;
     pipeline.sink_lines = "start = \"latest\"".to_owned();
     let process = pipeline.run();
@@ -145,12 +145,12 @@ async fn added_topic_uses_start_policy_at_its_first_claim() {
     assert_eq!(sequence_numbers(&pipeline, &added, 0).await, [7, 8]);
 
     // The first topic continues from its stored offset.
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }
 
 async fn added_partition_is_read_from_beginning_despite_latest<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("c095", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("c095", 2).await;
     pipeline.sink_lines = "start = \"latest\"".to_owned();
     pipeline.kafka_lines = FAST_METADATA_REFRESH.to_owned();
     let process = pipeline.run();
@@ -193,7 +193,7 @@ async fn topic_created_after_startup_is_read_from_beginning() {
 
 /// The recorded partition count shows that the partition is not new, so its offset row must have been lost.
 async fn missing_offset_row_stops_partition_until_reset<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("missing", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("missing", 2).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
@@ -208,6 +208,6 @@ async fn missing_offset_row_stops_partition_until_reset<P: TestDatabaseServer>()
     let topic_partition = format!("{}/1", pipeline.topic);
     run_command(&pipeline, &["reset", &topic_partition, "--to", "10", "--reason", "the row was deleted"])
         .await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }

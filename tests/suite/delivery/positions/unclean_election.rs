@@ -10,7 +10,7 @@ use super::{
     numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log, wait_for_offset,
     wait_for_rows, wait_for_stop,
 };
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 /// Starts three brokers with two replicas of each partition. One replica suffices for a write, and a replica
 /// that is out of sync may become the leader.
@@ -25,7 +25,8 @@ async fn start_cluster() -> KafkaCluster {
 /// Creates a pipeline whose rows also store the Kafka partition and offset of their record.
 async fn pipeline_with_offset_columns(cluster: &KafkaCluster) -> TestPipeline {
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "unclean", 3).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "unclean", 3).await;
     pipeline
         .schema
         .execute(&format!(
@@ -58,8 +59,7 @@ async fn truncate_by_election(
 
     leader.kill9();
     follower.restart().await;
-    eventually_within(PATIENCE, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id == follower.id())
-        .await;
+    eventually_within(TIMEOUT, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id == follower.id()).await;
     assert_eq!(
         pipeline.kafka.high_watermark(&pipeline.topic, 0).await,
         60,
@@ -73,11 +73,11 @@ async fn assert_only_truncated_partition_stopped(pipeline: &mut TestPipeline) {
     let reason = wait_for_stop(pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 99"), "{reason}");
     assert_eq!(sequence_numbers(pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
-    assert_eq!(pipeline.stored(0).await, 100);
+    assert_eq!(pipeline.stored_offset(0).await, 100);
 
     let more = [pipeline.records(1, 5), pipeline.records(2, 5)].concat();
     pipeline.kafka.produce(&pipeline.topic, more).await;
-    let expected = pipeline.produced_each();
+    let expected = pipeline.produced_per_partition();
     for partition in [1, 2] {
         wait_for_offset(pipeline, &pipeline.topic, partition, expected[partition as usize]).await;
     }
@@ -147,7 +147,7 @@ async fn truncation_is_detected_at_startup_regardless_of_log_length() {
     assert_only_truncated_partition_stopped(&mut pipeline).await;
     shut_down(process).await;
 
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 4, "a truncated partition must not count as having reached its end: {lines:#?}");
 }
 
@@ -170,12 +170,12 @@ async fn truncation_is_detected_when_stored_offset_follows_transaction_marker() 
     let read = async |pipeline: &TestPipeline| {
         produce_aborted(pipeline, 0).await;
         pipeline.run_until_end().await;
-        assert_eq!(pipeline.stored(0).await, 102);
+        assert_eq!(pipeline.stored_offset(0).await, 102);
         assert!(has_epoch(pipeline).await, "the sink must store a leader epoch before it exits");
         let process = pipeline.run();
         produce_aborted(pipeline, 0).await;
         wait_for_offset(pipeline, &pipeline.topic, 0, 104).await;
-        eventually_within(PATIENCE, || has_epoch(pipeline), |has| *has).await;
+        eventually_within(TIMEOUT, || has_epoch(pipeline), |has| *has).await;
         process.kill9();
     };
 
@@ -213,7 +213,7 @@ async fn skip_distinguishes_leader_change_from_truncation() {
 
     let leader = cluster.broker(pipeline.kafka.leader(&pipeline.topic, 0).await);
     leader.stop().await;
-    eventually_within(PATIENCE, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id != leader.id()).await;
+    eventually_within(TIMEOUT, || pipeline.kafka.leader(&pipeline.topic, 0), |id| *id != leader.id()).await;
     leader.restart().await;
     assert_eq!(
         pipeline.kafka.produce(&pipeline.topic, bad_record()).await,

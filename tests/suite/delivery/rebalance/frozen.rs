@@ -10,8 +10,8 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::{eventually, eventually_within};
 
-use crate::delivery::rebalance::group::{logged_partition_loss, pipeline};
-use crate::harness::{OpenTransaction, PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
+use crate::delivery::rebalance::group::{logged_partition_loss, pipeline_with_short_session};
+use crate::harness::{OpenTransaction, TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
     #[slow_on(mysql)]
@@ -43,11 +43,10 @@ pub(crate) const PARTITIONS: i32 = 4;
 const TAKEOVER_LIMIT: Duration = Duration::from_secs(20);
 
 /// Starts a successor, and asserts that it claims all partitions of the frozen owner within the time limit.
-#[deprecated = "RENAME start_successor"]
-pub(crate) async fn take_over<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Process {
+pub(crate) async fn start_successor<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Process {
     let started = Instant::now();
     let successor = pipeline.run();
-    pipeline.owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
+    pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
     let elapsed = started.elapsed();
 
     println!("takeover after {:.1} s", elapsed.as_secs_f64());
@@ -57,34 +56,32 @@ pub(crate) async fn take_over<P: TestDatabaseServer>(pipeline: &TestPipeline<P>)
 
 /// Resumes the frozen owner. It must log that it lost its partitions, get partitions again, and continue
 /// without duplicating a row.
-#[deprecated = "RENAME resume_and_check_recovery"]
-pub(crate) async fn thaw_and_work<P: TestDatabaseServer>(
+pub(crate) async fn resume_and_check_recovery<P: TestDatabaseServer>(
     mut pipeline: TestPipeline<P>,
     frozen: Process,
     successor: Process,
 ) {
     // The successor first writes all records, including those that the frozen owner had fetched.
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     frozen.thaw();
-    pipeline.shared_by(&[&frozen, &successor]).await;
+    pipeline.wait_until_shared_by(&[&frozen, &successor]).await;
     assert!(logged_partition_loss(&frozen), "{}", frozen.text());
     // If the resumed owner had written its stale records, they would now be duplicates.
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     pipeline.produce(500).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(frozen.is_running() && successor.is_running());
 }
 
 /// Produces a backlog, and starts an owner that reaches the database through a proxy. `fault` receives the
 /// name of the topic, and returns the fault that the proxy injects.
-#[deprecated = "RENAME start_owner_with_fault"]
-pub(crate) async fn owner<P: TestDatabaseServer>(
+pub(crate) async fn start_owner_with_fault<P: TestDatabaseServer>(
     name: &str,
     fault: impl FnOnce(&str) -> (Point, Action),
 ) -> (TestPipeline<P>, Proxy, Process) {
-    let mut pipeline = pipeline::<P>(name, PARTITIONS).await;
+    let mut pipeline = pipeline_with_short_session::<P>(name, PARTITIONS).await;
     pipeline.sink_lines = "writers = 1\nbatch = { rows = 2000 }".to_owned();
     pipeline.produce(5_000).await;
 
@@ -96,8 +93,7 @@ pub(crate) async fn owner<P: TestDatabaseServer>(
 }
 
 /// Waits until a transaction of the group is in this state, at a statement that contains this text.
-#[deprecated = "RENAME wait_for_transaction"]
-pub(crate) async fn stands_at<P: TestDatabaseServer>(
+pub(crate) async fn wait_for_transaction<P: TestDatabaseServer>(
     pipeline: &TestPipeline<P>,
     state: &str,
     statement: &str,
@@ -105,7 +101,7 @@ pub(crate) async fn stands_at<P: TestDatabaseServer>(
     let is_found = |all: &Vec<OpenTransaction>| {
         all.iter().any(|open| open.state == state && open.statement.contains(statement))
     };
-    eventually_within(PATIENCE, || pipeline.group_transactions(), is_found).await;
+    eventually_within(TIMEOUT, || pipeline.group_transactions(), is_found).await;
 }
 
 /// Returns whether the sink has an open transaction. It can have more than one, because its periodic check of
@@ -118,99 +114,104 @@ async fn has_open_transaction<P: TestDatabaseServer>(pipeline: &TestPipeline<P>)
 #[ignore = "slow"]
 async fn owner_frozen_during_copy_duplicates_nothing() {
     let (pipeline, proxy, frozen) =
-        owner::<Schema>("mid_copy", |_| (Point::CopyBytes(30_000), Action::Hold)).await;
+        start_owner_with_fault::<Schema>("mid_copy", |_| (Point::CopyBytes(30_000), Action::Hold)).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     frozen.freeze();
-    stands_at(&pipeline, "active", "COPY").await;
+    wait_for_transaction(&pipeline, "active", "COPY").await;
 
-    let successor = take_over(&pipeline).await;
+    let successor = start_successor(&pipeline).await;
     proxy.release();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn owner_frozen_between_statements_duplicates_nothing() {
     let point = Point::Statement("FROM STDIN".into());
-    let (pipeline, proxy, frozen) = owner::<Schema>("between", |_| (point, Action::Hold)).await;
+    let (pipeline, proxy, frozen) =
+        start_owner_with_fault::<Schema>("between", |_| (point, Action::Hold)).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     frozen.freeze();
-    stands_at(&pipeline, "idle in transaction", "").await;
+    wait_for_transaction(&pipeline, "idle in transaction", "").await;
 
-    let successor = take_over(&pipeline).await;
+    let successor = start_successor(&pipeline).await;
     proxy.release();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 /// On MySQL, the server has received half of the message that carries the rows.
 async fn owner_frozen_during_a_statement_duplicates_nothing<P: TestDatabaseServer>() {
-    let (pipeline, proxy, frozen) = owner::<P>("mid", P::in_mid_statement).await;
+    let (pipeline, proxy, frozen) = start_owner_with_fault::<P>("mid", P::in_mid_statement).await;
     proxy.wait_for(|seen| seen.stalls == 1).await;
     frozen.freeze();
     assert!(has_open_transaction(&pipeline).await);
     // A first small transaction may have committed before the stalled one.
-    assert_eq!(pipeline.count().await, pipeline.stored_in_all().await);
+    assert_eq!(pipeline.count().await, pipeline.stored_offset_sum().await);
 
-    let successor = take_over(&pipeline).await;
+    let successor = start_successor(&pipeline).await;
     proxy.cut_sessions();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 /// The proxy releases the COMMIT only after the takeover, when the frozen owner's session has been
 /// terminated.
 async fn owner_frozen_before_commit_duplicates_nothing<P: TestDatabaseServer>() {
     let fault = |topic: &str| (Point::CommitOf(P::writing(topic)), Action::Hold);
-    let (pipeline, proxy, frozen) = owner::<P>("before", fault).await;
+    let (pipeline, proxy, frozen) = start_owner_with_fault::<P>("before", fault).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     frozen.freeze();
     assert!(has_open_transaction(&pipeline).await);
 
-    let successor = take_over(&pipeline).await;
+    let successor = start_successor(&pipeline).await;
     proxy.release();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 async fn owner_frozen_after_unanswered_commit_duplicates_nothing<P: TestDatabaseServer>() {
-    let (pipeline, proxy, frozen) =
-        owner::<P>("commit_done", |topic| (Point::CommitOf(P::writing(topic)), Action::StallAfter)).await;
+    let (pipeline, proxy, frozen) = start_owner_with_fault::<P>("commit_done", |topic| {
+        (Point::CommitOf(P::writing(topic)), Action::StallAfter)
+    })
+    .await;
     proxy.wait_for(|seen| seen.stalls == 1).await;
     frozen.freeze();
     // The commit has been applied, but the frozen owner does not know that.
     let written = pipeline.schema.count(&pipeline.topic).await;
     assert!(written > 0);
-    assert_eq!(pipeline.stored_all().await.iter().sum::<i64>(), written);
+    assert_eq!(pipeline.stored_offsets().await.iter().sum::<i64>(), written);
 
-    let successor = take_over(&pipeline).await;
+    let successor = start_successor(&pipeline).await;
     proxy.cut_sessions();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 async fn owner_frozen_with_commit_in_flight_duplicates_nothing<P: TestDatabaseServer>() {
-    let (pipeline, proxy, frozen) =
-        owner::<P>("commit_sent", |topic| (Point::CommitOf(P::writing(topic)), Action::Hold)).await;
+    let (pipeline, proxy, frozen) = start_owner_with_fault::<P>("commit_sent", |topic| {
+        (Point::CommitOf(P::writing(topic)), Action::Hold)
+    })
+    .await;
     proxy.wait_for(|seen| seen.held == 1).await;
     frozen.freeze();
-    stands_at(&pipeline, "idle in transaction", "").await;
+    wait_for_transaction(&pipeline, "idle in transaction", "").await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     let successor = pipeline.run();
     // The COMMIT arrives while the successor's claim waits for the offset row. The claim must then read the
     // offset that this COMMIT stores.
-    stands_at(&pipeline, "waiting", "FOR UPDATE").await;
+    wait_for_transaction(&pipeline, "waiting", "FOR UPDATE").await;
     proxy.release();
-    eventually_within(PATIENCE, async || proxy.seen(), |seen| seen.commits_applied > 0).await;
-    pipeline.owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
-    thaw_and_work(pipeline, frozen, successor).await;
+    eventually_within(TIMEOUT, async || proxy.seen(), |seen| seen.commits_applied > 0).await;
+    pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 async fn owner_frozen_with_a_full_queue_duplicates_nothing<P: TestDatabaseServer>() {
-    let mut pipeline = pipeline::<P>("idle_full", PARTITIONS).await;
+    let mut pipeline = pipeline_with_short_session::<P>("idle_full", PARTITIONS).await;
     pipeline.sink_lines = "writers = 1".to_owned();
     pipeline.produce(10).await;
 
     let proxy = Proxy::start(pipeline.schema.url());
     let frozen = pipeline.run_through(proxy.url());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // The proxy holds the first statement of the writer's transaction, so the backlog is fetched but none of
     // it is written.
@@ -220,11 +221,11 @@ async fn owner_frozen_with_a_full_queue_duplicates_nothing<P: TestDatabaseServer
     proxy.wait_for(|seen| seen.held == 1).await;
     // A fetched record takes a few hundred bytes in librdkafka's queue, so 4 MB means thousands of records.
     let has_fetched_thousands = |bytes: &u64| *bytes > before + 4_000_000;
-    eventually_within(PATIENCE, || anonymous_memory(frozen.pid()), has_fetched_thousands).await;
+    eventually_within(TIMEOUT, || anonymous_memory(frozen.pid()), has_fetched_thousands).await;
 
     // The owner must be frozen with no open transaction. It checks the offset rows every second, so this can
     // take several attempts.
-    eventually(PATIENCE, || async {
+    eventually(TIMEOUT, || async {
         frozen.freeze();
         let is_idle = pipeline.group_transactions().await.is_empty();
         if !is_idle {
@@ -235,12 +236,12 @@ async fn owner_frozen_with_a_full_queue_duplicates_nothing<P: TestDatabaseServer
     .await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 40);
 
-    let successor = take_over(&pipeline).await;
-    pipeline.all_once().await;
+    let successor = start_successor(&pipeline).await;
+    pipeline.wait_for_all_rows().await;
     // The held statement now reaches the server, and the offset update finds that the partitions have another
     // owner.
     proxy.release();
-    thaw_and_work(pipeline, frozen, successor).await;
+    resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
 /// Returns the resident anonymous memory of a process in bytes.

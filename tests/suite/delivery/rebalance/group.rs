@@ -5,21 +5,22 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{eventually_within, tcp_ports};
 
-use crate::harness::{OpenTransaction, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline};
+use crate::harness::{OpenTransaction, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline};
 
 /// The shortest session timeout that is reliable on a busy machine. When it expires, the group reassigns a
 /// dead owner's partitions.
-#[deprecated = "RENAME SESSION_TIMEOUT"]
-pub(crate) const SESSION: Duration = Duration::from_secs(3);
+pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Both consumer group protocols, as lines for `[kafka]`.
 pub(crate) const PROTOCOLS: [&str; 2] = ["group.protocol = \"classic\"", "group.protocol = \"consumer\""];
 
 /// Creates a pipeline with a short session timeout, so that the group soon replaces a dead owner.
-#[deprecated = "RENAME pipeline_with_short_session"]
-pub(crate) async fn pipeline<P: TestDatabaseServer>(name: &str, partitions: i32) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
-    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
+pub(crate) async fn pipeline_with_short_session<P: TestDatabaseServer>(
+    name: &str,
+    partitions: i32,
+) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
+    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION_TIMEOUT.as_millis());
     pipeline
 }
 
@@ -48,14 +49,12 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 
     /// Waits until the number of partitions that this process owns satisfies `condition`.
-    #[deprecated = "RENAME wait_until_owns"]
-    pub(crate) async fn owns(&self, process: &Process, condition: impl Fn(i64) -> bool) {
-        eventually_within(PATIENCE, || self.count_owned_partitions(process), |owned| condition(*owned)).await;
+    pub(crate) async fn wait_until_owns(&self, process: &Process, condition: impl Fn(i64) -> bool) {
+        eventually_within(TIMEOUT, || self.count_owned_partitions(process), |owned| condition(*owned)).await;
     }
 
     /// Waits until each of these processes owns a partition, and together they own all partitions.
-    #[deprecated = "RENAME wait_until_shared_by"]
-    pub(crate) async fn shared_by(&self, processes: &[&Process]) {
+    pub(crate) async fn wait_until_shared_by(&self, processes: &[&Process]) {
         let all = i64::from(self.partitions);
         let owned_counts = async || {
             let mut owned = Vec::new();
@@ -65,25 +64,23 @@ impl<P: TestDatabase> TestPipeline<P> {
             owned
         };
 
-        eventually_within(PATIENCE, owned_counts, |owned| {
+        eventually_within(TIMEOUT, owned_counts, |owned| {
             owned.iter().all(|owned| *owned > 0) && owned.iter().sum::<i64>() == all
         })
         .await;
     }
 
     /// Returns the stored offsets in partition order.
-    #[deprecated = "RENAME stored_offsets"]
-    pub(crate) async fn stored_all(&self) -> Vec<i64> {
+    pub(crate) async fn stored_offsets(&self) -> Vec<i64> {
         let sql = "SELECT concat(last_offset) FROM kafka_offsets ORDER BY partition_id";
         self.schema.texts(sql).await.iter().map(|text| text.parse().expect("an offset")).collect()
     }
 
     /// Waits until the stored offset of each of these partitions has advanced by at least `records`. Returns
     /// how long that took.
-    #[deprecated = "RENAME wait_for_progress"]
-    pub(crate) async fn flows(&self, partitions: &[i32], records: i64) -> Duration {
+    pub(crate) async fn wait_for_progress(&self, partitions: &[i32], records: i64) -> Duration {
         let started = Instant::now();
-        let before = self.stored_all().await;
+        let before = self.stored_offsets().await;
 
         // A partition has no offset row before its first claim.
         let offset_of =
@@ -91,7 +88,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         let has_advanced = |now: &Vec<i64>| {
             partitions.iter().all(|p| offset_of(now, *p) - offset_of(&before, *p) >= records)
         };
-        eventually_within(PATIENCE, || self.stored_all(), has_advanced).await;
+        eventually_within(TIMEOUT, || self.stored_offsets(), has_advanced).await;
         started.elapsed()
     }
 }
@@ -122,13 +119,14 @@ impl TestPipeline {
 }
 
 /// Returns the number of lines in the process's output that contain `text`.
-#[deprecated = "RENAME count_log_lines"]
-pub(crate) fn said(process: &Process, text: &str) -> usize {
+pub(crate) fn count_log_lines(process: &Process, text: &str) -> usize {
     process.lines().iter().filter(|line| line.text.contains(text)).count()
 }
 
 /// Returns whether the process has logged that it lost partitions, either because its offset update was
 /// fenced or because the consumer group removed it.
 pub(crate) fn logged_partition_loss(process: &Process) -> bool {
-    said(process, "another process claimed it") + said(process, "in a consumer group rebalance") > 0
+    count_log_lines(process, "another process claimed it")
+        + count_log_lines(process, "in a consumer group rebalance")
+        > 0
 }

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use crate::delivery::rebalance::group::{PROTOCOLS, said};
+use crate::delivery::rebalance::group::{PROTOCOLS, count_log_lines};
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 async fn pipeline_with_protocol(name: &str, partitions: i32, protocol: &str) -> TestPipeline {
     let mut pipeline = TestPipeline::new(name, partitions).await;
@@ -22,18 +22,28 @@ async fn join_under_load_neither_loses_nor_duplicates_rows() {
         pipeline.produce(2_000).await;
         let load = Load::start(&pipeline, 100, Duration::from_millis(20));
         let first = pipeline.run();
-        pipeline.rows_reach(1_000).await;
+        pipeline.wait_for_rows(1_000).await;
 
         let second = pipeline.run();
-        pipeline.shared_by(&[&first, &second]).await;
-        pipeline.flows(&[0, 1, 2, 3], 200).await;
+        pipeline.wait_until_shared_by(&[&first, &second]).await;
+        pipeline.wait_for_progress(&[0, 1, 2, 3], 200).await;
 
         load.stop(&mut pipeline).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         // No fault was injected, so no process may have been fenced or removed from the group.
         for process in [&first, &second] {
-            assert_eq!(said(process, "another process claimed it"), 0, "{protocol}: {}", process.text());
-            assert_eq!(said(process, "in a consumer group rebalance"), 0, "{protocol}: {}", process.text());
+            assert_eq!(
+                count_log_lines(process, "another process claimed it"),
+                0,
+                "{protocol}: {}",
+                process.text()
+            );
+            assert_eq!(
+                count_log_lines(process, "in a consumer group rebalance"),
+                0,
+                "{protocol}: {}",
+                process.text()
+            );
         }
     }
 }
@@ -46,26 +56,26 @@ async fn repeated_joins_and_leaves_neither_lose_nor_duplicate_rows() {
         pipeline.produce(2_000).await;
         let load = Load::start(&pipeline, 50, Duration::from_millis(20));
         let mut members = vec![pipeline.run()];
-        pipeline.rows_reach(1_000).await;
+        pipeline.wait_for_rows(1_000).await;
 
         for _ in 0..2 {
             members.push(pipeline.run());
-            pipeline.shared_by(&members.iter().collect::<Vec<_>>()).await;
+            pipeline.wait_until_shared_by(&members.iter().collect::<Vec<_>>()).await;
         }
 
         for _ in 0..2 {
             let leaver = members.remove(0);
             leaver.terminate();
-            assert_eq!(leaver.wait_exit(PATIENCE).await, 0, "{protocol}: {}", leaver.text());
-            pipeline.shared_by(&members.iter().collect::<Vec<_>>()).await;
+            assert_eq!(leaver.wait_exit(TIMEOUT).await, 0, "{protocol}: {}", leaver.text());
+            pipeline.wait_until_shared_by(&members.iter().collect::<Vec<_>>()).await;
         }
 
         members.push(pipeline.run());
-        pipeline.shared_by(&members.iter().collect::<Vec<_>>()).await;
-        pipeline.flows(&[0, 1, 2, 3, 4, 5], 100).await;
+        pipeline.wait_until_shared_by(&members.iter().collect::<Vec<_>>()).await;
+        pipeline.wait_for_progress(&[0, 1, 2, 3, 4, 5], 100).await;
 
         load.stop(&mut pipeline).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 }
 
@@ -93,10 +103,10 @@ async fn slow_database_starves_no_partition_of_a_writer() {
 
     let process = pipeline.run();
     // The test waits for half of the backlog. A fair share would then be 20,000 rows for each partition.
-    process.wait_for_line(|line| line.text.contains(" claimed from "), PATIENCE).await;
-    pipeline.rows_reach(80_000).await;
+    process.wait_for_line(|line| line.text.contains(" claimed from "), TIMEOUT).await;
+    pipeline.wait_for_rows(80_000).await;
 
-    let stored = pipeline.stored_all().await;
+    let stored = pipeline.stored_offsets().await;
     println!("stored after half of the rows: {stored:?}");
     assert!(stored.iter().all(|offset| *offset >= 8_000), "{stored:?}");
     drop(process);

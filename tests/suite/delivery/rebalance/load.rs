@@ -29,7 +29,7 @@ impl Load {
         let stopped = Arc::clone(&stop);
         let topic = pipeline.topic.clone();
         let kafka = pipeline.kafka;
-        let first = pipeline.produced_each();
+        let first = pipeline.produced_per_partition();
 
         let task = tokio::spawn(async move {
             let mut sent = 0;

@@ -8,8 +8,8 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use crate::delivery::rebalance::group::{pipeline, said};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const PARTITIONS: i32 = 10;
 const LOCKED_PARTITION: i32 = 3;
@@ -18,7 +18,7 @@ const LOCK_SQL: &str = "BEGIN; SELECT FROM kafka_offsets WHERE partition_id = 3 
 /// Creates a pipeline with ten partitions. A first run writes 100 records of each, which creates the offset
 /// rows. Each partition then gets a backlog of 1,000 records.
 async fn pipeline_with_backlog(name: &str) -> TestPipeline {
-    let mut pipeline = pipeline::<Schema>(name, PARTITIONS).await;
+    let mut pipeline = pipeline_with_short_session::<Schema>(name, PARTITIONS).await;
     pipeline.produce(100).await;
     pipeline.run_until_end().await;
     pipeline.produce(1_000).await;
@@ -40,7 +40,7 @@ async fn wait_for_unlocked_partitions(pipeline: &TestPipeline, offset: i64) {
         let mut others = offsets.iter().zip(0..).filter(|(_, partition)| *partition != LOCKED_PARTITION);
         others.all(|(stored, _)| *stored == offset)
     };
-    eventually_within(PATIENCE, || pipeline.stored_all(), others).await;
+    eventually_within(TIMEOUT, || pipeline.stored_offsets(), others).await;
 }
 
 async fn session_exists(pipeline: &TestPipeline, pid: i32) -> bool {
@@ -54,18 +54,18 @@ async fn offset_row_locked_before_the_claim_blocks_only_its_partition() {
 
     let process = pipeline.run();
     wait_for_unlocked_partitions(&pipeline, 1_100).await;
-    assert_eq!(pipeline.stored(LOCKED_PARTITION).await, 100);
+    assert_eq!(pipeline.stored_offset(LOCKED_PARTITION).await, 100);
 
     // By the time of this message, a frozen session of the sink would have been terminated. The session of
     // another application must survive.
-    process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("has been locked by another"), TIMEOUT).await;
     pipeline.produce(100).await;
     wait_for_unlocked_partitions(&pipeline, 1_200).await;
     assert!(session_exists(&pipeline, pid).await, "the session of another application was terminated");
-    assert_eq!(said(&process, "terminated a frozen session"), 0, "{}", process.text());
+    assert_eq!(count_log_lines(&process, "terminated a frozen session"), 0, "{}", process.text());
 
     holder.execute("COMMIT").await.expect("releasing the lock");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,20 +73,20 @@ async fn offset_row_locked_before_the_claim_blocks_only_its_partition() {
 async fn offset_row_locked_while_running_blocks_only_its_partition() {
     let mut pipeline = pipeline_with_backlog("locked_while").await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let (mut holder, pid) = lock_offset_row(&pipeline).await;
     pipeline.produce(500).await;
     wait_for_unlocked_partitions(&pipeline, 1_600).await;
-    assert_eq!(pipeline.stored(LOCKED_PARTITION).await, 1_100);
+    assert_eq!(pipeline.stored_offset(LOCKED_PARTITION).await, 1_100);
 
-    process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("has been locked by another"), TIMEOUT).await;
     pipeline.produce(100).await;
     wait_for_unlocked_partitions(&pipeline, 1_700).await;
     assert!(session_exists(&pipeline, pid).await, "the session of another application was terminated");
 
     holder.execute("COMMIT").await.expect("releasing the lock");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -105,11 +105,11 @@ async fn frozen_session_of_the_same_group_is_terminated() {
 
     let successor = pipeline.run();
     let started = std::time::Instant::now();
-    pipeline.owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
+    pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
     let elapsed = started.elapsed();
 
-    assert!(said(&successor, "terminated a frozen session") > 0, "{}", successor.text());
+    assert!(count_log_lines(&successor, "terminated a frozen session") > 0, "{}", successor.text());
     assert!(elapsed < Duration::from_secs(20), "the takeover took {elapsed:?}");
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     drop(frozen);
 }

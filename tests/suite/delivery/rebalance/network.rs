@@ -7,13 +7,14 @@ use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn process_cut_off_from_brokers_is_replaced_and_recovers() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "apart", 2).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "apart", 2).await;
     pipeline.brokers = cluster.network().bootstrap();
     pipeline.kafka_lines = "client.id = \"${env:CLIENT}\"\nsession.timeout.ms = 6000\n".into();
     let start = |client: &str| pipeline.command(&["run"]).env("CLIENT", client).start();
@@ -21,23 +22,23 @@ async fn process_cut_off_from_brokers_is_replaced_and_recovers() {
     let first = start("first");
     let second = start("second");
     pipeline.produce(500).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     cluster.network().silence("first");
     pipeline.produce(500).await;
     // The second process takes over the partitions of the first. The `kafka_black_hole` scenario of the
     // torture harness checks the takeover itself.
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     cluster.network().pass("first");
 
     for client in ["first", "second"] {
         let before = cluster.network().seen(client);
         cluster.network().cut(client);
         pipeline.produce(500).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         cluster.network().half_open(client);
         pipeline.produce(500).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         assert!(
             cluster.network().seen(client).broken > before.broken,
             "the faults did not break any connection"
@@ -46,7 +47,7 @@ async fn process_cut_off_from_brokers_is_replaced_and_recovers() {
 
     for process in [first, second] {
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     }
 }
 
@@ -55,33 +56,34 @@ async fn process_cut_off_from_brokers_is_replaced_and_recovers() {
 async fn process_is_not_ready_until_it_rejoins_the_group() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "outside", 1).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "outside", 1).await;
     pipeline.brokers = cluster.network().bootstrap();
     pipeline.kafka_lines = "client.id = \"sink\"\nsession.timeout.ms = 6000\n".into();
 
     let process = pipeline.run();
     let http = Http::of(&process).await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let heartbeat = cluster.network().hold("sink", ApiKey::Heartbeat);
     let join = cluster.network().hold("sink", ApiKey::JoinGroup);
-    process.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), TIMEOUT).await;
     heartbeat.release();
-    join.caught().await;
+    join.wait_until_caught().await;
     let reason = "has not rejoined it";
     eventually_within(
-        PATIENCE,
+        TIMEOUT,
         || http.get("/readyz"),
         |response| response.0 == 503 && response.1.contains(reason),
     )
     .await;
-    process.wait_for_line(move |line| line.text.contains(reason), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(reason), TIMEOUT).await;
 
     join.release();
     pipeline.produce(10).await;
-    pipeline.all_once().await;
-    eventually_within(PATIENCE, || http.get("/readyz"), |response| response.0 == 200).await;
+    pipeline.wait_for_all_rows().await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |response| response.0 == 200).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,7 +94,8 @@ async fn process_that_rejoins_without_partitions_is_ready() {
     let protocols = [("spare", "session.timeout.ms = 6000"), ("spare_848", "group.protocol = \"consumer\"")];
 
     for (name, protocol) in protocols {
-        let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), name, 1).await;
+        let mut pipeline =
+            TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), name, 1).await;
         pipeline.brokers = cluster.network().bootstrap();
         pipeline.kafka_lines = format!("client.id = \"${{env:CLIENT}}\"\n{protocol}\n");
         let start =
@@ -101,19 +104,19 @@ async fn process_that_rejoins_without_partitions_is_ready() {
         let first = start(&pipeline, name);
         let http = Http::of(&first).await;
         pipeline.produce(10).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
 
         cluster.network().silence(name);
         let _second = start(&pipeline, "heir");
         pipeline.produce(10).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         cluster.network().pass(name);
-        first.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), PATIENCE).await;
+        first.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), TIMEOUT).await;
 
         // A stall is reported only after a delay, so the process must still be ready after four seconds.
         let lost_at = Instant::now();
         let ready =
             |response: &(u16, String)| response.0 == 200 && lost_at.elapsed() > Duration::from_secs(4);
-        eventually_within(PATIENCE, || http.get("/readyz"), ready).await;
+        eventually_within(TIMEOUT, || http.get("/readyz"), ready).await;
     }
 }

@@ -7,8 +7,8 @@
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 
-use crate::delivery::rebalance::group::{pipeline, said};
-use crate::harness::{Mysql, OpenTransaction, PATIENCE, TestDatabaseServer};
+use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
+use crate::harness::{Mysql, OpenTransaction, TIMEOUT, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn owner_fenced_during_its_offset_update_writes_nothing() {
@@ -21,7 +21,7 @@ async fn owner_fenced_during_its_offset_update_writes_nothing_on_mysql() {
 }
 
 async fn race_offset_update_with_new_owner<P: TestDatabaseServer>() {
-    let mut pipeline = pipeline::<P>("overtaken", 1).await;
+    let mut pipeline = pipeline_with_short_session::<P>("overtaken", 1).await;
     let process = pipeline.run();
     let offset_update_is_waiting = |all: &Vec<OpenTransaction>| {
         all.iter().any(|open| open.state == "waiting" && open.statement.contains("SET last_offset = "))
@@ -31,8 +31,8 @@ async fn race_offset_update_with_new_owner<P: TestDatabaseServer>() {
     // commits. The scenario is then repeated.
     for _ in 0..10 {
         pipeline.produce(12).await;
-        pipeline.all_once().await;
-        let next = pipeline.stored(0).await;
+        pipeline.wait_for_all_rows().await;
+        let next = pipeline.stored_offset(0).await;
 
         // The new owner writes the next two records and has not yet committed.
         let mut other = pipeline.schema.foreign().await;
@@ -47,11 +47,11 @@ async fn race_offset_update_with_new_owner<P: TestDatabaseServer>() {
 
         // The old owner reads the same records, and its offset update waits for the row lock.
         pipeline.produce(4).await;
-        eventually_within(PATIENCE, || pipeline.group_transactions(), offset_update_is_waiting).await;
+        eventually_within(TIMEOUT, || pipeline.group_transactions(), offset_update_is_waiting).await;
         P::run(&mut other, "COMMIT").await;
 
-        pipeline.all_once().await;
-        if said(&process, "another process claimed it") > 0 {
+        pipeline.wait_for_all_rows().await;
+        if count_log_lines(&process, "another process claimed it") > 0 {
             return;
         }
     }

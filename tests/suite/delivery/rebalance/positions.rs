@@ -8,8 +8,8 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::delivery::rebalance::group::{pipeline, said};
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -21,7 +21,7 @@ on_both!(
 /// Returns the process's HTTP response to a request for `/metrics`.
 async fn fetch_metrics(process: &Process) -> String {
     let line =
-        process.wait_for_line(|line| line.text.contains("metrics and health at http://"), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains("metrics and health at http://"), TIMEOUT).await;
     let (_, address) = line.text.split_once("http://").expect("an address");
     let address: String = address.chars().take_while(|c| c.is_ascii_digit() || ".:".contains(*c)).collect();
 
@@ -48,13 +48,13 @@ const ALREADY_WRITTEN: i64 = 5_000;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reading_starts_at_the_stored_offset() {
-    let mut pipeline = pipeline::<Schema>("c053", 2).await;
+    let mut pipeline = pipeline_with_short_session::<Schema>("c053", 2).await;
     pipeline.produce(ALREADY_WRITTEN).await;
     pipeline.run_until_end().await;
 
     pipeline.produce(100).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let below = count_records_below_offset(&process).await;
     assert!(below < 1_000, "{below} records below the stored offset were read");
@@ -65,7 +65,7 @@ async fn reading_starts_at_the_stored_offset() {
 async fn reassigned_partition_ignores_the_offset_committed_in_kafka() {
     // The offset that is committed in Kafka is first below the stored offset, and then above it.
     for committed in [40, ALREADY_WRITTEN + 50] {
-        let mut pipeline = pipeline::<Schema>("c107", 2).await;
+        let mut pipeline = pipeline_with_short_session::<Schema>("c107", 2).await;
         pipeline.produce(ALREADY_WRITTEN).await;
         pipeline.run_until_end().await;
         pipeline
@@ -75,16 +75,16 @@ async fn reassigned_partition_ignores_the_offset_committed_in_kafka() {
 
         pipeline.produce(100).await;
         let first = pipeline.run();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
 
         let second = pipeline.run();
-        pipeline.shared_by(&[&first, &second]).await;
+        pipeline.wait_until_shared_by(&[&first, &second]).await;
         second.terminate();
-        assert_eq!(second.wait_exit(PATIENCE).await, 0, "{}", second.text());
-        pipeline.owns(&first, |owned| owned == 2).await;
+        assert_eq!(second.wait_exit(TIMEOUT).await, 0, "{}", second.text());
+        pipeline.wait_until_owns(&first, |owned| owned == 2).await;
 
         pipeline.produce(100).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
 
         let below = count_records_below_offset(&first).await;
         assert!(below < 1_000, "{below} records below the stored offset were read");
@@ -93,10 +93,10 @@ async fn reassigned_partition_ignores_the_offset_committed_in_kafka() {
 
 /// Starts an owner, and waits until it has written 12 records and is idle.
 async fn start_owner_at_offset_12<P: TestDatabaseServer>(name: &str) -> (TestPipeline<P>, Process) {
-    let mut pipeline = pipeline::<P>(name, 1).await;
+    let mut pipeline = pipeline_with_short_session::<P>(name, 1).await;
     pipeline.produce(12).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     (pipeline, process)
 }
 
@@ -116,10 +116,12 @@ async fn stale_owner_does_not_duplicate_rows_of_another_owner<P: TestDatabaseSer
         ))
         .await;
     pipeline.produce(4).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     assert!(
-        said(&process, "another process claimed it") + said(&process, "changed from outside") > 0,
+        count_log_lines(&process, "another process claimed it")
+            + count_log_lines(&process, "changed from outside")
+            > 0,
         "{}",
         process.text()
     );
@@ -137,28 +139,28 @@ async fn owner_reads_again_from_a_rewound_stored_offset<P: TestDatabaseServer>()
         ))
         .await;
     pipeline.produce(2).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
-    assert_eq!(pipeline.stored(0).await, 14);
-    assert!(said(&process, "reading again from there") > 0, "{}", process.text());
+    assert_eq!(pipeline.stored_offset(0).await, 14);
+    assert!(count_log_lines(&process, "reading again from there") > 0, "{}", process.text());
     let rewind_events = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound' AND new_offset = 8";
-    eventually_within(PATIENCE, || pipeline.schema.number(rewind_events), |count| *count > 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.number(rewind_events), |count| *count > 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_buffered_behind_a_failed_batch_are_not_lost() {
     for action in [Action::CutBefore, Action::CutAfter] {
-        let mut pipeline = pipeline::<Schema>("c059", 1).await;
+        let mut pipeline = pipeline_with_short_session::<Schema>("c059", 1).await;
         pipeline.sink_lines = "writers = 1\nbatch = { rows = 36 }".to_owned();
         let proxy = Proxy::start(pipeline.schema.url());
         // The connection is cut at the first three commits, while further records are buffered.
-        proxy.arm_times(3, Point::CommitOf(pipeline.writing()), action);
+        proxy.arm_times(3, Point::CommitOf(pipeline.write_statement_text()), action);
         pipeline.produce(536).await;
 
         let _process = pipeline.run_through(proxy.url());
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
 
         assert_eq!(proxy.seen().cuts, 3);
-        assert_eq!(pipeline.stored(0).await, 536);
+        assert_eq!(pipeline.stored_offset(0).await, 536);
     }
 }

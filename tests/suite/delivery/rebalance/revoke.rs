@@ -7,10 +7,10 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use crate::delivery::rebalance::flow::StallMonitor;
-use crate::delivery::rebalance::group::{PROTOCOLS, SESSION, said};
+use crate::delivery::rebalance::group::{PROTOCOLS, SESSION_TIMEOUT, count_log_lines};
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::delivery::rebalance::stall_monitor::StallMonitor;
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -28,7 +28,7 @@ async fn pipeline_with_protocol<P: TestDatabaseServer>(
     partitions: i32,
     protocol: &str,
 ) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
+    let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
     pipeline.kafka_lines = protocol.to_owned();
     pipeline
 }
@@ -47,13 +47,13 @@ async fn retained_partition_is_neither_claimed_again_nor_stalled() {
         let mut pipeline = pipeline_with_protocol::<Schema>("c133", 2, protocol).await;
         let load = Load::start(&pipeline, 20, Duration::from_millis(5));
         let first = pipeline.run();
-        pipeline.flows(&[0, 1], 200).await;
+        pipeline.wait_for_progress(&[0, 1], 200).await;
         let epochs_before = pipeline.epochs().await;
         let monitor = StallMonitor::start(&pipeline.schema);
 
         let second = pipeline.run();
-        pipeline.shared_by(&[&first, &second]).await;
-        pipeline.flows(&[0, 1], 200).await;
+        pipeline.wait_until_shared_by(&[&first, &second]).await;
+        pipeline.wait_for_progress(&[0, 1], 200).await;
 
         let epochs_after = pipeline.epochs().await;
         let longest = monitor.longest_stalls().await;
@@ -68,7 +68,7 @@ async fn retained_partition_is_neither_claimed_again_nor_stalled() {
         assert!(longest[kept] < MAX_STALL, "{protocol}: {longest:?}");
 
         load.stop(&mut pipeline).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
 }
 
@@ -82,14 +82,14 @@ async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: Te
         let proxy = Proxy::start(pipeline.schema.url());
         let load = Load::start(&pipeline, 50, Duration::from_millis(20));
         let first = pipeline.run_through(proxy.url());
-        pipeline.flows(&[0, 1, 2], 50).await;
+        pipeline.wait_for_progress(&[0, 1, 2], 50).await;
         let epochs_before = pipeline.epochs().await;
 
         // Each COMMIT of rows is delayed from now on, so that one is in flight when the revocation arrives.
-        proxy.arm_times(u32::MAX, Point::CommitOf(pipeline.writing()), Action::Delay(delay));
+        proxy.arm_times(u32::MAX, Point::CommitOf(pipeline.write_statement_text()), Action::Delay(delay));
         proxy.wait_for(|seen| seen.held >= 2).await;
         let second = pipeline.run();
-        pipeline.shared_by(&[&first, &second]).await;
+        pipeline.wait_until_shared_by(&[&first, &second]).await;
         proxy.disarm();
 
         let moved = pipeline.partitions_of(&second).await;
@@ -100,10 +100,10 @@ async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: Te
         }
         assert!(!moved.is_empty());
 
-        pipeline.flows(&[0, 1, 2], 100).await;
+        pipeline.wait_for_progress(&[0, 1, 2], 100).await;
         load.stop(&mut pipeline).await;
-        pipeline.all_once().await;
-        assert_eq!(said(&first, "in doubt: "), 0, "{}", first.text());
+        pipeline.wait_for_all_rows().await;
+        assert_eq!(count_log_lines(&first, "in doubt: "), 0, "{}", first.text());
     }
 }
 
@@ -116,28 +116,28 @@ async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>()
     pipeline.schema.execute(&format!("CREATE TABLE slow (yes boolean); {trigger}")).await;
     pipeline.produce(100).await;
     let first = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute("INSERT INTO slow VALUES (true)").await;
     pipeline.produce(1_000).await;
-    eventually_within(PATIENCE, || pipeline.schema.waiting(&pipeline.topic), |waiting| *waiting > 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.waiting(&pipeline.topic), |waiting| *waiting > 0).await;
     pipeline.schema.execute("DELETE FROM slow").await;
 
     let started = Instant::now();
     let second = pipeline.run();
-    pipeline.shared_by(&[&first, &second]).await;
+    pipeline.wait_until_shared_by(&[&first, &second]).await;
     let elapsed = started.elapsed();
     println!("the next owner waited {elapsed:?}");
 
     // This is far less than the remaining time of the sleeping transaction.
     assert!(elapsed < Duration::from_secs(15), "the claim took {elapsed:?}: {}", second.text());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn open_transaction_of_killed_owner_does_not_block_takeover() {
     let mut pipeline = pipeline_with_protocol::<Schema>("killed_open", 2, PROTOCOLS[0]).await;
-    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
+    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION_TIMEOUT.as_millis());
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
     // The proxy keeps the connection open, so the server does not notice the kill.
@@ -148,7 +148,7 @@ async fn open_transaction_of_killed_owner_does_not_block_takeover() {
 
     let started = Instant::now();
     let second = pipeline.run();
-    pipeline.owns(&second, |owned| owned == 2).await;
+    pipeline.wait_until_owns(&second, |owned| owned == 2).await;
     println!("taken over after {:?}", started.elapsed());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }

@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
 use super::{PLAIN, event, pipeline, rows, rows_after, verb, with_id};
-use crate::harness::{PATIENCE, TestDatabase, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -43,9 +43,9 @@ async fn a_first_record_that_never_commits_does_not_take_its_copy_along() {
         .kafka
         .produce(&pipeline.topic, [event(0, 1, -1), event(0, 2, 1), event(1, 2, 2), event(1, 1, 2)])
         .await;
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_ne!(code, 0, "{lines:?}");
-    assert_eq!((rows(&pipeline).await.as_str(), pipeline.stored(0).await), ("1=2 2=2", 0));
+    assert_eq!((rows(&pipeline).await.as_str(), pipeline.stored_offset(0).await), ("1=2 2=2", 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]

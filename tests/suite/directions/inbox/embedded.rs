@@ -8,7 +8,7 @@ use oncesink::{Batch, Sink, SinkError, SinkOutcome, SinkSettings, SinkTask, Writ
 use serde::de::IgnoredAny;
 
 use super::event;
-use crate::harness::{self, PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{self, TIMEOUT, TestDatabase, TestPipeline};
 
 struct Offsets;
 
@@ -35,7 +35,7 @@ impl Sink<Mysql> for Offsets {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_of_two_groups_is_given_each_event_once() {
-    let pipeline = TestPipeline::<harness::Mysql>::of("own", 1).await;
+    let pipeline = TestPipeline::<harness::Mysql>::create("own", 1).await;
     pipeline.schema.execute("CREATE TABLE given (n bigint)").await;
     pipeline.kafka.produce(&pipeline.topic, [1, 1, 1, 2].map(|id| event(0, id, 1))).await;
     let mut tasks = Vec::new();
@@ -50,7 +50,7 @@ async fn each_of_two_groups_is_given_each_event_once() {
         let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));
         tasks.push(task.dedupe(DedupeOptions::by("header:id").unwrap()));
     }
-    let ended = oncesink::run(tasks, tokio::time::sleep(PATIENCE)).await;
+    let ended = oncesink::run(tasks, tokio::time::sleep(TIMEOUT)).await;
     assert!(ended.iter().all(|(_, ended)| matches!(ended, SinkOutcome::Reached)), "{ended:?}");
     assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
     assert_eq!(pipeline.schema.count("oncesink_seen").await, 4);
@@ -60,7 +60,7 @@ async fn each_of_two_groups_is_given_each_event_once() {
 async fn a_task_made_from_a_section_has_all_of_its_settings() {
     use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 
-    let mut pipeline = TestPipeline::<harness::Mysql>::of("section", 1).await;
+    let mut pipeline = TestPipeline::<harness::Mysql>::create("section", 1).await;
     pipeline.schema.execute("CREATE TABLE given (n bigint)").await;
     pipeline.kafka.produce(&pipeline.topic, [7, 1, 1, 2].map(|id| event(0, id, 1))).await;
     let old = format!("old_{}", pipeline.topic);
@@ -80,7 +80,7 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
     let store = Mysql::new(MysqlConfig::new(pipeline.url.clone()), &pipeline.topic).unwrap();
     inbox::of(&store).unwrap().migrate().await.unwrap();
     let task = SinkTask::from_section::<Mysql, Offsets>(&config.kafka, &config.sinks[0], Arc::new(store));
-    let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(PATIENCE)).await;
+    let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(TIMEOUT)).await;
     assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     // The old group has read offset 0, and offset 2 is a duplicate.
     assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);

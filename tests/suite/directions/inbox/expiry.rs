@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 
 use super::{PLAIN, event, passed, pipeline, rows, rows_after, verb};
-use crate::harness::{PATIENCE, TestDatabase, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -29,7 +29,7 @@ async fn an_id_stays_while_its_copy_waits_in_kafka() {
     pipeline.kafka.produce(&pipeline.topic, [event(0, 1, 1), event(0, 2, -1), event(0, 1, 2)]).await;
     // Two runs that end before the bad record, years apart.
     for _ in 0..2 {
-        pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+        pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
         assert_eq!(pipeline.schema.count("oncesink_seen").await, 1);
         pipeline.schema.execute(AGE).await;
     }
@@ -38,7 +38,7 @@ async fn an_id_stays_while_its_copy_waits_in_kafka() {
     pipeline.more_topics = format!(", \"absent_{}\"", pipeline.topic);
     pipeline.sink_lines.push_str(&format!("\ntable.table = \"{}\"", pipeline.topic));
     let _sink = pipeline.run();
-    eventually_within(PATIENCE, || pipeline.schema.count("oncesink_seen"), |ids| *ids == 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count("oncesink_seen"), |ids| *ids == 0).await;
     pipeline.kafka.produce(&pipeline.topic, [event(0, 1, 3)]).await;
     passed(&pipeline, 4).await;
     assert_eq!(rows(&pipeline).await, "1=1 1=3");

@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::{PLAIN, event, passed, pipeline, rows, rows_after, verb};
-use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, on_both};
+use crate::harness::{TIMEOUT, TestDatabase, TestDatabaseServer, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -53,7 +53,7 @@ async fn commits_in_doubt_and_two_writers_of_one_id<P: TestDatabaseServer>() {
     proxy.wait_for(|seen| seen.held == 1).await;
     pipeline.kafka.produce(&pipeline.topic, [event(1, 3, 2)]).await;
     let open = || pipeline.schema.transactions(&pipeline.topic);
-    eventually_within(PATIENCE, open, |open| open.iter().any(|one| one.state == "waiting")).await;
+    eventually_within(TIMEOUT, open, |open| open.iter().any(|one| one.state == "waiting")).await;
     proxy.release();
     passed(&pipeline, 6).await;
     assert_eq!(rows(&pipeline).await, "1=1 2=1 3=1");
@@ -75,7 +75,7 @@ mod flowing {
             pipeline.kafka.produce(&pipeline.topic, (from..from + 500).flat_map(copies)).await;
             let before = pipeline.schema.count(&pipeline.topic).await;
             let sink = pipeline.run();
-            pipeline.rows_reach(before + 50).await;
+            pipeline.wait_for_rows(before + 50).await;
             sink.kill9();
         }
         pipeline.run_until_end().await;

@@ -14,7 +14,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::scrape::Http;
 
 use crate::harness::{
-    CommandOutput, Mysql, PATIENCE, Sqlite, TestDatabase, TestPipeline, ended, on_all, on_pooler,
+    CommandOutput, Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline, command_output, on_all, on_pooler,
 };
 
 on_all!(
@@ -32,7 +32,7 @@ const PLAIN: &str = "id bigint, v bigint CHECK (v >= 0)";
 
 /// Two partitions, a table of these columns, and a sink with these lines.
 async fn pipeline<P: TestDatabase>(stem: &str, columns: &str, lines: &str) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(stem, 2).await;
+    let mut pipeline = TestPipeline::<P>::create(stem, 2).await;
     pipeline.sink_lines = format!("{DEDUPE}{lines}");
     let table = &pipeline.topic;
     pipeline.schema.execute(&format!("DROP TABLE \"{table}\"; CREATE TABLE \"{table}\" ({columns})")).await;
@@ -53,7 +53,7 @@ fn event(partition: i32, id: i64, v: i64) -> Record {
 async fn verb<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, expected: i32) -> String {
     let line = line.replace('@', &pipeline.topic);
     let CommandOutput { code, out, err } =
-        ended(pipeline.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await);
+        command_output(pipeline.command(&Vec::from_iter(line.split(' '))).run(TIMEOUT).await);
     assert_eq!(code, expected, "{line}: {out}\n{err}");
     out + &err
 }
@@ -77,7 +77,7 @@ async fn rows_after<P: TestDatabase>(
 /// Waits until so many records are passed over.
 async fn passed<P: TestDatabase>(pipeline: &TestPipeline<P>, records: i64) {
     let stored = || pipeline.schema.number("SELECT coalesce(sum(last_offset), 0) FROM kafka_offsets");
-    eventually_within(PATIENCE, stored, |stored| *stored == records).await;
+    eventually_within(TIMEOUT, stored, |stored| *stored == records).await;
 }
 
 async fn copies_are_left_out_and_counted<P: TestDatabase>() {
@@ -100,7 +100,7 @@ async fn copies_are_left_out_and_counted<P: TestDatabase>() {
         ["read", "written", "duplicate"]
             .map(|what| scrape.sum(&format!("oncesink_records_{what}_total"), &[]))
     };
-    eventually_within(PATIENCE, books, |books| *books == [12_003.0, 6_000.0, 6_003.0]).await;
+    eventually_within(TIMEOUT, books, |books| *books == [12_003.0, 6_000.0, 6_003.0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
 use super::{PLAIN, event, passed, pipeline, rows_after, verb};
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -74,5 +74,5 @@ async fn the_ids_of_a_running_sink_are_not_deleted() {
     says(&pipeline, "dedupe forget-ids --reason early", REFUSED, "has members").await;
     assert_eq!(pipeline.schema.count("oncesink_seen").await, 1);
     sink.terminate();
-    assert_eq!(sink.wait_exit(PATIENCE).await, 0);
+    assert_eq!(sink.wait_exit(TIMEOUT).await, 0);
 }

@@ -17,7 +17,7 @@ async fn says<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, code: i32
 }
 
 async fn a_database_with_offsets_is_upgraded_once_the_file_asks<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("upgrade", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("upgrade", 1).await;
     pipeline.produce(3).await;
     pipeline.run_until_end().await;
     assert!(!verb(&pipeline, "migrate --print", 0).await.contains("oncesink_seen"));
@@ -32,7 +32,7 @@ async fn a_database_with_offsets_is_upgraded_once_the_file_asks<P: TestDatabase>
     pipeline.produce(1).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(row(0, 3))]).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     let copy = "ALTER TABLE oncesink_seen RENAME TO kept; CREATE TABLE oncesink_seen AS SELECT * FROM kept";
     pipeline.schema.execute(copy).await;

@@ -8,7 +8,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 
 use super::by_hand::Hand;
 use super::{Pipe, says};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_the_file_cannot_mean_is_refused() {
@@ -41,7 +41,7 @@ async fn a_missing_output_is_waited_for_and_makes_no_record_bad() {
     pipe.produced = 0;
     let from = process.lines().len();
     pipe.produce(5).await;
-    process.wait_for_line_after(from, |line| line.text.contains(".clean does not exist"), PATIENCE).await;
+    process.wait_for_line_after(from, |line| line.text.contains(".clean does not exist"), TIMEOUT).await;
     pipe.with_output(&[]).await.all_once().await;
 }
 
@@ -117,7 +117,7 @@ async fn a_transactional_id_that_another_program_takes_is_named() {
     let outside: BaseConsumer = pipe.kafka.client_config().set("group.id", &pipe.input).create().unwrap();
     let mut list = TopicPartitionList::new();
     list.add_partition(&pipe.input, 0);
-    let list = outside.committed_offsets(list, PATIENCE).unwrap();
+    let list = outside.committed_offsets(list, TIMEOUT).unwrap();
     let stored: serde_json::Value = serde_json::from_str(list.elements()[0].metadata()).unwrap();
     let (name, count): (String, usize) = serde_json::from_value(stored["producers"].clone()).unwrap();
     let properties = [("bootstrap.servers".to_owned(), pipe.brokers.clone())].into();

@@ -39,10 +39,10 @@ async fn split(
 
     let first = cluster.network().hold(&client, ApiKey::Produce);
     produce(pipe).await;
-    first.caught().await;
+    first.wait_until_caught().await;
     let commit = cluster.network().hold(&client, ApiKey::EndTxn);
     first.release();
-    commit.caught().await;
+    commit.wait_until_caught().await;
     let mut open = broker.open_transactions(&pipe.output);
     match place {
         Where::AllRecords => {}
@@ -128,7 +128,7 @@ async fn ten_kills_of_the_only_broker_during_transactions() {
         for (pipe, request) in pipes.iter_mut().zip([ApiKey::EndTxn, ApiKey::AddOffsetsToTxn]) {
             let snare = cluster.network().hold(&pipe.input, request);
             pipe.produce(10).await;
-            snare.caught().await;
+            snare.wait_until_caught().await;
             held.push(snare);
         }
         crate::harness::restart_during_transactions(&cluster, &held).await;

@@ -13,7 +13,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::JoinSet;
 
 use super::Pipe;
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 pub(super) struct Hand {
     pub(super) store: Kafka,
@@ -30,7 +30,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) async fn assigned(&mut self) -> Vec<TopicPartition> {
-        tokio::time::timeout(PATIENCE, self.assigned.recv()).await.expect("an assignment").expect("a client")
+        tokio::time::timeout(TIMEOUT, self.assigned.recv()).await.expect("an assignment").expect("a client")
     }
 }
 
@@ -65,7 +65,7 @@ impl Hand {
 
     pub(super) async fn generation(&self, wanted: impl Fn(&Option<i32>) -> bool) -> Option<i32> {
         let seat = self.store.seat().expect("a seat");
-        eventually_within(PATIENCE, || async { seat.generation() }, wanted).await
+        eventually_within(TIMEOUT, || async { seat.generation() }, wanted).await
     }
 
     pub(super) fn identities(&self) -> (Identity, TopicIdentity) {
@@ -94,7 +94,7 @@ impl Hand {
             let claims = self.store.claim(&identity, &wanted).await?;
             claims.into_iter().zip(places).map(step).collect::<Result<Vec<_>, _>>()
         };
-        eventually_within(PATIENCE, claim, Result::is_ok).await.expect("claims")
+        eventually_within(TIMEOUT, claim, Result::is_ok).await.expect("claims")
     }
 
     /// A transaction with the records of these steps; none where the advance refuses.

@@ -7,18 +7,18 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 
 use super::Pipe;
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Rights reach a broker a moment after they were given.
 async fn lines_to_fix(pipe: &Pipe, are_there: impl Fn(&Vec<String>) -> bool) -> Vec<String> {
     let look = || async {
-        let (code, lines) = pipe.command("check").run(PATIENCE).await;
+        let (code, lines) = pipe.command("check").run(TIMEOUT).await;
         let lines =
             Vec::from_iter(lines.into_iter().map(|line| line.text).filter(|line| line.contains(" FIX ")));
         assert_eq!(code, if lines.is_empty() { 0 } else { 3 });
         lines
     };
-    eventually_within(PATIENCE, look, are_there).await
+    eventually_within(TIMEOUT, look, are_there).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,9 +49,9 @@ async fn each_missing_right_comes_with_the_command_that_gives_it() {
         let lines = lines_to_fix(&pipe, |lines| !lines.is_empty()).await;
         assert!(lines[0].ends_with(&resource), "{lines:?}");
         let (process, right) = (pipe.run("oncesink"), resource.clone());
-        process.wait_for_line(move |line| line.text.contains(&right), PATIENCE).await;
+        process.wait_for_line(move |line| line.text.contains(&right), TIMEOUT).await;
         process.terminate();
-        process.wait_exit(PATIENCE).await;
+        process.wait_exit(TIMEOUT).await;
         let (_, command) = lines[0].split_once("kafka-acls.sh ").expect("a command");
         pipe.kafka.acls(&Vec::from_iter(command.split(' '))).await;
         lines_to_fix(&pipe, Vec::is_empty).await;
@@ -83,7 +83,7 @@ async fn the_right_to_an_id_is_found_out_without_fencing_its_producer() {
     pipe.kafka
         .acls(&["--allow-principal", "User:other", "--operation", "Write", "--transactional-id", &pipe.input])
         .await;
-    eventually_within(PATIENCE, || monitor.may_have_id(&pipe.input), |may| *may == Ok(Some(false)))
+    eventually_within(TIMEOUT, || monitor.may_have_id(&pipe.input), |may| *may == Ok(Some(false)))
         .await
         .unwrap();
 }

@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions, Late};
 
 use super::{Pipe, end};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
@@ -17,13 +17,13 @@ async fn a_late_commit_does_not_commit_records_without_their_offsets() {
         let snare = cluster.network().delay_end("late", Late::InNextTransaction);
         // Producers take turns: it may be some transactions until the same id has the next.
         let flow = async {
-            while !snare.is_over() {
+            while !snare.is_complete() {
                 pipe.produce(10).await;
                 pipe.all_once().await;
             }
         };
-        tokio::time::timeout(PATIENCE, flow).await.expect("the first copy arrives");
-        assert_ne!(snare.over().await, Some(0), "the broker carried it out");
+        tokio::time::timeout(TIMEOUT, flow).await.expect("the first copy arrives");
+        assert_ne!(snare.wait_until_complete().await, Some(0), "the broker carried it out");
     }
     end(process).await;
     pipe.all_once().await;

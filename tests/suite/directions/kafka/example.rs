@@ -29,7 +29,7 @@ async fn it_reads_maps_and_writes() {
     let (store, keys) = (Arc::new(Kafka::new(&settings).unwrap()), format!("topic = '{}'", pipe.output));
     let task =
         SinkTask::new::<_, Totals>(settings, store, Arc::new(move || Ok(toml::from_str(&keys).unwrap())));
-    let ended = oncesink::run(vec![task], tokio::time::sleep(crate::harness::PATIENCE)).await;
+    let ended = oncesink::run(vec![task], tokio::time::sleep(crate::harness::TIMEOUT)).await;
     assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     let all = pipe.decided(&pipe.output).await;
     assert_eq!(

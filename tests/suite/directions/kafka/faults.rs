@@ -8,7 +8,7 @@ use oncesink_test_support::kafka::{Cut, KafkaCluster, KafkaOptions, Loss, Networ
 
 use super::by_hand::Hand;
 use super::{CLASSIC, CONSUMER, Pipe, end, says};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bool) {
     let mut pipe = Pipe { kafka_lines: lines.to_owned(), ..Pipe::across(cluster, "k_fault").await };
@@ -19,7 +19,7 @@ async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bo
         pipe.all_once().await;
         let snare = cluster.network().hold(&client, request);
         pipe.produce(10).await;
-        snare.caught().await;
+        snare.wait_until_caught().await;
         if thaws {
             running.freeze()
         } else {
@@ -32,7 +32,7 @@ async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bo
         if thaws {
             let before = old.lines().len();
             old.thaw();
-            old.wait_for_line_after(before, |line| line.text.contains(" claimed from "), PATIENCE).await;
+            old.wait_for_line_after(before, |line| line.text.contains(" claimed from "), TIMEOUT).await;
             pipe.produce(10).await;
             pipe.all_once().await;
             end(old).await;
@@ -68,14 +68,14 @@ async fn commits_without_an_answer() {
     for cut in [Cut::BeforeBroker, Cut::AfterBroker] {
         let snare = network.cut_end("doubt", cut);
         pipe.produce(10).await;
-        snare.over().await;
+        snare.wait_until_complete().await;
         pipe.all_once().await;
     }
     assert!(!process.text().contains("has not confirmed"), "{}", process.text());
 
     let snare = network.hold("doubt", EndTxn);
     pipe.produce(10).await;
-    snare.caught().await;
+    snare.wait_until_caught().await;
     network.silence("doubt");
     snare.release();
     says(&process, "in doubt").await;

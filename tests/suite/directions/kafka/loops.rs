@@ -2,7 +2,7 @@
 
 use oncesink_test_support::process::Launch;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Each sink is its topics, its output and further lines. They are named `s0`, `s1` and so on.
 async fn verdict(sinks: &[(&str, &str, &str)]) -> (i32, String) {
@@ -11,7 +11,7 @@ async fn verdict(sinks: &[(&str, &str, &str)]) -> (i32, String) {
     });
     let file = format!("kafka.brokers = 'unused:9092'\n{}", sections.collect::<String>());
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
-    let (code, lines) = launch.args(["config", "--resolved"]).run(PATIENCE).await;
+    let (code, lines) = launch.args(["config", "--resolved"]).run(TIMEOUT).await;
     (code, lines.iter().map(|line| &*line.text).collect())
 }
 

@@ -17,7 +17,7 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, Read, Record};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 const CLASSIC: &str = "session.timeout.ms = 3000";
 const CONSUMER: &str = "group.protocol = \"consumer\"";
@@ -93,7 +93,7 @@ impl Pipe {
 
     /// Gives all that it said, with one blank between words.
     async fn expect(&self, words: &str, exit: i32, says: &str) -> String {
-        let (code, lines) = self.command(words).run(PATIENCE).await;
+        let (code, lines) = self.command(words).run(TIMEOUT).await;
         let lines = lines.iter().map(|line| Vec::from_iter(line.text.split_whitespace()).join(" "));
         let text = Vec::from_iter(lines).join("\n");
         assert!(code == exit && text.contains(says), "{words}: not {exit} and {says:?}, but {code}:\n{text}");
@@ -118,7 +118,7 @@ impl Pipe {
     /// Waits for all records: each is there once, and in its order.
     async fn all_once(&self) {
         let count = || async { self.kafka.read_committed(&self.output).await.len() };
-        eventually_within(PATIENCE, count, |count| *count >= 2 * self.produced).await;
+        eventually_within(TIMEOUT, count, |count| *count >= 2 * self.produced).await;
         let all = self.decided(&self.output).await;
         for key in ["0", "1"] {
             let found = all.iter().filter(|read| read.key_text() == key);
@@ -129,10 +129,10 @@ impl Pipe {
 }
 
 async fn says(process: &Process, words: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(words), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(words), TIMEOUT).await;
 }
 
 async fn end(process: Process) {
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }

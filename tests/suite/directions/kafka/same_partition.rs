@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 
 use super::{Pipe, says};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Sends records without a key, and records whose keys would hash to other partitions.
 async fn produce_to(pipe: &Pipe, partition: i32) {
@@ -17,7 +17,7 @@ async fn produce_to(pipe: &Pipe, partition: i32) {
 
 async fn arrived_in(pipe: &Pipe, partitions: i32) {
     let read = || pipe.kafka.read_committed(&pipe.output);
-    let all = eventually_within(PATIENCE, read, |all| all.len() >= 20 * partitions as usize).await;
+    let all = eventually_within(TIMEOUT, read, |all| all.len() >= 20 * partitions as usize).await;
     for partition in 0..partitions {
         let found = all.iter().filter(|read| read.partition == partition);
         let found: Vec<i32> = found.map(|read| read.value_text().parse().unwrap()).collect();

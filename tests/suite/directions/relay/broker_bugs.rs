@@ -33,7 +33,7 @@ async fn split(cluster: &KafkaCluster, marker: Marker, place: Where, says: &str)
 
     let commit = cluster.network().hold(&shop.name, ApiKey::EndTxn);
     shop.write(21..=60).await;
-    commit.caught().await;
+    commit.wait_until_caught().await;
     let mut open = broker.open_transactions(&shop.topic());
     assert_eq!(open.len(), 2);
     match place {
@@ -78,7 +78,7 @@ async fn an_offset_without_a_record_before_the_ledger_record_aborts_nothing() {
     for number in 2..=3 {
         let joining = cluster.network().hold("oncesink", ApiKey::AddPartitionsToTxn);
         shop.write(number..=number).await;
-        joining.caught().await;
+        joining.wait_until_caught().await;
         let control = OpenTransaction {
             topic: shop.ledger(),
             partition: 0,
@@ -90,8 +90,8 @@ async fn an_offset_without_a_record_before_the_ledger_record_aborts_nothing() {
         joining.release();
         shop.once(1..=number).await;
     }
-    let records = cluster.brokers()[0].ended(&shop.ledger(), 0);
-    assert!(records.len() == 3 && records.iter().all(|record| record.counts), "{}", relay.text());
+    let records = cluster.brokers()[0].ended_records(&shop.ledger(), 0);
+    assert!(records.len() == 3 && records.iter().all(|record| record.is_committed), "{}", relay.text());
 }
 
 /// The relay cannot tell this transaction from one of its predecessor that has lost its abort marker.
@@ -126,10 +126,10 @@ async fn ten_kills_of_the_only_broker_during_transactions() {
             shop.once(1..=last + 20).await;
             let first = cluster.network().hold(&shop.name, ApiKey::Produce);
             shop.write(last + 21..=last + 40).await;
-            first.caught().await;
+            first.wait_until_caught().await;
             let snare = cluster.network().hold(&shop.name, requests);
             first.release();
-            snare.caught().await;
+            snare.wait_until_caught().await;
             held.push(snare);
         }
         last += 40;

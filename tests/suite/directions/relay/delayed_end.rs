@@ -11,7 +11,7 @@ async fn a_commit_that_comes_late_does_not_end_the_next_transaction() {
     shop.write(1..=3).await;
     let late = cluster.network().delay_end("oncesink", Late::InNextTransaction);
     let _relay = shop.run();
-    let answer = late.over().await;
+    let answer = late.wait_until_complete().await;
     shop.once(1..=3).await;
     assert!(answer.is_some_and(|code| code != 0), "the broker's answer to the late copy: {answer:?}");
 }
@@ -27,7 +27,7 @@ async fn a_commit_without_an_answer_is_looked_up_in_the_ledger() {
         let again: Vec<_> = (0..3).map(|_| cluster.network().hold("oncesink", ApiKey::EndTxn)).collect();
         let from = relay.lines().len();
         shop.write(number..=number).await;
-        again[0].caught().await;
+        again[0].wait_until_caught().await;
         relay.wait_for_line_after(from, |line| line.text.contains("publishing: "), PATIENCE).await;
         again.iter().for_each(|snare| snare.discard());
         relay.wait_for_line_after(from, |line| line.text.contains("recovered"), PATIENCE).await;

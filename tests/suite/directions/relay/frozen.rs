@@ -17,7 +17,7 @@ async fn what_a_predecessor_commits_at_the_last_moment_is_not_published_again() 
     let init = cluster.network().hold("oncesink", ApiKey::InitProducerId);
     proxy.arm(Point::Statement("oncesink_named".into()), Action::Hold);
     let relay = shop.run();
-    init.caught().await;
+    init.wait_until_caught().await;
     assert_eq!(shop.publish_by_hand(predecessor).await.commit().await.0, CommitOutcome::Committed);
     init.release();
     logs(&relay, "waiting until the database has applied the ledger").await;
@@ -32,7 +32,7 @@ async fn one_that_wakes_up_publishes_nothing_and_can_take_over_again() {
     let held = cluster.network().hold("first", ApiKey::EndTxn);
     shop.write(1..=50).await;
     let first = start("first");
-    held.caught().await;
+    held.wait_until_caught().await;
     first.freeze();
     let second = start("second");
     shop.once(1..=50).await;

@@ -33,7 +33,9 @@ async fn no_event_twice() {
     };
     eventually_within(PATIENCE, figures, |figures| *figures == [450.0, 0.0, 0.0].map(Some)).await;
     let scrape = http.scrape().await;
-    assert!(RELAY_METRICS.iter().all(|metric| scrape.helped.iter().any(|name| name == metric.name)));
+    assert!(
+        RELAY_METRICS.iter().all(|metric| scrape.families_with_help.iter().any(|name| name == metric.name))
+    );
     assert_eq!(http.get("/readyz").await.0, 200);
     // The checklist asks about the transactional.id, and must not take it.
     shop.says(&["check"], 0, &format!("id oncesink-relay-{}-0", shop.name)).await;
@@ -88,6 +90,6 @@ async fn a_relay_and_a_sink_share_a_process_and_only_the_relay_asks_for_its_tabl
         .execute(&format!("{INSERT} VALUES ('order', '1', 'paid', '{}')", crate::harness::row(0, 3)))
         .await;
     pipeline.add_produced(1);
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     ends(&both).await;
 }

@@ -10,7 +10,7 @@ use oncesink::{SinkSettings, SinkTask};
 use super::directory::Directory;
 use super::lines::offsets;
 use super::sink::{Config, LineSink};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
@@ -25,7 +25,7 @@ async fn a_run_that_is_cut_is_gone_on_with_in_this_process() {
     let folder = tempfile::tempdir().unwrap();
     let directory = folder.path().to_owned();
     let store = Arc::new(EntryStore::new(Directory::at(directory.clone()), "g", "test"));
-    for (until_end, cut) in [(false, Duration::from_millis(300)), (true, PATIENCE)] {
+    for (until_end, cut) in [(false, Duration::from_millis(300)), (true, TIMEOUT)] {
         let mut settings = SinkSettings::of("archive", kafka.brokers(), &["t"]);
         (settings.group, settings.until_end) = ("g".into(), until_end);
         settings.batch.rows = 50;

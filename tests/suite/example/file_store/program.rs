@@ -10,7 +10,7 @@ use oncesink_test_support::{Servers, eventually_within};
 
 use super::directory::Directory;
 use super::lines::offsets;
-use crate::harness::{CommandOutput, PATIENCE, ended};
+use crate::harness::{CommandOutput, TIMEOUT, command_output};
 
 /// A topic, a directory and the program between them.
 pub(super) struct FileStorePipeline {
@@ -58,7 +58,7 @@ impl FileStorePipeline {
     /// Runs the program with this line to its end. An `@` at the start of a word stands for the topic.
     pub(super) async fn command(&self, line: &str) -> CommandOutput {
         let line = line.replace(" @", &format!(" {}", self.topic));
-        ended(self.launch().args(line.split(' ')).run(PATIENCE).await)
+        command_output(self.launch().args(line.split(' ')).run(TIMEOUT).await)
     }
 
     pub(super) fn run(&self) -> Process {
@@ -79,7 +79,7 @@ impl FileStorePipeline {
     }
 
     pub(super) async fn count_reaches(&self, count: i64) {
-        eventually_within(PATIENCE, async || self.count(), |found| *found >= count).await;
+        eventually_within(TIMEOUT, async || self.count(), |found| *found >= count).await;
     }
 
     /// Every record's line, once and in its partition's order.
@@ -94,7 +94,7 @@ impl FileStorePipeline {
 
 async fn says(process: &Process, words: &str) {
     let words = words.to_owned();
-    process.wait_for_line(move |line| line.text.contains(&words), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(&words), TIMEOUT).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -102,7 +102,11 @@ async fn the_configuration_in_the_guide_is_valid() {
     let guide = std::fs::read_to_string("docs/guides/adding-a-target.md").unwrap();
     let file = guide.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
-    assert!(ended(launch.args(["config", "--resolved"]).run(PATIENCE).await).done().contains("largest_line"));
+    assert!(
+        command_output(launch.args(["config", "--resolved"]).run(TIMEOUT).await)
+            .assert_success()
+            .contains("largest_line")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -119,7 +123,7 @@ async fn lines_are_there_once_through_kills() {
         fixture.count_reaches(before + 1).await;
         process.kill9();
     }
-    fixture.command("run --until-end").await.done();
+    fixture.command("run --until-end").await.assert_success();
     fixture.each_once();
 }
 
@@ -146,7 +150,7 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
         let rows = store.entries().status(&fixture.topic).await.expect("the status");
         std::collections::BTreeSet::from_iter(rows.into_iter().map(|row| row.owner)).len()
     };
-    eventually_within(PATIENCE, shared, |owners| *owners == 2).await;
+    eventually_within(TIMEOUT, shared, |owners| *owners == 2).await;
     fixture.produce(500).await;
     fixture.count_reaches(14_000).await;
     assert!(first.is_running() && second.is_running(), "{}\n{}", first.text(), second.text());
@@ -158,27 +162,28 @@ async fn a_third_partys_program_has_every_command() {
     let mut fixture = FileStorePipeline::new("fileverbs", 1).await;
     // The bundled kinds are there as well, and its own keys are read like theirs.
     fixture.target = ", larges_line = 5";
-    fixture.command("check").await.failed(
+    fixture.command("check").await.assert_failure(
         2,
         "unknown option \"larges_line\" in [sinks.archive.target]; did you mean \"largest_line\"?",
     );
     fixture.target = ", largest_line = 100";
     let unknown = Launch::new(super::super::example("file_store"))
         .file("oncesink.toml", &fixture.config().replace("kind = \"lines\"", "kind = \"linse\""));
-    let unknown = unknown.args(["check"]).run(PATIENCE).await;
-    ended(unknown).failed(2, "did you mean \"lines\"?");
+    let unknown = unknown.args(["check"]).run(TIMEOUT).await;
+    command_output(unknown).assert_failure(2, "did you mean \"lines\"?");
 
     let missing = fixture.config().replace("lines:///", "lines:///missing/");
     let missing = Launch::new(super::super::example("file_store")).file("oncesink.toml", &missing);
-    ended(missing.args(["check"]).run(PATIENCE).await).failed(3, "is not a directory; create it");
-    assert!(fixture.command("migrate").await.done().contains("nothing to do"));
+    command_output(missing.args(["check"]).run(TIMEOUT).await)
+        .assert_failure(3, "is not a directory; create it");
+    assert!(fixture.command("migrate").await.assert_success().contains("nothing to do"));
 
     let long = format!("{{\"n\":\"{}\"}}", "x".repeat(100));
     let records = ["{\"n\":0}", "{\"n\":\n1.00}", &long, "{\"n\":3}", "no JSON", "{\"n\":5}"];
     fixture.kafka.produce(&fixture.topic, records.map(|value| Record::to(0).value(value))).await;
-    let well = fixture.command("check").await.done();
+    let well = fixture.command("check").await.assert_success();
     assert!(well.contains("archive: exactly once into ") && well.contains("a directory of lines"), "{well}");
-    let shown = fixture.command("preview").await.done();
+    let shown = fixture.command("preview").await.assert_success();
     assert!(
         shown.contains("-> lines\n       line = ") && shown.contains("longer than largest_line"),
         "{shown}"
@@ -188,30 +193,30 @@ async fn a_third_partys_program_has_every_command() {
     let process = fixture.run();
     says(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
     let http = Http::of(&process).await;
-    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_stored_offset", &[]) == 2.0).await;
-    let status = async || fixture.command("status").await.done();
+    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_stored_offset", &[]) == 2.0).await;
+    let status = async || fixture.command("status").await.assert_success();
     let stopped = |status: &String| status.contains("stopped") && status.contains("largest_line");
-    eventually_within(PATIENCE, status, stopped).await;
-    fixture.command("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
-    fixture.command("skip @/0 --expect 2 --reason known").await.done();
+    eventually_within(TIMEOUT, status, stopped).await;
+    fixture.command("skip @/0 --expect 1 --reason no").await.assert_failure(1, "is at offset 2, not at 1");
+    fixture.command("skip @/0 --expect 2 --reason known").await.assert_success();
     says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", fixture.topic)).await;
     // The line in the log comes before the word in the store.
-    let status = async || fixture.command("status").await.done();
-    eventually_within(PATIENCE, status, |status: &String| status.contains("stopped")).await;
+    let status = async || fixture.command("status").await.assert_success();
+    eventually_within(TIMEOUT, status, |status: &String| status.contains("stopped")).await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3]);
 
-    fixture.command("resume @/0 --reason again").await.done();
+    fixture.command("resume @/0 --reason again").await.assert_success();
     fixture.sink_lines = "on_bad_record = \"dead-letter\"";
-    fixture.command("run --until-end").await.done();
+    fixture.command("run --until-end").await.assert_success();
     assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3, 5]);
-    assert!(fixture.command("status").await.done().contains("1 new dead letter"));
-    fixture.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.done();
-    fixture.command("run --until-end").await.done();
+    assert!(fixture.command("status").await.assert_success().contains("1 new dead letter"));
+    fixture.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.assert_success();
+    fixture.command("run --until-end").await.assert_success();
     assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3, 5, 5], "again, as ordered");
-    fixture.command("reset @ --to latest --reason on").await.done();
-    let events = fixture.command("events").await.done();
+    fixture.command("reset @ --to latest --reason on").await.assert_success();
+    let events = fixture.command("events").await.assert_success();
     for kind in ["skipped", "resumed", "reset"] {
         assert!(events.contains(kind), "{kind}: {events}");
     }
@@ -224,14 +229,14 @@ async fn a_third_partys_program_has_every_command() {
 async fn another_group_needs_a_word_before_it_writes_everything_again() {
     let mut fixture = FileStorePipeline::new("fileagain", 1).await;
     fixture.produce(5).await;
-    fixture.command("run --until-end").await.done();
+    fixture.command("run --until-end").await.assert_success();
     let renamed = fixture.config().replace(&format!("group = \"{}\"", fixture.topic), "group = \"another\"");
     let launch = |file: &str| {
         let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
-        launch.args(["run", "--until-end"]).run(PATIENCE)
+        launch.args(["run", "--until-end"]).run(TIMEOUT)
     };
-    ended(launch(&renamed).await).failed(3, "lines holds rows already");
+    command_output(launch(&renamed).await).assert_failure(3, "lines holds rows already");
     let accepted = renamed.replace("group = ", "into_rows = \"accept\"\ngroup = ");
-    ended(launch(&accepted).await).done();
+    command_output(launch(&accepted).await).assert_success();
     assert_eq!(fixture.count(), 10);
 }

@@ -15,7 +15,7 @@ use oncesink::{Failure, SliceEnd, Statements, TopicPartition, Uuid, async_trait}
 
 use super::directory::{Directory, Lines};
 use super::lines::lines;
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 fn store(path: &Path) -> EntryStore<Directory> {
     EntryStore::new(Directory::at(path.to_owned()), "g", "test")
@@ -207,7 +207,7 @@ async fn event_ids_expire_only_when_their_topic_is_complete() {
     let task = oncesink::SinkTask::new::<_, super::sink::LineSink>(settings, store.clone(), config);
     oncesink::run(
         vec![task.dedupe(oncesink::inbox::DedupeOptions::by("key").unwrap())],
-        tokio::time::sleep(PATIENCE),
+        tokio::time::sleep(TIMEOUT),
     )
     .await;
     assert_eq!(lines(folder.path()).len(), 1_234);

@@ -6,7 +6,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{CommandOutput, Mysql, PATIENCE, TestPipeline, ended};
+use crate::harness::{CommandOutput, Mysql, TIMEOUT, TestPipeline, command_output};
 
 const TABLES: &str = "
     CREATE TABLE bookings (account bigint, cents bigint);
@@ -33,7 +33,7 @@ struct HookPipeline {
 
 impl HookPipeline {
     async fn new(stem: &str, records: i32, keys: &str) -> Self {
-        let mut pipeline = TestPipeline::<Mysql>::of(stem, 2).await;
+        let mut pipeline = TestPipeline::<Mysql>::create(stem, 2).await;
         pipeline.sink_lines = "writers = 1\nbatch = { rows = 200 }".to_owned();
         pipeline.schema.database.execute(TABLES).await;
         let fixture = Self { pipeline, keys: keys.to_owned() };
@@ -63,7 +63,7 @@ impl HookPipeline {
     }
 
     async fn until_end(&self) -> CommandOutput {
-        ended(self.launch().args(["run", "--until-end"]).run(PATIENCE).await)
+        command_output(self.launch().args(["run", "--until-end"]).run(TIMEOUT).await)
     }
 
     /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
@@ -91,10 +91,10 @@ impl HookPipeline {
     /// Ended with 4, the connector named, and nothing changed; and it goes on well with a hook that behaves.
     async fn broke(mut self, ended: CommandOutput, told: &str) {
         assert!(ended.err.contains("bookings-mysql"), "{}", ended.err);
-        ended.failed(4, told);
+        ended.assert_failure(4, told);
         assert_eq!((self.sums().await, self.stored().await), (["0 0"; 3].map(str::to_owned), 0));
         self.keys = "hook = \"CALL booked({bookings}, {cents})\"".to_owned();
-        self.until_end().await.done();
+        self.until_end().await.assert_success();
         assert_eq!((self.sums().await, self.stored().await), (["200 19900"; 3].map(str::to_owned), 200));
     }
 }
@@ -109,14 +109,14 @@ async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
         let process = fixture.launch().args(["run"]).start();
         let wanted = (before + 1).min(6_000);
         eventually_within(
-            PATIENCE,
+            TIMEOUT,
             || fixture.pipeline.schema.database.count("bookings"),
             |rows| *rows >= wanted,
         )
         .await;
         process.kill9();
     }
-    fixture.until_end().await.done();
+    fixture.until_end().await.assert_success();
     let sum = (0..6_000).sum::<i64>();
     assert_eq!(fixture.sums().await, [(); 3].map(|()| format!("6000 {sum}")));
 }
@@ -196,7 +196,7 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
     // The procedure has row 1.
     let free = "SELECT id FROM locks WHERE id = 1 FOR UPDATE SKIP LOCKED";
     let taken = async || fixture.pipeline.schema.database.rows(free).await.is_empty();
-    eventually_within(PATIENCE, taken, |taken| *taken).await;
+    eventually_within(TIMEOUT, taken, |taken| *taken).await;
     let crossing = tokio::spawn(async move {
         holder.execute("UPDATE locks SET n = n + 1 WHERE id = 1").await.unwrap();
         holder.execute("ROLLBACK").await.unwrap();
@@ -205,15 +205,15 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
         let open = fixture.pipeline.schema.database.transactions().await;
         open.iter().any(|one| one.waits && one.statement.ends_with("locks SET n = n + 1 WHERE id = 1"))
     };
-    eventually_within(PATIENCE, blocked, |blocked| *blocked).await;
+    eventually_within(TIMEOUT, blocked, |blocked| *blocked).await;
     fixture.pipeline.schema.database.execute("INSERT INTO told VALUES (1)").await;
-    let code = running.wait_exit(PATIENCE).await;
+    let code = running.wait_exit(TIMEOUT).await;
     crossing.await.expect("the deadlock has ended the sink's transaction, not this one");
-    let ended = ended((code, running.lines()));
+    let ended = command_output((code, running.lines()));
     let version: String = fixture.pipeline.schema.database.value("SELECT VERSION()").await;
     if !handler.is_empty() && !version.contains("MariaDB") {
         // MySQL says with the next statement that all was rolled back: it is run again, and the deadlock has gone.
-        ended.done();
+        ended.assert_success();
         assert_eq!(
             (fixture.pipeline.schema.database.count("bookings").await, fixture.stored().await),
             (200, 200)

@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{CommandOutput, PATIENCE, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestPipeline, command_output};
 
 const TABLES: &str = "
     CREATE TABLE bookings (account bigint, cents bigint);
@@ -44,7 +44,7 @@ impl HookPipeline {
     }
 
     async fn until_end(&self) -> CommandOutput {
-        ended(self.launch().args(["run", "--until-end"]).run(PATIENCE).await)
+        command_output(self.launch().args(["run", "--until-end"]).run(TIMEOUT).await)
     }
 
     /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
@@ -64,7 +64,7 @@ impl HookPipeline {
     }
 
     async fn stored(&self) -> i64 {
-        self.pipeline.stored(0).await + self.pipeline.stored(1).await
+        self.pipeline.stored_offset(0).await + self.pipeline.stored_offset(1).await
     }
 }
 
@@ -76,12 +76,12 @@ async fn rows_procedure_and_event_are_there_once_through_kills() {
     for _ in 0..3 {
         let before = fixture.pipeline.schema.count("bookings").await;
         let process = fixture.launch().args(["run"]).start();
-        fixture.pipeline.rows_reach_in("bookings", (before + 1).min(6_000)).await;
+        fixture.pipeline.wait_for_rows_in("bookings", (before + 1).min(6_000)).await;
         process.kill9();
         let [rows, procedure, event] = fixture.sums().await;
         assert!(rows == procedure && rows == event, "{rows:?} {procedure:?} {event:?}");
     }
-    fixture.until_end().await.done();
+    fixture.until_end().await.assert_success();
     let sum = (0..6_000).sum::<i64>();
     assert_eq!(fixture.sums().await, [(6_000, sum); 3]);
 }
@@ -91,7 +91,7 @@ async fn broken(stem: &str, keys: &str, told: &str) -> HookPipeline {
     let fixture = HookPipeline::new(stem, 200, keys).await;
     let ended = fixture.until_end().await;
     assert!(ended.err.contains("\"bookings\"") || ended.err.contains("\\\"bookings\\\""), "{}", ended.err);
-    ended.failed(4, told);
+    ended.assert_failure(4, told);
     fixture
 }
 
@@ -101,7 +101,7 @@ async fn one_that_commits_is_fatal_and_named_and_its_rows_stand_with_their_offse
     // The server did as it was told; the offset was part of it, so that nothing comes twice.
     assert_eq!(fixture.pipeline.schema.count("bookings").await, fixture.stored().await);
     let mended = HookPipeline { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
-    mended.until_end().await.done();
+    mended.until_end().await.assert_success();
     assert_eq!((mended.pipeline.schema.count("bookings").await, mended.stored().await), (200, 200));
 }
 
@@ -115,7 +115,7 @@ async fn a_procedure_that_commits_is_fatal_and_named_and_changes_nothing() {
         .await;
     let ended = fixture.until_end().await;
     assert!(ended.err.contains("bookings"), "{}", ended.err);
-    ended.failed(4, "invalid transaction termination");
+    ended.assert_failure(4, "invalid transaction termination");
     assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));
 }
 
@@ -145,8 +145,8 @@ async fn an_error_raised_in_the_procedure_is_a_bad_record_that_is_found() {
         )
         .await;
     let ended = fixture.until_end().await;
-    ended.failed(4, &format!("{}/1", fixture.pipeline.topic));
-    assert_eq!(fixture.pipeline.stored(1).await, 20, "41 is the record 20 of partition 1");
+    ended.assert_failure(4, &format!("{}/1", fixture.pipeline.topic));
+    assert_eq!(fixture.pipeline.stored_offset(1).await, 20, "41 is the record 20 of partition 1");
     let found: i64 = fixture.pipeline.schema.value("SELECT count(*) FROM bookings WHERE cents = 41").await;
-    assert_eq!((found, fixture.pipeline.stored(0).await), (0, 50));
+    assert_eq!((found, fixture.pipeline.stored_offset(0).await), (0, 50));
 }

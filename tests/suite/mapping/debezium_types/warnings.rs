@@ -3,13 +3,13 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestPipeline};
+use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline};
 
 const HEX: &str = r#"add the line columns.hash = { as = "hex" }"#;
 const MILLISECONDS: &str = r#"add the line columns.at = { as = "epoch-ms" }"#;
 
 async fn output<P: TestDatabase>(pipeline: &TestPipeline<P>, command: &[&str]) -> String {
-    let (code, lines) = pipeline.command(command).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(command).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert_eq!(code, 0, "{text}");
     text
@@ -17,7 +17,7 @@ async fn output<P: TestDatabase>(pipeline: &TestPipeline<P>, command: &[&str]) -
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_and_run_name_the_line_for_a_misread_column() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("misread", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("misread", 1).await;
     let columns = "id INTEGER PRIMARY KEY, hash BLOB, photo BLOB, at TIMESTAMP, born TIMESTAMP";
     pipeline.schema.execute(&format!("CREATE TABLE t ({columns})")).await;
     // The columns photo and born are read correctly, although one value of each suggests otherwise.
@@ -51,7 +51,7 @@ async fn check_and_run_name_the_line_for_a_misread_column() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_and_run_name_the_likely_unit_of_a_number_in_plain_json() {
-    let mut pipeline = TestPipeline::<Schema>::of("unit", 1).await;
+    let mut pipeline = TestPipeline::<Schema>::create("unit", 1).await;
     pipeline
         .schema
         .execute("CREATE TABLE t (late timestamptz, in_early timestamp, day date, good timestamp)")

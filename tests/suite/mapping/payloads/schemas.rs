@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_test_support::registry::{Front, Registry};
+use oncesink_test_support::registry::{Registry, RegistryProxy};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -53,6 +53,6 @@ pub(super) async fn section(cases: &[&Case]) -> String {
     }
     format!(
         "[schema_registry]\nurl = {:?}\nunknown_schema_wait = \"2 s\"\n",
-        Front::of(Registry::shared().await).url()
+        RegistryProxy::in_front_of(Registry::shared().await).url()
     )
 }

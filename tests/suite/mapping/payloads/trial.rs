@@ -18,7 +18,7 @@ use serde_json::Value;
 use super::case::Case;
 use super::names::Named;
 use super::{schemas, verdict};
-use crate::harness::{PATIENCE, Sqlite, TestDatabase};
+use crate::harness::{Sqlite, TIMEOUT, TestDatabase};
 
 const WHOLE: &str = "whole";
 const ONE_BY_ONE: &str = "one_by_one";
@@ -85,7 +85,7 @@ pub(super) async fn run<H: TestDatabase>(
         if !faults.is_empty() {
             let told: String =
                 faults.iter().map(|(wrong, ways)| format!("{}:\n  {wrong}\n", ways.join(", "))).collect();
-            let log = sinks.complaints(&named.suffix);
+            let log = sinks.warnings_and_errors(&named.suffix);
             failed.push(format!("== {name}: {idea}\n{told}{log}").replace(&named.suffix, ""));
         }
     }
@@ -103,7 +103,7 @@ pub(super) async fn start_outside(case: &Case) -> (i32, String) {
     trial.prepare(&ways).await.unwrap();
 
     let process = trial.command("run", &ways).arg("--until-end").start();
-    (process.wait_exit(PATIENCE).await, process.text())
+    (process.wait_exit(TIMEOUT).await, process.text())
 }
 
 /// The counters of records of one process, each with its fate.
@@ -162,7 +162,7 @@ impl<'a> Trial<'a> {
     /// Makes tables and topics; gives a session in the place of each way.
     async fn prepare(&self, ways: &[(&str, &str)]) -> Result<Vec<Session>, String> {
         let migrate = self.command("migrate", ways).start();
-        if migrate.wait_exit(PATIENCE).await != 0 {
+        if migrate.wait_exit(TIMEOUT).await != 0 {
             return Err(format!("migrate: {}", migrate.text()));
         }
         let mut sessions = Vec::new();
@@ -229,7 +229,7 @@ impl<'a> Trial<'a> {
     async fn verify(&self, way: &(&str, &str), flags: &[&str]) -> Result<Vec<Value>, String> {
         let verify =
             self.command("verify", &[*way]).args(["--json", "--values"]).args(flags.iter().copied()).start();
-        let code = verify.wait_exit(4 * PATIENCE).await;
+        let code = verify.wait_exit(4 * TIMEOUT).await;
         let output = verify.lines().into_iter().find(|line| line.stream == Stream::Out);
         let report: Value = output.and_then(|line| serde_json::from_str(&line.text).ok()).unwrap_or_default();
         let tables = report["sinks"][0]["tables"]

@@ -9,7 +9,7 @@ use oncesink::plan::capability::Target;
 use oncesink::{Part, TopicPartition};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::sqlite::File;
-use oncesink_test_support::{Dice, Servers};
+use oncesink_test_support::{SeededRandom, Servers};
 
 use super::features::{Timing, trigger};
 use crate::harness::writer::{Message, Settings, Writer, migrate};
@@ -21,9 +21,9 @@ const MAPPING: &str =
     "table = { table = 'actual', mode = 'upsert', key = ['ext'], key_from = 'value', delete = 'none' }";
 
 /// Returns the statements that create a random table, its parent table and its triggers.
-fn create(dice: &mut Dice, database: Target, table: &str) -> String {
+fn create(dice: &mut SeededRandom, database: Target, table: &str) -> String {
     let id = match database {
-        Target::Postgres => dice.of(&["serial", "bigserial", "integer GENERATED ALWAYS AS IDENTITY"]),
+        Target::Postgres => dice.choose(&["serial", "bigserial", "integer GENERATED ALWAYS AS IDENTITY"]),
         Target::Mysql => "integer AUTO_INCREMENT",
         _ => "integer",
     };
@@ -35,7 +35,7 @@ fn create(dice: &mut Dice, database: Target, table: &str) -> String {
          CREATE TABLE {table} ({id} ext integer NOT NULL UNIQUE, card varchar(20) NOT NULL, n integer CHECK (n <> 0),
              owner integer, touched integer, status varchar(9) DEFAULT 'new' {} {});
          INSERT INTO {table} (ext, card) VALUES (1, 'old'), (2, 'old'), (3, 'old');\n",
-        dice.of(&["", "CHECK (status <> '')"]),
+        dice.choose(&["", "CHECK (status <> '')"]),
         if has_parents { &foreign_key } else { "" }
     );
 
@@ -78,17 +78,17 @@ fn create(dice: &mut Dice, database: Target, table: &str) -> String {
 }
 
 /// Returns the statements that give the sink the privileges it needs, and some that it can do without.
-fn grants(dice: &mut Dice, database: Target, has_serial: bool, account: &str) -> String {
+fn grants(dice: &mut SeededRandom, database: Target, has_serial: bool, account: &str) -> String {
     if database == Target::Mysql {
         return format!(
             "GRANT SELECT, INSERT, UPDATE {} ON actual TO {account}",
-            dice.of(&["", ", TRIGGER"])
+            dice.choose(&["", ", TRIGGER"])
         );
     }
 
-    let inserted = dice.of(&["", "", "(ext, card, n, owner)"]);
+    let inserted = dice.choose(&["", "", "(ext, card, n, owner)"]);
     let mut sql = format!("GRANT SELECT, INSERT {inserted}, UPDATE ON actual TO {account};");
-    sql += dice.of(&[
+    sql += dice.choose(&[
         "GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC;",
         "GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC;",
         "REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;",
@@ -108,7 +108,7 @@ enum Verdict {
 }
 
 /// Runs the server's own upsert for a random record.
-async fn upsert(dice: &mut Dice, session: &mut Session, database: Target) -> (Message, Verdict) {
+async fn upsert(dice: &mut SeededRandom, session: &mut Session, database: Target) -> (Message, Verdict) {
     let [ext, card, n, owner] =
         [0..KEYS, 10_000_000..99_999_999, 0..15, 0..30].map(|range| dice.within(range));
     let conflict = match database {
@@ -130,7 +130,7 @@ async fn upsert(dice: &mut Dice, session: &mut Session, database: Target) -> (Me
 }
 
 async fn compare(
-    dice: &mut Dice,
+    dice: &mut SeededRandom,
     session: &mut Session,
     database: Target,
     url: &str,
@@ -147,7 +147,7 @@ async fn compare(
     while offset < RECORDS {
         let mut batch = Vec::new();
         let mut verdicts = Vec::new();
-        for _ in 0..dice.of(&[1, 3, 10, 30]) {
+        for _ in 0..dice.choose(&[1, 3, 10, 30]) {
             let (message, verdict) = upsert(dice, session, database).await;
             batch.push(message);
             verdicts.push(verdict);
@@ -186,14 +186,14 @@ async fn compare(
 async fn check(database: Target, url: &str, account: Option<&Account>) {
     let mut session = Session::open(url).await.unwrap();
     for seed in super::seeds("0..8") {
-        let mut dice = Dice::new(seed);
+        let mut dice = SeededRandom::new(seed);
         let mut setup = create(&mut dice, database, "actual");
         if let Some(account) = account {
             let granted = grants(&mut dice, database, setup.contains("serial"), &account.name);
             setup += &granted;
         }
         session.execute(setup.trim()).await.expect(&setup);
-        session.execute(create(&mut Dice::new(seed), database, "expected").trim()).await.unwrap();
+        session.execute(create(&mut SeededRandom::new(seed), database, "expected").trim()).await.unwrap();
 
         let sink_url = account.map_or(url, |account| &account.url);
         compare(&mut dice, &mut session, database, sink_url, &setup, seed).await;

@@ -2,7 +2,7 @@
 //! database.
 
 use oncesink::plan::capability::Target;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use serde_json::json;
 
 /// Text that has a meaning in SQL, JSON, array literals or COPY.
@@ -73,7 +73,7 @@ impl Type {
         }
     }
 
-    pub(super) fn draw(self, dice: &mut Dice) -> String {
+    pub(super) fn draw(self, dice: &mut SeededRandom) -> String {
         let values: &[&str] = match self {
             Self::Integer => return dice.within(0..100).to_string(),
             Self::BigInteger => {
@@ -87,9 +87,9 @@ impl Type {
             Self::Date => &["1969-12-31", "2000-02-29", "9999-12-31"],
             Self::Timestamp => &["1969-12-31 23:59:59.999999", "2016-03-27 02:30:00.000001"],
             Self::Json => &["{}", "[]", "[null]", "[[1.5]]", r#"["it's \"å\" \\"]"#],
-            Self::Bytes => return dice.of(BYTES).0.to_owned(),
+            Self::Bytes => return dice.choose(BYTES).0.to_owned(),
         };
-        dice.of(values).to_owned()
+        dice.choose(values).to_owned()
     }
 
     /// Returns JSON that the type does not accept, and the reason code.

@@ -39,19 +39,19 @@ async fn records_are_read_with_the_schema_of_their_own_context() {
     })
     .await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_fields_are_only_stored_when_their_rule_is_ignored() {
     let rules = json!({ "domainRules": [{ "name": "pii", "type": "ENCRYPT", "tags": ["PII"] }] });
     let mut pipeline = pipeline(&[1, 1], move |_| schema(["partition_id", "seq"], rules.clone())).await;
-    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert!(code == 4 && lines.iter().any(|line| line.text.contains("(ENCRYPT)")), "{code}: {lines:#?}");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
     pipeline.kafka_lines += "ignore_rules = [\"pii\"]\n";
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -67,11 +67,11 @@ async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registr
     .await;
     let process = pipeline.run();
     let state = || pipeline.schema.texts("SELECT coalesce(state, '') FROM kafka_offsets");
-    eventually_within(PATIENCE, state, |states| *states == ["stopped"]).await;
+    eventually_within(TIMEOUT, state, |states| *states == ["stopped"]).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1, "the record before it is written");
     is_there.store(true, Ordering::Relaxed);
-    pipeline.all_once().await;
-    eventually_within(PATIENCE, state, |states| *states == ["running"]).await;
+    pipeline.wait_for_all_rows().await;
+    eventually_within(TIMEOUT, state, |states| *states == ["running"]).await;
     assert_eq!(process.text().matches("stopped: unknown_schema").count(), 1, "{}", process.text());
 }
 
@@ -98,10 +98,10 @@ async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
     let stops_and_resumes = async |status, login| {
         let (pipeline, is_granted) = skipping_rig(status, login).await;
         let process = pipeline.run();
-        process.wait_for_line(|line| line.text.contains("The record is not skipped"), PATIENCE).await;
-        assert_eq!(pipeline.stored(0).await, 1);
+        process.wait_for_line(|line| line.text.contains("The record is not skipped"), TIMEOUT).await;
+        assert_eq!(pipeline.stored_offset(0).await, 1);
         is_granted.store(true, Ordering::Relaxed);
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     };
     tokio::join!(
         stops_and_resumes(403, ""),
@@ -113,20 +113,20 @@ async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
     let (pipeline, _) = skipping_rig(403, "").await;
-    assert_eq!(pipeline.command(&["run", "--until-end"]).run(PATIENCE).await.0, 4);
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    assert_eq!(pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await.0, 4);
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains("cannot continue")), "{lines:#?}");
     let partition = format!("{}/0", pipeline.topic);
     let (code, lines) =
-        pipeline.command(&["skip", &partition, "--expect", "1", "--reason", "test"]).run(PATIENCE).await;
+        pipeline.command(&["skip", &partition, "--expect", "1", "--reason", "test"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     pipeline.run_until_end().await;
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (2, 3));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (2, 3));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skip_drops_a_record_whose_schema_is_unknown_to_a_registry_without_logins() {
     let (pipeline, _) = skipping_rig(404, "").await;
     pipeline.run_until_end().await;
-    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (2, 3));
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (2, 3));
 }

@@ -8,7 +8,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::web;
 
-use crate::harness::{CommandOutput, PATIENCE, TestDatabase, TestPipeline, ended};
+use crate::harness::{CommandOutput, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
 const AVRO: &str = r#"{"type":"record","name":"Boat","fields":[{"name":"id","type":"long"},
     {"name":"name","type":"string"},{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}}]}"#;
@@ -49,7 +49,7 @@ impl GluePipeline {
     }
 
     async fn run(&self, line: &str) -> CommandOutput {
-        ended(self.command(line).run(PATIENCE).await)
+        command_output(self.command(line).run(TIMEOUT).await)
     }
 }
 
@@ -109,13 +109,13 @@ async fn keys_are_decoded_and_the_commands_read_the_records() {
     let records = [keyed(1).value(compressed(&avro_boat(1))), keyed(2).value(avro_boat(2)), keyed(1)];
     glue.0.kafka.produce(&glue.0.topic, records).await;
 
-    let check = glue.run("check").await.done();
+    let check = glue.run("check").await.assert_success();
     assert!(check.contains("reachable") && check.contains("(Avro)"), "{check}");
-    assert!(glue.run("preview").await.done().contains("Ada"));
+    assert!(glue.run("preview").await.assert_success().contains("Ada"));
 
-    glue.run("run --until-end").await.done();
+    glue.run("run --until-end").await.assert_success();
     assert_eq!(glue.0.schema.texts(ROWS).await, ["2 Ada 3.05"]);
-    assert!(glue.run("verify").await.done().contains("equal"));
+    assert!(glue.run("verify").await.assert_success().contains("equal"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -124,8 +124,8 @@ async fn dedupe_reads_its_id_from_compressed_json() {
     let json = glue_frame(2, br#"{"id":1,"name":"Bo"}"#);
     glue.send([compressed(&json), json]).await;
 
-    glue.run("migrate").await.done();
-    glue.run("run --until-end").await.done();
+    glue.run("migrate").await.assert_success();
+    glue.run("run --until-end").await.assert_success();
 
     assert_eq!(glue.0.schema.texts(ROWS).await, ["1 Bo"]);
 }
@@ -141,16 +141,16 @@ async fn sink_waits_while_glue_is_unavailable_or_denies_access() {
     });
     let glue = GluePipeline::new(&url, "on_bad_record = \"dead-letter\"").await;
 
-    glue.run("check").await.failed(3, "does not answer");
+    glue.run("check").await.assert_failure(3, "does not answer");
     stage.store(1, Ordering::SeqCst);
     let without_keys = aws::without_credentials(glue.0.command(&["check"]));
-    ended(without_keys.run(PATIENCE).await).failed(3, "there are no AWS credentials");
+    command_output(without_keys.run(TIMEOUT).await).assert_failure(3, "there are no AWS credentials");
 
     glue.send([avro_boat(1)]).await;
     let process = glue.command("run").start();
-    process.wait_for_line(|line| line.text.contains("glue:GetSchemaVersion"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("glue:GetSchemaVersion"), TIMEOUT).await;
     stage.store(2, Ordering::SeqCst);
-    glue.0.rows_reach_in("boats", 1).await;
+    glue.0.wait_for_rows_in("boats", 1).await;
 
     assert_eq!(glue.0.schema.count("oncesink_dead_letters").await, 0);
     assert!(!process.text().contains("secret"), "{}", process.text());
@@ -172,8 +172,8 @@ async fn records_of_amazons_serializer_are_read_with_the_schemas_in_moto() {
         glue.send(frames).await;
     }
 
-    glue.run("check").await.done();
-    glue.run("run --until-end").await.done();
+    glue.run("check").await.assert_success();
+    glue.run("run --until-end").await.assert_success();
 
     assert_eq!(glue.0.schema.texts(ROWS).await, ["1 Ada 3.05", "2 Ada 3.05", "3 Bo 3.05", "4 Bo 3.05"]);
 }
@@ -189,7 +189,7 @@ async fn request_has_the_signature_that_botocore_computes() {
         glue_answer(&SCHEMAS, request)
     });
 
-    GluePipeline::new(&url, "").await.run("check").await.done();
+    GluePipeline::new(&url, "").await.run("check").await.assert_success();
 
     let [time, body, signature] = seen.lock().unwrap()[0].clone();
     assert_eq!(signature, aws::signed_by_botocore(&[&time, REGION, "glue", &url, &body]).await);

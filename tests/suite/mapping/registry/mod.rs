@@ -8,24 +8,26 @@ mod verbs;
 use std::ops::Range;
 
 use oncesink_test_support::kafka::Record;
-use oncesink_test_support::registry::{Front, Registry, framed};
+use oncesink_test_support::registry::{Registry, RegistryProxy, framed};
 use oncesink_test_support::unique;
 use serde_json::json;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const PASSWORD: &str = "first-4711";
 
 /// A sink that keeps dead letters, so that a record which is called bad is missed among the rows.
 struct RegistryPipeline {
     pipeline: TestPipeline,
-    front: Front,
+    front: RegistryProxy,
 }
 
 impl RegistryPipeline {
     async fn new(registry: &Registry, partitions: i32) -> Self {
-        let mut fixture =
-            Self { pipeline: TestPipeline::new("registry", partitions).await, front: Front::of(registry) };
+        let mut fixture = Self {
+            pipeline: TestPipeline::new("registry", partitions).await,
+            front: RegistryProxy::in_front_of(registry),
+        };
         fixture.pipeline.kafka_lines = section(fixture.front.url());
         fixture.pipeline.sink_lines = "writers = 1\non_bad_record = \"dead-letter\"\n".into();
         fixture
@@ -33,7 +35,7 @@ impl RegistryPipeline {
 
     /// Three more records for each partition.
     async fn send(&mut self, schema: u32) {
-        let next = self.pipeline.produced_each()[0];
+        let next = self.pipeline.produced_per_partition()[0];
         let records =
             (0..self.pipeline.partitions).flat_map(|partition| records(schema, partition, next..next + 3));
         self.pipeline.kafka.produce(&self.pipeline.topic, Vec::from_iter(records)).await;
@@ -45,7 +47,7 @@ impl RegistryPipeline {
     }
 
     async fn verb(&self, line: &str) -> (i32, String) {
-        let (code, lines) = self.pipeline.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await;
+        let (code, lines) = self.pipeline.command(&Vec::from_iter(line.split(' '))).run(TIMEOUT).await;
         (code, lines.iter().map(|line| format!("{}\n", line.text)).collect())
     }
 

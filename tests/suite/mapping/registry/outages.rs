@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use oncesink_test_support::eventually;
 use oncesink_test_support::process::Process;
-use oncesink_test_support::registry::{Mood, Registry};
+use oncesink_test_support::registry::{Registry, RegistryMode};
 use oncesink_test_support::scrape::Http;
 
 use super::{PASSWORD, RegistryPipeline, new_schema, records, schema_named, section, section_with_defaults};
-use crate::harness::{PATIENCE, TestDatabase};
+use crate::harness::{TIMEOUT, TestDatabase};
 
 impl RegistryPipeline {
     async fn logged(&self, process: &Process, words: &str) {
-        eventually(PATIENCE, || async {
+        eventually(TIMEOUT, || async {
             assert_eq!(self.letters().await, 0, "{}", process.text());
             process.text().contains(words).then_some(())
         })
@@ -21,7 +21,7 @@ impl RegistryPipeline {
 
     /// Waits until `/readyz`, the metric and `status` all tell it, or none does.
     async fn shown(&self, http: &Http, words: &str, is_shown: bool) {
-        eventually(PATIENCE, || async {
+        eventually(TIMEOUT, || async {
             let places = [
                 http.get("/readyz").await.1.contains(words),
                 http.scrape().await.sum("oncesink_standstills", &[("cause", "registry")]) > 0.0,
@@ -34,7 +34,7 @@ impl RegistryPipeline {
 
     async fn all_are_rows(&self) {
         assert_eq!(self.letters().await, 0);
-        self.pipeline.all_once().await;
+        self.pipeline.wait_for_all_rows().await;
     }
 }
 
@@ -42,11 +42,11 @@ impl RegistryPipeline {
 async fn records_wait_for_a_registry_that_is_away() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
-    fixture.front.play(Mood::Away);
+    fixture.front.set_mode(Mood::Unavailable);
     fixture.send(new_schema(registry).await).await;
     let process = fixture.pipeline.run();
     fixture.logged(&process, "HTTP 503").await;
-    fixture.front.play(Mood::Login("sink:first-4711"));
+    fixture.front.set_mode(Mood::RequiresLogin("sink:first-4711"));
     fixture.all_are_rows().await;
 }
 
@@ -60,15 +60,15 @@ async fn a_standstill_is_told_in_four_places() {
     // An outage during the start is also logged by the check of the first records.
     fixture.logged(&process, "2 partitions claimed").await;
     for (mood, words) in [
-        (Mood::Away, "is not available"),
-        (Mood::Login("sink:other"), "refuses the login"),
-        (Mood::Slow, "is slow to answer"),
+        (Mood::Unavailable, "is not available"),
+        (Mood::RequiresLogin("sink:other"), "refuses the login"),
+        (Mood::Unresponsive, "is slow to answer"),
     ] {
-        fixture.front.play(mood);
+        fixture.front.set_mode(mood);
         let before = process.text().matches(words).count();
         fixture.send(new_schema(registry).await).await;
         fixture.shown(&http, words, true).await;
-        fixture.front.play(Mood::Well);
+        fixture.front.set_mode(Mood::Healthy);
         fixture.all_are_rows().await;
         fixture.shown(&http, words, false).await;
         assert_eq!(process.text().matches(words).count(), before + 1, "{}", process.text());
@@ -86,13 +86,13 @@ async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() 
     let process = fixture.pipeline.run();
     fixture.all_are_rows().await;
     let schema = new_schema(registry).await;
-    fixture.front.play(Mood::Lacks(schema));
+    fixture.front.set_mode(Mood::MissingSchema(schema));
     fixture.send(schema).await;
     tokio::join!(
         tokio::time::sleep(Duration::from_secs(8)),
         fixture.logged(&process, "up to 1 min for it to catch up")
     );
-    fixture.front.play(Mood::Well);
+    fixture.front.set_mode(Mood::Healthy);
     fixture.all_are_rows().await;
 }
 
@@ -133,13 +133,13 @@ async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
     fixture.send(new_schema(registry).await).await;
     let waiting = fixture.pipeline.run();
     fixture.all_are_rows().await;
-    fixture.front.play(Mood::Slow);
+    fixture.front.set_mode(Mood::Unresponsive);
     fixture.send(new_schema(registry).await).await;
     fixture.logged(&waiting, "is slow to answer").await;
 
     fixture.pipeline.kafka_lines = section(registry.url());
     let _other = fixture.pipeline.run();
-    fixture.pipeline.rows_reach(fixture.pipeline.expected() - 3).await;
+    fixture.pipeline.wait_for_rows(fixture.pipeline.expected_rows() - 3).await;
     waiting.terminate();
     assert_eq!(waiting.wait_exit(Duration::from_secs(5)).await, 0);
     fixture.all_are_rows().await;
@@ -157,7 +157,7 @@ async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     fixture.send(new_schema(registry).await).await;
     // At 2 s each it would not end within its deadline.
     fixture.pipeline.run_until_end().await;
-    fixture.pipeline.each_once().await;
+    fixture.pipeline.assert_exactly_once().await;
     assert_eq!(
         fixture.pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await,
         ["unknown_schema"; 100]

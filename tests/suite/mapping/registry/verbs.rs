@@ -1,7 +1,7 @@
 //! The commands that pass records to a sink also fetch their schemas.
 
 use oncesink_test_support::kafka::Record;
-use oncesink_test_support::registry::{Mood, Registry, framed};
+use oncesink_test_support::registry::{Registry, RegistryMode, framed};
 
 use super::{RegistryPipeline, new_schema, records, section};
 use crate::harness::Folder;
@@ -15,7 +15,7 @@ async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     fixture.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
     fixture.says("preview", true, "partition_id = 0\n       seq = 2").await;
     fixture.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
-    fixture.front.play(Mood::Away);
+    fixture.front.set_mode(Mood::Unavailable);
     fixture.says("check", false, "cannot be fetched").await;
     fixture.says("preview", false, "HTTP 503").await;
     fixture.pipeline.kafka_lines = section(&format!("{},{}", fixture.front.url(), registry.url()));
@@ -62,12 +62,12 @@ async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
         .produce(&topic, Vec::from_iter(records(new_schema(registry).await, 0, 1..2)))
         .await;
     fixture.pipeline.run_until_end().await;
-    fixture.front.play(Mood::Away);
+    fixture.front.set_mode(Mood::Unavailable);
     fixture.says("dead-letters replay", false, "HTTP 503").await;
-    fixture.front.play(Mood::Well);
+    fixture.front.set_mode(Mood::Healthy);
     fixture.says("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
     fixture.says("dead-letters replay --force", true, "1 replayed").await;
-    fixture.pipeline.each_once().await;
+    fixture.pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,12 +78,12 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
     fixture.send(new_schema(registry).await).await;
     let init =
         format!("oncesink init {} --brokers {} --create", fixture.pipeline.topic, fixture.pipeline.brokers);
-    folder.says(&format!("! {init}"), 0, "--registry").await;
-    folder.says(&format!("{init} --registry {}", registry.url()), 0, "3 records sampled").await;
-    folder.says("oncesink preview", 0, "seq = 2").await;
+    folder.assert_output(&format!("! {init}"), 0, "--registry").await;
+    folder.assert_output(&format!("{init} --registry {}", registry.url()), 0, "3 records sampled").await;
+    folder.assert_output("oncesink preview", 0, "seq = 2").await;
     let record = r#"echo '{"value":"\u0000\u0000\u0000\u0000\u0001"}' > records"#;
     folder
-        .says(
+        .assert_output(
             &format!("{record}; oncesink test --records records --whole --print"),
             2,
             "does not contact the schema registry",
@@ -106,7 +106,7 @@ async fn init_goes_by_the_schemas_of_key_and_value() {
         pipeline.brokers,
         registry.url()
     );
-    folder.says(&format!("{init} && cat oncesink.sql"), 0, "\"note\" TEXT").await;
-    let shown = folder.says("oncesink preview", 0, "kafka_key = 10000").await;
+    folder.assert_output(&format!("{init} && cat oncesink.sql"), 0, "\"note\" TEXT").await;
+    let shown = folder.assert_output("oncesink preview", 0, "kafka_key = 10000").await;
     assert!(shown.contains("key 10000\n  {\"note\":\"2026-01-01\"}\n"), "{shown}");
 }

@@ -14,7 +14,7 @@ const REPLICA: &str = ", replica = true";
 /// Creates a sink for change events. Its table `t` has a cascading foreign key to itself, and a trigger that
 /// writes to `audit`.
 async fn pipeline<P: TestDatabase>() -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of("replica", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("replica", 1).await;
     let (function, body) = match P::KIND {
         "postgres" => (
             "CREATE FUNCTION log() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit VALUES (1); RETURN NULL; END';",

@@ -23,7 +23,7 @@ const IDS: &str = "SELECT concat(id) FROM t ORDER BY id";
 
 async fn writes_and_replays_ignore_foreign_keys<P: TestDatabase>() {
     let mut pipeline = pipeline::<P>().await;
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     pipeline.sink_lines += "on_bad_record = 'dead-letter'\n";
     pipeline.schema.execute("INSERT INTO t (id, parent) VALUES (1, NULL), (2, 1); DELETE FROM audit").await;
     let records = [
@@ -36,14 +36,14 @@ async fn writes_and_replays_ignore_foreign_keys<P: TestDatabase>() {
     assert_eq!(pipeline.schema.texts(IDS).await, ["2", "3"]);
 
     pipeline.sink_lines += "table.unknown_fields = 'ignore'";
-    pipeline.cli("dead-letters replay --code unknown_field").await.done();
+    pipeline.cli("dead-letters replay --code unknown_field").await.assert_success();
     assert_eq!(pipeline.schema.texts(IDS).await, ["2", "3", "4"]);
     assert_eq!(pipeline.schema.count("audit").await, if P::KIND == "mysql" { 2 } else { 0 });
 }
 
 async fn a_reset_deletes_rows_without_cascading<P: TestDatabase>() {
     let mut pipeline = pipeline::<P>().await;
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     pipeline.sink_lines += "table.mode = 'insert'\ntable.columns = { p = 'partition', o = 'offset' }";
     pipeline.schema.execute("ALTER TABLE t ADD p integer; ALTER TABLE t ADD o bigint").await;
     pipeline
@@ -51,7 +51,7 @@ async fn a_reset_deletes_rows_without_cascading<P: TestDatabase>() {
         .produce(&pipeline.topic, [event(&json!({ "id": 2, "parent": 1 })), event(&json!({ "id": 1 }))])
         .await;
     pipeline.run_until_end().await;
-    pipeline.cli("reset @/0 --to 1 --delete-rows --reason r").await.done();
+    pipeline.cli("reset @/0 --to 1 --delete-rows --reason r").await.assert_success();
     assert_eq!(pipeline.schema.texts(IDS).await, ["2"]);
 }
 
@@ -59,12 +59,12 @@ async fn a_reset_deletes_rows_without_cascading<P: TestDatabase>() {
 async fn the_next_client_of_a_pooler_has_its_foreign_keys_checked() {
     let (mut pipeline, pooler) =
         (pipeline::<Schema>().await, Pooler::start(Servers::shared().await.postgres(), 1).await);
-    (pipeline.url, pipeline.target_keys) = (pooler.url(&pipeline.url), REPLICA.into());
+    (pipeline.url, pipeline.target_options) = (pooler.url(&pipeline.url), REPLICA.into());
     pipeline.kafka.produce(&pipeline.topic, [event(&json!({ "id": 3, "parent": 9 }))]).await;
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.texts(IDS).await, ["3"]);
 
-    pipeline.target_keys.clear();
+    pipeline.target_options.clear();
     pipeline.sink_lines += "foreign_key_wait = '0 s'";
     pipeline.kafka.produce(&pipeline.topic, [event(&json!({ "id": 4, "parent": 9 }))]).await;
     let ended = pipeline.cli("run --until-end").await;
@@ -74,13 +74,13 @@ async fn the_next_client_of_a_pooler_has_its_foreign_keys_checked() {
 #[tokio::test(flavor = "multi_thread")]
 async fn check_names_the_missing_privilege_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
-    (pipeline.url, pipeline.target_keys) = (pipeline.schema.account("secret").await, REPLICA.into());
+    (pipeline.url, pipeline.target_options) = (pipeline.schema.account("secret").await, REPLICA.into());
     let role = format!("\"s_{}\"", pipeline.schema.name());
     let grant = format!("GRANT SET ON PARAMETER session_replication_role TO {role}");
     let default = format!("ALTER ROLE {role} SET session_replication_role = replica");
-    pipeline.cli("check").await.failed(3, &format!("{grant}, or before Postgres 15, {default}"));
+    pipeline.cli("check").await.assert_failure(3, &format!("{grant}, or before Postgres 15, {default}"));
     pipeline.schema.execute(&default).await;
-    pipeline.cli("check").await.done();
+    pipeline.cli("check").await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -107,6 +107,6 @@ async fn a_placeholder_for_a_missing_row_is_explained() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_option_must_be_a_boolean() {
     let mut pipeline = pipeline::<Sqlite>().await;
-    pipeline.target_keys = ", replica = 'yes'".into();
-    pipeline.cli("check").await.failed(2, "target.replica");
+    pipeline.target_options = ", replica = 'yes'".into();
+    pipeline.cli("check").await.assert_failure(2, "target.replica");
 }

@@ -31,7 +31,7 @@ async fn they_are_removed_from_everything_but_keys_and_bytes_on_postgres() {
     let stored = "SELECT concat_ws(' ', id, name, tags, doc->>'k', data, origin, rest->>'other') FROM t";
     assert_eq!(pipeline.schema.texts(stored).await, [r"a xy {t} \u0000\ \x00 h o"]);
     assert_eq!(pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await, ["null_character"]);
-    pipeline.cli("verify").await.done();
+    pipeline.cli("verify").await.assert_success();
 }
 
 /// The key has a single source here, so no comparison of the record's key with its value can reject it.

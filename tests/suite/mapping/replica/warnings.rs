@@ -23,7 +23,7 @@ async fn fix_warnings<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &[&
 }
 
 async fn expect_warnings<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &[&str]) -> Vec<String> {
-    let report: Value = serde_json::from_str(&pipeline.cli("check --json").await.done()).unwrap();
+    let report: Value = serde_json::from_str(&pipeline.cli("check --json").await.assert_success()).unwrap();
     let warnings = report["checks"].as_array().unwrap().iter().filter(|finding| finding["warning"] == true);
     let warnings = Vec::from_iter(warnings.map(|finding| finding["says"].as_str().unwrap().to_owned()));
     assert_eq!(warnings.len(), expected.len(), "{warnings:#?}");
@@ -40,9 +40,9 @@ async fn the_printed_fixes_end_all_warnings<P: TestDatabase>() {
         )
         .await;
     let warnings = expect_warnings(&pipeline, &["foreign key ", "index by email ", "trigger logs "]).await;
-    pipeline.cli("run --until-end").await.failed(0, &warnings[0]);
+    pipeline.cli("run --until-end").await.assert_failure(0, &warnings[0]);
 
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     let remaining = if P::KIND == "mysql" { 2 } else { 1 };
     fix_warnings(&pipeline, &["index by email ", "trigger logs "][..remaining]).await;
     pipeline
@@ -56,9 +56,9 @@ async fn the_printed_fixes_end_all_warnings<P: TestDatabase>() {
 
 async fn cascades_of_a_source_that_does_not_log_them_are_named<P: TestDatabase>() {
     let mut pipeline = pipeline::<P>().await;
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     pipeline.kafka.produce(&pipeline.topic, [event_from("mysql", &json!({ "id": 1 }))]).await;
-    pipeline.cli("check").await.failed(0, "misses the changes of cascading foreign keys");
+    pipeline.cli("check").await.assert_failure(0, "misses the changes of cascading foreign keys");
 }
 
 async fn init_proposes_replica_mode_for_a_table_that_needs_it<P: TestDatabase>() {
@@ -71,7 +71,7 @@ async fn init_proposes_replica_mode_for_a_table_that_needs_it<P: TestDatabase>()
         kafka.create_topic(&topic, 1, &[]).await;
         kafka.produce(&topic, [event(&json!({ "id": 1, "parent": 9 }))]).await;
         let init = format!("oncesink init {topic} --brokers {} --target '{url}'", kafka.bootstrap());
-        let output = folder.says(&init, 0, text).await;
+        let output = folder.assert_output(&init, 0, text).await;
         assert!(output.contains("publish.via.partition.root=true") && !output.contains("binlog"), "{output}");
         assert_eq!(output.contains("review oncesink.sql"), table == "absent", "{output}");
         assert_eq!(folder.read("oncesink.toml").contains("replica = true }"), table == "t");
@@ -81,7 +81,7 @@ async fn init_proposes_replica_mode_for_a_table_that_needs_it<P: TestDatabase>()
 #[tokio::test(flavor = "multi_thread")]
 async fn constraints_become_deferrable_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     let ddl = "ALTER TABLE t ADD UNIQUE (email), ADD EXCLUDE (parent WITH =), ENABLE ALWAYS TRIGGER logs;
                CREATE TABLE child (email text REFERENCES t (email))";
     pipeline.schema.execute(ddl).await;
@@ -113,10 +113,10 @@ async fn partitions_with_their_own_topics_are_named_on_postgres() {
     pipeline.kafka.produce(&root, [tombstone(&json!(1))]).await;
     pipeline.kafka.produce(&format!("{root}_1"), [event(&json!({ "id": 2 }))]).await;
     pipeline.run_until_end().await;
-    pipeline.cli("verify").await.failed(4, "look like partitions");
+    pipeline.cli("verify").await.assert_failure(4, "look like partitions");
     pipeline.schema.execute(&format!("ALTER TABLE {root} ATTACH PARTITION {root}_1 DEFAULT")).await;
     expect_warnings(&pipeline, &["it is a partition of"]).await;
-    pipeline.cli("verify").await.failed(4, "and its partition");
+    pipeline.cli("verify").await.assert_failure(4, "and its partition");
     pipeline.schema.execute(&format!("DELETE FROM {root}")).await;
     (pipeline.topic, pipeline.more_topics) = (format!("{root}_1"), String::new());
     expect_warnings(&pipeline, &[]).await;
@@ -130,7 +130,7 @@ async fn an_account_that_cannot_see_triggers_is_told_so_on_mysql() {
     let grant = format!("GRANT SELECT, INSERT, UPDATE, DELETE ON {}.* TO {account}", database.name());
     database.execute("DROP TRIGGER logs").await;
     database.execute_as_root(&grant).await;
-    (pipeline.url, pipeline.target_keys) = (url, REPLICA.into());
+    (pipeline.url, pipeline.target_options) = (url, REPLICA.into());
     let warnings = expect_warnings(&pipeline, &["cannot see"]).await;
     database.execute_as_root(warnings[0].split_once("Run: ").unwrap().1).await;
     expect_warnings(&pipeline, &[]).await;
@@ -149,9 +149,9 @@ async fn a_new_column_comes_with_the_update_for_existing_rows() {
         "payload": { "op": "c", "after": { "id": 2, "parent": null, "mail": "new" } },
     });
     pipeline.kafka.produce(&pipeline.topic, [tombstone(&json!(2)).value(value.to_string())]).await;
-    let checked = pipeline.cli("check").await.done();
+    let checked = pipeline.cli("check").await.assert_success();
     assert!(checked.contains(r#"SET "mail" = <default>"#), "{checked}");
-    pipeline.cli("run --until-end").await.failed(0, "is NULL in the existing rows");
+    pipeline.cli("run --until-end").await.assert_failure(0, "is NULL in the existing rows");
     let (_, rename) = checked.split_once("which the events lack, run ").expect(&checked);
     pipeline.schema.execute(rename.split_once(". If").unwrap().0).await;
     assert_eq!(pipeline.schema.texts("SELECT mail FROM t ORDER BY id").await, ["old", "new"]);
@@ -160,7 +160,7 @@ async fn a_new_column_comes_with_the_update_for_existing_rows() {
 #[tokio::test(flavor = "multi_thread")]
 async fn constraints_that_are_not_valid_are_named_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
-    pipeline.target_keys = REPLICA.into();
+    pipeline.target_options = REPLICA.into();
     let ddl = "CREATE DOMAIN price AS integer;
                ALTER TABLE t ADD price price, ADD CHECK (id > 0), ADD CONSTRAINT a CHECK (email <> '') NOT VALID;
                ALTER DOMAIN price ADD CONSTRAINT b CHECK (VALUE > 0) NOT VALID";

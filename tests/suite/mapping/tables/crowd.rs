@@ -18,14 +18,14 @@ const PARTITIONS: i32 = 10;
 const STEP: i64 = 20;
 
 async fn ten_instances_make_one_table_and_one_column_under_load<H: TestDatabase>() {
-    let mut pipeline = TestPipeline::<H>::of("crowd", PARTITIONS).await;
+    let mut pipeline = TestPipeline::<H>::create("crowd", PARTITIONS).await;
     pipeline.schema.execute(&format!("DROP TABLE \"{}\"", pipeline.topic)).await;
     pipeline.sink_lines = format!("writers = 1\non_bad_record = 'skip'\ntable = {{ {BOTH} }}");
     let sinks: Vec<Process> = (0..PARTITIONS).map(|_| pipeline.run()).collect();
     // A file of SQLite takes one process, and refuses the others.
     let wanted = if H::KIND == "sqlite" { 1 } else { i64::from(PARTITIONS) };
     let owners = || pipeline.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
-    eventually_within(PATIENCE, owners, |owners| *owners == wanted).await;
+    eventually_within(TIMEOUT, owners, |owners| *owners == wanted).await;
 
     let mut fields = vec![("partition_id", json!("int32")), ("seq", json!("int64"))];
     for round in 0..40 {
@@ -48,12 +48,12 @@ async fn ten_instances_make_one_table_and_one_column_under_load<H: TestDatabase>
             .await;
         pipeline.add_produced(STEP);
     }
-    passed(&pipeline, pipeline.expected()).await;
-    pipeline.each_once().await;
+    passed(&pipeline, pipeline.expected_rows()).await;
+    pipeline.assert_exactly_once().await;
     assert_eq!(columns(&pipeline, &pipeline.topic).await, "partition_id seq twice");
     assert_eq!(
         pipeline.schema.count(&format!("{} WHERE twice = 2 * seq", pipeline.topic)).await,
-        pipeline.expected() / 2
+        pipeline.expected_rows() / 2
     );
     let log: String = sinks.iter().map(Process::text).collect();
     assert_eq!(

@@ -21,7 +21,7 @@ async fn a_dropped_table_is_made_anew_only_after_a_reset<H: TestDatabase>() {
     pipeline.kafka.produce(&pipeline.topic, [typed(2, &[])]).await;
     let sink = pipeline.run();
     logs(&sink, "was in use and is gone").await;
-    assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored(0).await), ("", 1));
+    assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored_offset(0).await), ("", 1));
     says(
         &pipeline,
         &format!("reset {} --to earliest --reason r", pipeline.topic),

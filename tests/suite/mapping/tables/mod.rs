@@ -14,13 +14,13 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;
 use serde_json::{Value, json};
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 const BOTH: &str = "create = true, unknown_fields = 'add'";
 
 /// With one section of these keys, for the table `made`.
 async fn pipeline<H: TestDatabase>(keys: &str) -> TestPipeline<H> {
-    let mut pipeline = TestPipeline::of("tables", 1).await;
+    let mut pipeline = TestPipeline::create("tables", 1).await;
     pipeline.sink_lines = section(keys);
     pipeline
 }
@@ -60,13 +60,13 @@ fn tombstone(id: i32) -> Record {
 /// All that a verb says, which must end so and say this.
 async fn says<H: TestDatabase>(pipeline: &TestPipeline<H>, line: &str, code: i32, words: &str) -> String {
     let process = pipeline.command(&Vec::from_iter(line.split(' '))).start();
-    let (ended, said) = (process.wait_exit(PATIENCE).await, process.text());
+    let (ended, said) = (process.wait_exit(TIMEOUT).await, process.text());
     assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");
     said
 }
 
 async fn logs(sink: &Process, words: &'static str) {
-    sink.wait_for_line(move |line| line.text.contains(words), PATIENCE).await;
+    sink.wait_for_line(move |line| line.text.contains(words), TIMEOUT).await;
 }
 
 /// The names of a table's columns in their order; nothing where it is not there.
@@ -91,7 +91,7 @@ async fn rows<H: TestDatabase>(pipeline: &TestPipeline<H>, table: &str, columns:
 /// Waits until so many records are passed.
 async fn passed<H: TestDatabase>(pipeline: &TestPipeline<H>, records: i64) {
     let stored = || pipeline.schema.number("SELECT COALESCE(sum(last_offset), 0) FROM kafka_offsets");
-    oncesink_test_support::eventually_within(PATIENCE, stored, |stored| *stored >= records).await;
+    oncesink_test_support::eventually_within(TIMEOUT, stored, |stored| *stored >= records).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

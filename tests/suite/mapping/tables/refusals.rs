@@ -52,7 +52,7 @@ async fn statement<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, begins: &s
     let question =
         format!("SELECT state_reason FROM kafka_offsets WHERE state_reason LIKE '%The statement: {begins}%'");
     let reasons = || pipeline.schema.texts(&question);
-    let reason = oncesink_test_support::eventually_within(PATIENCE, reasons, |reasons| !reasons.is_empty())
+    let reason = oncesink_test_support::eventually_within(TIMEOUT, reasons, |reasons| !reasons.is_empty())
         .await
         .remove(0);
     reason.split("The statement: ").nth(1).and_then(|rest| rest.split(';').next()).expect(&reason).to_owned()
@@ -63,7 +63,7 @@ async fn a_long_name_is_not_cut<P: TestDatabaseServer>() {
     pipeline.kafka.produce(&pipeline.topic, [typed(1, &[&"n".repeat(65)])]).await;
     says(&pipeline, "check", 3, "The statement: CREATE TABLE").await;
     logs(&pipeline.run(), "is longer than 6").await;
-    assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored(0).await), ("", 0));
+    assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored_offset(0).await), ("", 0));
 }
 
 async fn without_rights_the_statement_waits_for_the_owner<P: Grants>() {
@@ -94,7 +94,7 @@ async fn a_lock_is_not_waited_for_long_and_a_view_is_left_alone<P: TestDatabaseS
     P::run(&mut reader, "BEGIN; SELECT * FROM made").await;
     let sink = pipeline.run();
     logs(&sink, "cannot be altered").await;
-    assert_eq!((pipeline.schema.count("made").await, pipeline.stored(0).await), (0, 0));
+    assert_eq!((pipeline.schema.count("made").await, pipeline.stored_offset(0).await), (0, 0));
     P::run(&mut reader, "COMMIT").await;
     passed(&pipeline, 1).await;
     assert_eq!(rows(&pipeline, "made", "id, more").await, "1|x");

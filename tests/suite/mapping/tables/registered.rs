@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_test_support::registry::{Front, Registry};
+use oncesink_test_support::registry::{Registry, RegistryProxy};
 use oncesink_test_support::{Servers, unique};
 
 use crate::commands::proposed_tables::statements;
@@ -37,13 +37,18 @@ async fn init_and_create_have_a_table_for_every_schema<H: TestDatabase>() {
         kafka.bootstrap(),
         home.url()
     );
-    folder.says(&init, 3, "add --registry URL").await;
-    let said =
-        folder.says(&format!("{init} --registry {}", Front::of(Registry::shared().await).url()), 0, "").await;
+    folder.assert_output(&init, 3, "add --registry URL").await;
+    let said = folder
+        .assert_output(
+            &format!("{init} --registry {}", RegistryProxy::in_front_of(Registry::shared().await).url()),
+            0,
+            "",
+        )
+        .await;
     assert_eq!(said.matches("-> table").count(), topics.len(), "{said}");
-    let previewed = folder.says("oncesink preview --ddl", 0, "").await;
+    let previewed = folder.assert_output("oncesink preview --ddl", 0, "").await;
     assert_eq!(statements(&previewed), statements(&folder.read("oncesink.sql")));
-    folder.says("oncesink run --until-end", 0, "").await;
+    folder.assert_output("oncesink run --until-end", 0, "").await;
 
     let file = folder.read("oncesink.toml");
     folder.write(
@@ -51,10 +56,10 @@ async fn init_and_create_have_a_table_for_every_schema<H: TestDatabase>() {
         format!("{}group = '{stem}'\n{sections}", file.split("group = ").next().unwrap()),
     );
     assert_eq!(
-        folder.says("oncesink preview --ddl", 0, "").await.matches("CREATE TABLE").count(),
+        folder.assert_output("oncesink preview --ddl", 0, "").await.matches("CREATE TABLE").count(),
         topics.len()
     );
-    let said = folder.says("oncesink run --until-end", 0, "").await;
+    let said = folder.assert_output("oncesink run --until-end", 0, "").await;
     assert_eq!(said.matches("ran CREATE TABLE").count(), topics.len(), "{said}");
     assert_eq!(home.count("\"create-table\"").await, 1);
 }

@@ -55,7 +55,7 @@ async fn clusters_with_group_replication_get_a_key_and_refuse_tables_without_one
     let process = command("run").file("oncesink.toml", &config).start();
     logs(&process, "Each table needs InnoDB and a primary key").await;
     sink.db.execute("ALTER TABLE made ADD PRIMARY KEY (id)").await;
-    oncesink_test_support::eventually_within(PATIENCE, || sink.db.count("made"), |rows| *rows == 2).await;
+    oncesink_test_support::eventually_within(TIMEOUT, || sink.db.count("made"), |rows| *rows == 2).await;
 }
 
 async fn create_tables(server: &MysqlServer) {
@@ -104,7 +104,7 @@ fn command(line: &str) -> Launch {
 
 async fn finished(launch: Launch, code: i32) -> Process {
     let process = launch.start();
-    assert_eq!(process.wait_exit(PATIENCE).await, code, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, code, "{}", process.text());
     process
 }
 

@@ -14,7 +14,7 @@ on_all!(
 
 /// The answer of a verb as JSON.
 async fn answer<H: TestDatabase>(pipeline: &TestPipeline<H>, line: &str) -> Value {
-    let (code, lines) = pipeline.command(&Vec::from_iter(line.split(' '))).arg("--json").run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&Vec::from_iter(line.split(' '))).arg("--json").run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| line.text.as_str()).collect();
     assert_eq!(code, 0, "{text}");
     serde_json::from_str(&text).expect(&text)

@@ -15,7 +15,7 @@ async fn hears(socket: &UnixDatagram, words: &str) -> String {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, heard).await.expect(words)
+    tokio::time::timeout(TIMEOUT, heard).await.expect(words)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -32,14 +32,14 @@ async fn a_stopped_partition_is_told_and_neither_restarts_nor_holds_up_a_rollout
     send_bad_record(&pipeline).await;
     assert!(hears(&socket, "/0: stopped").await.contains("WATCHDOG=1"));
     let http = Http::of(&process).await;
-    eventually_within(PATIENCE, || http.get("/readyz"), |(status, _)| *status == 503).await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 503).await;
     for probe in values(&text("kubernetes/oncesink.yaml"), "path: ") {
         assert_eq!(http.get(probe).await.0, 200, "{probe}");
     }
 
     process.terminate();
     hears(&socket, "STOPPING=1").await;
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,7 +49,7 @@ async fn the_manifest_has_a_configuration_that_listens_where_it_is_probed() {
     let file =
         values(&manifest, "mountPath: ").iter().fold(file.to_owned(), |file, mount| file.replace(mount, "."));
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file).file("db", "x");
-    let (code, lines) = launch.args(["config", "--resolved"]).run(PATIENCE).await;
+    let (code, lines) = launch.args(["config", "--resolved"]).run(TIMEOUT).await;
     let listen = format!("0.0.0.0:{}", values(&manifest, "containerPort: ")[0]);
     assert!(code == 0 && lines.iter().any(|line| line.text.contains(&listen)), "{lines:#?}");
 }

@@ -10,7 +10,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 fn path(name: &str) -> PathBuf {
     root().join("deploy").join(name)

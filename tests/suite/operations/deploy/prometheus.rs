@@ -5,14 +5,14 @@ use oncesink_test_support::prometheus::{Prometheus, promtool};
 use serde_json::Value;
 
 use super::*;
-use crate::harness::Directions;
+use crate::harness::AllClientsPipeline;
 
 const RULES: &str = "prometheus/rules.yml";
 const TESTS: &str = "prometheus/rules.test.yml";
 
 async fn has_data(prometheus: &Prometheus, query: &str) {
     let look = async || (query.to_owned(), prometheus.query(query).await);
-    eventually_within(PATIENCE, look, |(_, numbers)| !numbers.is_empty()).await;
+    eventually_within(TIMEOUT, look, |(_, numbers)| !numbers.is_empty()).await;
 }
 
 /// Pending, or firing.
@@ -24,8 +24,7 @@ async fn alerts(prometheus: &Prometheus, name: &str) {
 #[ignore = "slow"]
 async fn promtool_checks_and_tests_every_rule() {
     for (verb, file) in [("check", RULES), ("test", TESTS)] {
-        let (code, lines) =
-            promtool().args([verb, "rules", path(file).to_str().unwrap()]).run(PATIENCE).await;
+        let (code, lines) = promtool().args([verb, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:#?}");
     }
     for alert in values(&text(RULES), "- alert: ") {
@@ -40,15 +39,15 @@ async fn promtool_checks_and_tests_every_rule() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn every_query_of_the_dashboard_has_data() {
-    let mut all = Directions::new(TestPipeline::new("dashboard", 1).await).await;
+    let mut all = AllClientsPipeline::new(TestPipeline::new("dashboard", 1).await).await;
     all.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
     let process = all.command("run").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     let monitor = all.command("monitor").start();
     let targets = [&Http::of(&process).await, &Http::of(&monitor).await];
     let prometheus = Prometheus::scraping(&targets, &path(RULES)).await;
     has_data(&prometheus, "sum(up) == 2").await;
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
 
     let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
     let panels = dashboard["panels"].as_array().unwrap();
@@ -83,7 +82,7 @@ async fn a_bad_record_before_the_first_scrape_is_an_increase() {
 
         let process = pipeline.run();
         let http = Http::of(&process).await;
-        http.scrape_until(PATIENCE, |scrape| scrape.sum(counter, &[]) == 1.0).await;
+        http.scrape_until(TIMEOUT, |scrape| scrape.sum(counter, &[]) == 1.0).await;
 
         alerts(&Prometheus::start(&http, &path(RULES)).await, alert).await;
     }
@@ -96,13 +95,13 @@ async fn real_trouble_raises_its_alerts() {
     pipeline.produce(1).await;
     let process = pipeline.run();
     let prometheus = Prometheus::start(&Http::of(&process).await, &path(RULES)).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO away", pipeline.topic)).await;
     pipeline.produce(1).await;
     alerts(&prometheus, "Blocked").await;
     pipeline.schema.execute(&format!("ALTER TABLE away RENAME TO \"{}\"", pipeline.topic)).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     send_bad_record(&pipeline).await;
     pipeline.produce(10).await;
@@ -121,7 +120,7 @@ async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
     pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();
     pipeline.produce(1).await;
     let (sink, monitor) = (pipeline.run(), pipeline.command(&["monitor", "--interval", "1"]).start());
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     sink.kill9();
     let prometheus = Prometheus::start(&Http::of(&monitor).await, &path(RULES)).await;
     has_data(&prometheus, "oncesink_group_lag_records == 0").await;

@@ -115,7 +115,7 @@ async fn the_first_source_of_credentials_decides() {
         says(cloud.command(&["run", "--until-end"], variables), 0, "").await;
         assert_eq!(cloud.given(), given, "{variables}");
     }
-    cloud.pipeline.each_once().await;
+    cloud.pipeline.assert_exactly_once().await;
 
     for (variables, words) in [
         ("ACCESS_KEY_ID=a", "set both"),

@@ -13,13 +13,13 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::tokens::{AUDIENCE, Issuer};
 use oncesink_test_support::{Secured, Servers, eventually_within};
 
-use crate::harness::{Directions, PATIENCE, TestPipeline};
+use crate::harness::{AllClientsPipeline, TIMEOUT, TestPipeline};
 
 const SECRET: &str = "first+s3cret";
 
 async fn rig_on(kafka: &Kafka, stem: &str) -> TestPipeline {
     let kafka = Box::leak(Box::new(Kafka::connect(kafka.bootstrap())));
-    TestPipeline::between(kafka, Servers::shared().await.postgres(), stem, 1).await
+    TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), stem, 1).await
 }
 
 /// At the listener for tokens; where they come from is left open.
@@ -49,17 +49,17 @@ async fn by_issuer(stem: &str, seconds: i64) -> (TestPipeline, Issuer) {
 /// Waits for so many more tokens.
 async fn issues(issuer: &Issuer, more: usize) {
     let before = issuer.state().issued;
-    eventually_within(PATIENCE, async || issuer.state().issued, |issued| *issued >= before + more).await;
+    eventually_within(TIMEOUT, async || issuer.state().issued, |issued| *issued >= before + more).await;
 }
 
 async fn readyz(process: &Process, status: u16, words: &str) {
     let http = Http::of(process).await;
-    eventually_within(PATIENCE, || http.get("/readyz"), |said| said.0 == status && said.1.contains(words))
+    eventually_within(TIMEOUT, || http.get("/readyz"), |said| said.0 == status && said.1.contains(words))
         .await;
 }
 
 async fn logs(process: &Process, words: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(words), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(words), TIMEOUT).await;
 }
 
 async fn says(launch: Launch, exit: i32, words: &str) {
@@ -72,7 +72,7 @@ async fn stop(process: &Process) {
 }
 
 async fn ended(process: &Process, exit: i32, words: &str) {
-    let (code, text) = (process.wait_exit(PATIENCE).await, process.text());
+    let (code, text) = (process.wait_exit(TIMEOUT).await, process.text());
     assert!(code == exit && text.contains(words), "not {exit} and {words:?}, but {code}:\n{text}");
     // How a JWT, the client's password and a signed URL begin in base64.
     for secret in ["s3cret", "eyJhbGci", "c2luaz", "aHR0cHM6"] {

@@ -9,7 +9,7 @@ async fn replaced(process: &Process) -> f64 {
 }
 
 async fn all_are_replaced(process: &Process) {
-    eventually_within(PATIENCE, || replaced(process), |clients| *clients == 3.0).await;
+    eventually_within(TIMEOUT, || replaced(process), |clients| *clients == 3.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -22,20 +22,20 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     pipeline.kafka_lines = format!(
         "security.protocol = 'SSL'\nssl = {{ ca.location = {ca:?}, certificate.location = {certificate:?}, key.location = {key:?} }}"
     );
-    let mut all = Directions::new(pipeline).await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
     let process = all.command("run").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
 
     process.hang_up();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     let pem = std::fs::read(&certificate).unwrap();
     std::fs::write(&certificate, secured.authority.issue("without its key", &[]).certificate).unwrap();
     process.hang_up();
     // All three: one that looked while the file is written back would find it half done.
     let kept = async || process.text().matches("the Kafka client keeps its current credentials").count();
-    eventually_within(PATIENCE, kept, |clients| *clients >= 3).await;
+    eventually_within(TIMEOUT, kept, |clients| *clients >= 3).await;
     std::fs::write(&certificate, pem).unwrap();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     assert_eq!(replaced(&process).await, 0.0, "{}", process.text());
 
     // That the broker refuses it shows that it is used.
@@ -46,7 +46,7 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     readyz(&process, 503, "ledger: Kafka").await;
     secured.client("reloaded");
     process.hang_up();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     stop(&process).await;
 }
 
@@ -67,14 +67,14 @@ async fn sighup_takes_a_new_password() {
          sasl = {{ mechanism = 'SCRAM-SHA-512', username = 'reloaded', password = '${{file:{}}}' }}",
         file.display()
     );
-    let mut all = Directions::new(pipeline).await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
     let process = all.command("run").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     set("second-s3cret");
     all.send().await;
     process.hang_up();
     all_are_replaced(&process).await;
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     stop(&process).await;
 }
 
@@ -86,15 +86,15 @@ async fn a_secret_that_the_issuer_refuses_is_read_again_before_the_token_ends() 
     std::fs::write(&file, SECRET).unwrap();
     pipeline.kafka_lines =
         pipeline.kafka_lines.replace(SECRET, &format!("${{file:{}}}", file.path().display()));
-    let mut all = Directions::new(pipeline).await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
     let process = all.command("run").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     std::fs::write(&file, "second-s3cret").unwrap();
     issuer.state().secret = "second-s3cret";
     all_are_replaced(&process).await;
     // By then a client that was overlooked has no token any more.
     issues(&issuer, 3).await;
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     stop(&process).await;
     assert!(!process.text().contains("no token"), "{}", process.text());
 }

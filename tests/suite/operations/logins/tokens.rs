@@ -8,13 +8,13 @@ use super::*;
 #[tokio::test(flavor = "multi_thread")]
 async fn one_token_lets_every_client_in_and_sighup_gets_another() {
     let (pipeline, issuer) = by_issuer("token", 3600).await;
-    let mut all = Directions::new(pipeline).await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
     issuer.state().issued = 0;
     let process = all.command("run").env("ONCESINK_LOG", "trace").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     assert_eq!(issuer.state().issued, 1);
     process.hang_up();
-    eventually_within(PATIENCE, async || issuer.state().issued, |issued| *issued == 2).await;
+    eventually_within(TIMEOUT, async || issuer.state().issued, |issued| *issued == 2).await;
     stop(&process).await;
 }
 
@@ -22,16 +22,16 @@ async fn one_token_lets_every_client_in_and_sighup_gets_another() {
 #[ignore = "slow"]
 async fn tokens_are_renewed_before_they_end() {
     let (pipeline, issuer) = by_issuer("token_renewed", 8).await;
-    let mut all = Directions::new(pipeline).await;
-    all.succeeds("check").await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
+    all.run_successfully("check").await;
     let process = all.command("run").start();
     // Busy through the end of two tokens, then idle through that of one.
     issuer.state().issued = 0;
     while issuer.state().issued < 5 {
-        all.flow(&process).await;
+        all.send_and_verify(&process).await;
     }
     issues(&issuer, 3).await;
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     stop(&process).await;
     assert!(!process.text().contains("refuses"), "{}", process.text());
 }
@@ -40,21 +40,21 @@ async fn tokens_are_renewed_before_they_end() {
 #[ignore = "slow"]
 async fn an_issuer_that_is_away_is_named_and_waited_for() {
     let (pipeline, issuer) = by_issuer("token_away", 6).await;
-    let mut all = Directions::new(pipeline).await;
+    let mut all = AllClientsPipeline::new(pipeline).await;
     let away = format!("no token: {} does not answer", issuer.url);
-    issuer.state().is_away = true;
+    issuer.state().is_unavailable = true;
     says(all.command("check"), 3, &away).await;
     let process = all.command("run").start();
     readyz(&process, 503, &away).await;
-    issuer.state().is_away = false;
-    all.flow(&process).await;
+    issuer.state().is_unavailable = false;
+    all.send_and_verify(&process).await;
 
-    issuer.state().is_away = true;
+    issuer.state().is_unavailable = true;
     logs(&process, "could not be renewed and expires in").await;
     readyz(&process, 503, &format!("ledger: {away}")).await;
     all.send().await;
-    issuer.state().is_away = false;
-    all.flow(&process).await;
+    issuer.state().is_unavailable = false;
+    all.send_and_verify(&process).await;
     readyz(&process, 200, "ok").await;
     stop(&process).await;
 }
@@ -106,7 +106,7 @@ async fn a_file_is_judged_and_read_again() {
         readyz(&process, 503, lack).await;
         pipeline.produce(10).await;
         std::fs::write(process.folder().join("token"), token(AUDIENCE, seconds)).unwrap();
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
     }
     stop(&process).await;
 }

@@ -6,7 +6,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::{Http, Scrape};
 
 use super::scraped;
-use crate::harness::{PATIENCE, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 /// read, written, collapsed, deleted, skipped.
 fn books(scrape: &Scrape, topic: &str) -> [f64; 5] {
@@ -69,8 +69,8 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
     // Positive control: some transactions did carry both topics.
     assert!(committed < scrape.sum("oncesink_commit_latency_seconds_count", &[]));
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    pipeline.each_once().await;
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    pipeline.assert_exactly_once().await;
     assert_eq!(pipeline.schema.count(&format!("\"{other}\"")).await as f64, expected[1][1]);
 }
 

@@ -35,7 +35,7 @@ async fn a_run_shows_the_list_and_nothing_else() {
     let types: BTreeMap<&str, &str> = scrape.types.iter().map(|(name, kind)| (&**name, &**kind)).collect();
     let wanted: BTreeMap<&str, &str> = expected.iter().map(|(name, (kind, _))| (*name, *kind)).collect();
     assert_eq!(types, wanted);
-    let helped: BTreeSet<&str> = scrape.helped.iter().map(|name| &**name).collect();
+    let helped: BTreeSet<&str> = scrape.families_with_help.iter().map(|name| &**name).collect();
     assert_eq!(helped, wanted.keys().copied().collect());
 
     let mut seen = BTreeSet::new();

@@ -7,10 +7,10 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
 use super::{caught_up, running, scraped};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 async fn ready(http: &Http) {
-    eventually(PATIENCE, || async { (http.get("/readyz").await.0 == 200).then_some(()) }).await;
+    eventually(TIMEOUT, || async { (http.get("/readyz").await.0 == 200).then_some(()) }).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -27,7 +27,7 @@ async fn a_process_that_waits_for_kafka_is_healthy_and_not_ready() {
     let (status, reason) = http.get("/readyz").await;
     assert_eq!((status, reason), (503, format!("group {}: not joined yet\n", pipeline.topic)));
     // What lasts is told with its reason.
-    eventually(PATIENCE, || async {
+    eventually(TIMEOUT, || async {
         let (status, reason) = http.get("/readyz").await;
         assert_eq!(status, 503, "{reason}");
         (reason.contains("ledger: waiting for Kafka") && reason.contains(&address)).then_some(())
@@ -39,7 +39,7 @@ async fn a_process_that_waits_for_kafka_is_healthy_and_not_ready() {
     assert!(http.scrape().await.partitions(&pipeline.topic).is_empty());
     assert_eq!(http.get("/nothing").await.0, 404);
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -53,7 +53,7 @@ async fn ready_means_joined_and_everything_claimed() {
     let (_second, idle) = running(&pipeline).await;
     ready(&idle).await;
     first.terminate();
-    assert_eq!(first.wait_exit(PATIENCE).await, 0);
+    assert_eq!(first.wait_exit(TIMEOUT).await, 0);
     scraped(&idle, |scrape| caught_up(&pipeline, scrape)).await;
     assert_eq!(idle.get("/readyz").await.0, 200);
 }
@@ -69,7 +69,7 @@ async fn a_partition_that_cannot_be_claimed_yet_is_not_ready_and_not_unhealthy()
     holder.execute("BEGIN; SELECT 1 FROM kafka_offsets FOR UPDATE").await.unwrap();
     let (_process, http) = running(&pipeline).await;
     let reason = format!("group {0}: {0}/0 is not claimed yet\n", pipeline.topic);
-    eventually(PATIENCE, || async { (http.get("/readyz").await == (503, reason.clone())).then_some(()) })
+    eventually(TIMEOUT, || async { (http.get("/readyz").await == (503, reason.clone())).then_some(()) })
         .await;
     assert_eq!(http.get("/healthz").await.0, 200);
     let scrape = http.scrape().await;
@@ -78,5 +78,5 @@ async fn a_partition_that_cannot_be_claimed_yet_is_not_ready_and_not_unhealthy()
     holder.execute("ROLLBACK").await.unwrap();
     ready(&http).await;
     pipeline.produce(5).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }

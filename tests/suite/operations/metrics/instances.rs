@@ -7,7 +7,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
 use super::{caught_up, running, scraped};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_partition_is_gone_at_once_and_appears_elsewhere() {
@@ -19,7 +19,7 @@ async fn a_revoked_partition_is_gone_at_once_and_appears_elsewhere() {
     assert_eq!(a.scrape().await.partitions(&pipeline.topic), all);
 
     let (second, b) = running(&pipeline).await;
-    let (shared_a, shared_b) = oncesink_test_support::eventually(PATIENCE, || async {
+    let (shared_a, shared_b) = oncesink_test_support::eventually(TIMEOUT, || async {
         // The newcomer is asked first: what it has by then, the other one must have lost before.
         let (b, a) = (b.scrape().await, a.scrape().await);
         let (mine, others) = (b.partitions(&pipeline.topic), a.partitions(&pipeline.topic));
@@ -32,8 +32,8 @@ async fn a_revoked_partition_is_gone_at_once_and_appears_elsewhere() {
     assert_eq!(shared_b.sum("oncesink_rebalances_total", &[("kind", "assign")]), 1.0);
 
     pipeline.produce(70).await;
-    pipeline.all_once().await;
-    let (a_end, b_end) = oncesink_test_support::eventually(PATIENCE, || async {
+    pipeline.wait_for_all_rows().await;
+    let (a_end, b_end) = oncesink_test_support::eventually(TIMEOUT, || async {
         let (a, b) = (a.scrape().await, b.scrape().await);
         let stored = a.sum("oncesink_stored_offset", &[]) + b.sum("oncesink_stored_offset", &[]);
         let lag = a.sum("oncesink_lag_records", &[]) + b.sum("oncesink_lag_records", &[]);
@@ -50,9 +50,9 @@ async fn a_revoked_partition_is_gone_at_once_and_appears_elsewhere() {
     assert_eq!(b_end.sum("oncesink_rebalance_stall_seconds_count", &[("kind", "assign")]), 1.0);
 
     second.terminate();
-    assert_eq!(second.wait_exit(PATIENCE).await, 0);
+    assert_eq!(second.wait_exit(TIMEOUT).await, 0);
     scraped(&a, |scrape| scrape.partitions(&pipeline.topic) == all && caught_up(&pipeline, scrape)).await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,6 +90,6 @@ async fn two_sinks_in_one_process_share_families() {
         assert_eq!(of("oncesink_info"), 1.0, "{group}");
     }
     assert_eq!(http.get("/readyz").await, (200, "ok\n".to_owned()));
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
     assert_eq!(pipeline.schema.count(&format!("\"{other}\"")).await, 40);
 }

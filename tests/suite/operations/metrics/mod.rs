@@ -10,11 +10,11 @@ mod values;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::scrape::{Http, Scrape};
 
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline};
 
 /// Scrapes until `wanted` holds.
 async fn scraped(http: &Http, wanted: impl Fn(&Scrape) -> bool) -> Scrape {
-    http.scrape_until(PATIENCE, wanted).await
+    http.scrape_until(TIMEOUT, wanted).await
 }
 
 /// A running sink and its listener.

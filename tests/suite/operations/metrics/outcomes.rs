@@ -4,7 +4,7 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Scrape;
 
 use super::{caught_up, running, scraped};
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -14,7 +14,7 @@ on_both!(
 );
 
 async fn a_slice_whose_row_is_anothers_is_counted_as_fenced<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("fenced", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("fenced", 1).await;
     pipeline.produce(10).await;
     let (_process, http) = running(&pipeline).await;
     scraped(&http, |scrape| caught_up(&pipeline, scrape)).await;
@@ -26,7 +26,7 @@ async fn a_slice_whose_row_is_anothers_is_counted_as_fenced<P: TestDatabaseServe
         scraped(&http, |scrape| caught_up(&pipeline, scrape)).await;
         pipeline.schema.execute(&usurp).await;
         pipeline.produce(10).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         fenced = http.scrape().await.sum("oncesink_fenced_total", &[("topic", &pipeline.topic)]);
         if fenced > 0.0 {
             break;
@@ -54,23 +54,23 @@ async fn a_stored_offset_that_went_back_is_counted_as_rewound() {
         ))
         .await;
     pipeline.produce(5).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let scrape = scraped(&http, |scrape| caught_up(&pipeline, scrape)).await;
     assert_eq!(scrape.sum("oncesink_rewound_total", &[("topic", &pipeline.topic)]), 1.0);
-    assert_eq!(pipeline.stored(0).await, 105);
+    assert_eq!(pipeline.stored_offset(0).await, 105);
 }
 
 async fn a_commit_without_an_answer_is_in_doubt_and_settled_once<P: TestDatabaseServer>() {
     for (action, settled) in [(Action::CutAfter, "applied"), (Action::CutBefore, "not_applied")] {
-        let mut pipeline = TestPipeline::<P>::of("doubt", 1).await;
+        let mut pipeline = TestPipeline::<P>::create("doubt", 1).await;
         pipeline.produce(10).await;
         let proxy = Proxy::start(&pipeline.url);
         pipeline.url = proxy.url().to_owned();
         let (process, http) = running(&pipeline).await;
         scraped(&http, |scrape| caught_up(&pipeline, scrape)).await;
-        proxy.arm(Point::CommitOf(pipeline.writing()), action);
+        proxy.arm(Point::CommitOf(pipeline.write_statement_text()), action);
         pipeline.produce(10).await;
-        pipeline.all_once().await;
+        pipeline.wait_for_all_rows().await;
         proxy.wait_for(|seen| seen.cuts == 1).await;
         let is_settled = |scrape: &Scrape| scrape.sum("oncesink_in_doubt_total", &[]) > 0.0;
         let scrape = scraped(&http, |scrape| caught_up(&pipeline, scrape) && is_settled(scrape)).await;
@@ -81,7 +81,7 @@ async fn a_commit_without_an_answer_is_in_doubt_and_settled_once<P: TestDatabase
             assert_eq!(of("oncesink_in_doubt_total", &[("settled", verdict)]), expected, "{verdict}");
         }
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0);
-        pipeline.each_once().await;
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+        pipeline.assert_exactly_once().await;
     }
 }

@@ -15,9 +15,11 @@ fn ago(seconds: u64) -> i64 {
 
 /// Waits until what is scraped of a partition is what brokers and database say now.
 async fn agrees(pipeline: &TestPipeline, http: &Http, partition: i32) -> Scrape {
-    oncesink_test_support::eventually(crate::harness::PATIENCE, || async {
-        let (before, stored) =
-            (pipeline.kafka.watermarks(&pipeline.topic, partition).await, pipeline.stored(partition).await);
+    oncesink_test_support::eventually(crate::harness::TIMEOUT, || async {
+        let (before, stored) = (
+            pipeline.kafka.watermarks(&pipeline.topic, partition).await,
+            pipeline.stored_offset(partition).await,
+        );
         let scrape = http.scrape().await;
         let of = |name: &str| scrape.partition(name, &pipeline.topic, partition).map(|value| value as i64);
         let said = [
@@ -150,7 +152,7 @@ async fn partition_that_was_paused_before_the_start_has_an_age() {
     let mut pipeline = TestPipeline::new("paused_age", 1).await;
     pipeline.produce(2).await;
     pipeline.run_until_end().await;
-    pipeline.cli("pause @ --reason test").await.done();
+    pipeline.cli("pause @ --reason test").await.assert_success();
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(row(0, 2)).timestamp(ago(3600))]).await;
 
     let process = pipeline.run();

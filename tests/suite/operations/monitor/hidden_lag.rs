@@ -15,22 +15,22 @@ async fn an_open_transaction_has_an_age_and_is_named() {
     pipeline.produce(2).await;
     let process = pipeline.run();
     let sink = Http::of(&process).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
     open.produce(&pipeline.topic, [Record::to(0).value(row(0, 99)).timestamp(ago(1000))]).await;
     pipeline.produce(3).await;
     let (_monitor, http) = monitor(&pipeline, &[]).await;
     scraped(&http, |scrape| scrape.value(LAG_SECONDS, &[]) >= Some(1000.0)).await;
     let reason = "a producer's transaction at offset 2 is still open";
-    pipeline.cli("status --check").await.failed(1, reason);
+    pipeline.cli("status --check").await.assert_failure(1, reason);
     status(&http, |status| {
         status["problems"][0]["reason"].as_str().is_some_and(|text| text.contains(reason))
     })
     .await;
-    sink.scrape_until(PATIENCE, |scrape| scrape.value("oncesink_lag_seconds", &[]) >= Some(1000.0)).await;
+    sink.scrape_until(TIMEOUT, |scrape| scrape.value("oncesink_lag_seconds", &[]) >= Some(1000.0)).await;
     open.abort().await;
-    pipeline.all_once().await;
-    sink.scrape_until(PATIENCE, |scrape| scrape.value("oncesink_lag_seconds", &[]) == Some(0.0)).await;
+    pipeline.wait_for_all_rows().await;
+    sink.scrape_until(TIMEOUT, |scrape| scrape.value("oncesink_lag_seconds", &[]) == Some(0.0)).await;
     scraped(&http, |scrape| {
         scrape.value(LAG_SECONDS, &[]) == Some(0.0) && scrape.sum(STATE, &[("state", "running")]) == 1.0
     })
@@ -39,10 +39,10 @@ async fn an_open_transaction_has_an_age_and_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offsets_that_expire_during_a_pause_or_an_outage_are_critical() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("monitor_expired", 2).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("monitor_expired", 2).await;
     pipeline.produce(2).await;
     pipeline.run_until_end().await;
-    pipeline.cli("pause @/0 --reason test").await.done();
+    pipeline.cli("pause @/0 --reason test").await.assert_success();
     pipeline.produce(5).await;
     for partition in [0, 1] {
         pipeline.kafka.delete_records(&pipeline.topic, partition, 5).await;
@@ -52,13 +52,13 @@ async fn offsets_that_expire_during_a_pause_or_an_outage_are_critical() {
         problem["level"] == "critical" && problem["reason"].to_string().contains("deleted offsets 2 to 4")
     };
     status(&http, |status| is_loss(&status["problems"][0]) && is_loss(&status["problems"][1])).await;
-    pipeline.cli("resume @/0").await.failed(1, "--to earliest");
+    pipeline.cli("resume @/0").await.assert_failure(1, "--to earliest");
     pipeline.sink_lines = "on_expired = 'earliest'".to_owned();
-    pipeline.cli("resume @/0").await.done();
+    pipeline.cli("resume @/0").await.assert_success();
 }
 
 async fn several_rows_for_one_partition_give_a_warning_and_no_lag<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("monitor_groups", 1).await;
+    let mut pipeline = TestPipeline::<P>::create("monitor_groups", 1).await;
     pipeline.produce(10).await;
     let topic = &pipeline.topic;
     let tables = format!(
@@ -76,7 +76,7 @@ async fn several_rows_for_one_partition_give_a_warning_and_no_lag<P: TestDatabas
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_command_is_offered_for_a_group_that_the_configuration_lacks() {
-    let pipeline = TestPipeline::<Sqlite>::of("monitor_retired", 1).await;
+    let pipeline = TestPipeline::<Sqlite>::create("monitor_retired", 1).await;
     let retired = "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)";
     pipeline.schema.execute(&format!("{retired} VALUES ('old-{0}', '{0}', 0, 0)", pipeline.topic)).await;
     let process = pipeline.command(&["monitor", "--interval", "1"]).start();

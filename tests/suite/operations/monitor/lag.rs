@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::Record;
 
 use super::*;
-use crate::harness::{Directions, Sqlite, on_all};
+use crate::harness::{AllClientsPipeline, Sqlite, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -13,12 +13,12 @@ on_all!(
 );
 
 async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("monitor_killed", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("monitor_killed", 2).await;
     pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();
     pipeline.produce(3).await;
     let sink = pipeline.run();
     let (process, http) = monitor(&pipeline, &[]).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let topic = pipeline.topic.clone();
     let first = [("group", &*topic), ("topic", &*topic), ("partition", "0")];
     let scrape = scraped(&http, |scrape| {
@@ -48,11 +48,11 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
     assert_eq!(found["sinks"][0]["name"], "ledger");
     assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink run");
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 async fn a_plain_table_is_read_and_left_unchanged<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("monitor_plain", 3).await;
+    let mut pipeline = TestPipeline::<P>::create("monitor_plain", 3).await;
     pipeline.produce(10).await;
     let topic = &pipeline.topic;
     pipeline
@@ -80,7 +80,7 @@ async fn a_plain_table_is_read_and_left_unchanged<P: TestDatabase>() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_sqlite_file_of_another_consumer_keeps_every_byte() {
-    let mut pipeline = TestPipeline::<Sqlite>::of("monitor_file", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::create("monitor_file", 1).await;
     pipeline.produce(3).await;
     let other = Sqlite::make("monitor_other").await;
     other
@@ -100,7 +100,7 @@ async fn the_sqlite_file_of_another_consumer_keeps_every_byte() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_a_configuration_file_it_watches_relays_and_sinks_to_kafka() {
-    let mut all = Directions::new(TestPipeline::new("monitor_all", 1).await).await;
+    let mut all = AllClientsPipeline::new(TestPipeline::new("monitor_all", 1).await).await;
     all.send().await;
     let monitor = all.command("monitor").args(["--interval", "1"]).start();
     let http = Http::of(&monitor).await;
@@ -108,7 +108,7 @@ async fn with_a_configuration_file_it_watches_relays_and_sinks_to_kafka() {
     assert_eq!((scrape.sum(LAG, &[]), scrape.value("oncesink_group_outbox_events", &[])), (2.0, Some(1.0)));
 
     let process = all.command("run").start();
-    all.flow(&process).await;
+    all.send_and_verify(&process).await;
     for http in [http, Http::of(&process).await] {
         let found = status(&http, |status| {
             status["summary"] == "Everything is flowing" && status["flow"]["lag_records"] == 0

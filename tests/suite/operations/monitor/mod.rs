@@ -12,7 +12,7 @@ use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::scrape::{Http, Scrape};
 use serde_json::Value;
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 const LAG: &str = "oncesink_group_lag_records";
 const LAG_SECONDS: &str = "oncesink_group_lag_seconds";
@@ -41,13 +41,13 @@ async fn monitor<P: TestDatabase>(pipeline: &TestPipeline<P>, more: &[&str]) -> 
 /// Waits for a snapshot of which the condition holds.
 async fn status(http: &Http, condition: impl Fn(&Value) -> bool) -> Value {
     let get = async || serde_json::from_str(&http.get("/status").await.1).expect("JSON");
-    eventually_within(PATIENCE, get, |status| condition(status)).await
+    eventually_within(TIMEOUT, get, |status| condition(status)).await
 }
 
 /// Waits for metrics of which the condition holds.
 async fn scraped(http: &Http, condition: impl Fn(&Scrape) -> bool) -> Scrape {
     status(http, |status| status["summary"].is_string()).await;
-    http.scrape_until(PATIENCE, condition).await
+    http.scrape_until(TIMEOUT, condition).await
 }
 
 /// Returns the time that many seconds ago, in milliseconds since the epoch.

@@ -58,7 +58,7 @@ async fn bad_flags_get_one_clear_error() {
     ] {
         let launch =
             Launch::new(env!("CARGO_BIN_EXE_oncesink")).arg("monitor").args(flags.split_whitespace());
-        let (code, lines) = launch.run(PATIENCE).await;
+        let (code, lines) = launch.run(TIMEOUT).await;
         assert!(
             code == 2 && lines.iter().any(|line| line.text.contains(message)),
             "{flags}: {code} {lines:?}"

@@ -16,7 +16,7 @@ on_all!(
 const CONTENT: &str = "content-of-the-record";
 
 async fn the_page_explains_a_stopped_partition_without_its_record<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::of("page_stopped", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("page_stopped", 2).await;
     pipeline.produce(2).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value(CONTENT)]).await;
     let process = pipeline.run();
@@ -33,7 +33,7 @@ async fn the_page_explains_a_stopped_partition_without_its_record<P: TestDatabas
     assert!(!page.contains(CONTENT) && !found.to_string().contains(CONTENT), "{page}");
 
     let skip = ["skip", &place, "--expect", "2", "--reason", "<b>test data</b>"];
-    assert_eq!(pipeline.command(&skip).run(PATIENCE).await.0, 0);
+    assert_eq!(pipeline.command(&skip).run(TIMEOUT).await.0, 0);
     let found = status(&http, |status| status["summary"] == "Everything is flowing").await;
     let events = found["events"].as_array().unwrap();
     assert!(events.iter().any(|event| event["kind"] == "skipped" && event["reason"] == "<b>test data</b>"));
@@ -50,7 +50,7 @@ async fn viewers_share_one_connection_and_an_unwatched_sink_opens_none() {
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(CONTENT)]).await;
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    pipeline.rows_reach_in("oncesink_dead_letters", 1).await;
+    pipeline.wait_for_rows_in("oncesink_dead_letters", 1).await;
     http.scrape().await;
     let sessions = format!(
         "SELECT count(*) FROM pg_stat_activity WHERE usename = 's_{}' AND application_name = 'oncesink monitor'",

@@ -1,14 +1,14 @@
 //! The monitor works with the permissions that the manual lists.
 
 use super::*;
-use crate::harness::{Directions, Mysql, TestDatabaseServer};
+use crate::harness::{AllClientsPipeline, Mysql, TestDatabaseServer};
 
 const PASSWORD: &str = "never-on-the-page";
 const LETTER_COLUMNS: &str = "consumer_group, topic, partition_id, status, reason";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn select_and_describe_are_enough_on_postgres() {
-    let mut all = Directions::new(TestPipeline::new("monitor_grants", 1).await).await;
+    let mut all = AllClientsPipeline::new(TestPipeline::new("monitor_grants", 1).await).await;
     all.pipeline.produce(1).await;
     all.pipeline.run_until_end().await;
     all.send().await;
@@ -38,7 +38,7 @@ async fn select_and_describe_are_enough_on_postgres() {
     let flags = ["--interval", "1", "--group", &topic];
     let process = all.command("monitor").args(flags).env("RUST_LOG", "info").start();
     let http = Http::of(&process).await;
-    process.wait_for_line(|line| line.text.contains("it needs the Read permission"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("it needs the Read permission"), TIMEOUT).await;
     let scrape = scraped(&http, |scrape| scrape.value(LAG, &[]) == Some(1.0)).await;
     assert_eq!((scrape.value(MEMBERS, &[]), scrape.value(LAG_SECONDS, &[])), (Some(0.0), None));
     for path in ["/", "/status", "/metrics"] {
@@ -54,7 +54,7 @@ async fn select_and_describe_are_enough_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn select_is_enough_on_mysql() {
-    let mut pipeline = TestPipeline::<Mysql>::of("monitor_grants", 1).await;
+    let mut pipeline = TestPipeline::<Mysql>::create("monitor_grants", 1).await;
     pipeline.produce(1).await;
     pipeline.run_until_end().await;
     pipeline.produce(1).await;

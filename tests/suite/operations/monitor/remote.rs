@@ -4,12 +4,12 @@ use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
 use super::*;
-use crate::harness::{CommandOutput, ended};
+use crate::harness::{CommandOutput, command_output};
 
 /// Runs `status --url` in a directory without a configuration file.
 async fn remote(url: &str, flags: &[&str]) -> CommandOutput {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).args(["status", "--url", url]);
-    ended(launch.args(flags.iter().copied()).run(PATIENCE).await)
+    command_output(launch.args(flags.iter().copied()).run(TIMEOUT).await)
 }
 
 /// Returns the members of a JSON status that do not depend on when it was read.
@@ -23,7 +23,7 @@ fn diagnoses(status: CommandOutput) -> Vec<Value> {
         "effective_reason",
         "alternatives",
     ];
-    let elements: Vec<Value> = serde_json::from_str(&status.done()).unwrap();
+    let elements: Vec<Value> = serde_json::from_str(&status.assert_success()).unwrap();
     let diagnosis =
         |element: &Value| json!([members.map(|name| &element[name]), element["advice"]["command"]]);
     elements.iter().map(diagnosis).collect()
@@ -33,10 +33,10 @@ fn diagnoses(status: CommandOutput) -> Vec<Value> {
 async fn agrees(pipeline: &TestPipeline, http: &Http, summary: &str) -> Value {
     let found = status(http, |status| status["summary"] == summary).await;
     let both = async || {
-        let local = ended(pipeline.command(&["status", "--json"]).run(PATIENCE).await);
+        let local = command_output(pipeline.command(&["status", "--json"]).run(TIMEOUT).await);
         (diagnoses(local), diagnoses(remote(&http.url(), &["--json"]).await))
     };
-    eventually_within(PATIENCE, both, |(local, remote)| local == remote).await;
+    eventually_within(TIMEOUT, both, |(local, remote)| local == remote).await;
     found
 }
 
@@ -46,7 +46,8 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     pipeline.produce(2).await;
     pipeline.run_until_end().await;
     let topic = pipeline.topic.clone();
-    let succeeds = async |words: &[&str]| ended(pipeline.command(words).run(PATIENCE).await).done();
+    let succeeds =
+        async |words: &[&str]| command_output(pipeline.command(words).run(TIMEOUT).await).assert_success();
     let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0", "--interval", "1"]);
     let monitor = monitor.env("RUST_LOG", "info").start();
     let http = Http::of(&monitor).await;
@@ -58,7 +59,7 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     let paused =
         Vec::from_iter(found["events"].as_array().unwrap().iter().filter(|event| event["kind"] == "paused"));
     assert!(paused.len() == 1 && paused[0]["place"] == topic, "{paused:?}");
-    remote(&http.url(), &["--check"]).await.failed(1, "check failed: 2 of 2 partitions not running");
+    remote(&http.url(), &["--check"]).await.assert_failure(1, "check failed: 2 of 2 partitions not running");
 
     succeeds(&["resume", &topic]).await;
     pipeline.kafka.produce(&topic, [0, 1].map(|partition| Record::to(partition).value("no JSON"))).await;
@@ -70,7 +71,7 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     status(&http, |status| status["dead_letters"][0]["count"] == 2).await;
     agrees(&pipeline, &http, "Everything is flowing").await;
     assert!(http.get("/").await.1.contains("dead letter range"));
-    remote(&Http::of(&process).await.url(), &["--check"]).await.done();
+    remote(&Http::of(&process).await.url(), &["--check"]).await.assert_success();
 
     process.kill9();
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
@@ -78,11 +79,13 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     let reset = found["problems"][0]["fixes"][0]["command"].as_str().unwrap();
     assert!(reset.contains("--to OFFSET") && succeeds(&["status"]).await.contains(reset), "{found}");
 
-    remote(&format!("{}/elsewhere", http.url()), &[]).await.failed(3, "the server answers with HTTP 404");
+    remote(&format!("{}/elsewhere", http.url()), &[])
+        .await
+        .assert_failure(3, "the server answers with HTTP 404");
     monitor.terminate();
-    assert_eq!(monitor.wait_exit(PATIENCE).await, 0);
-    remote(&http.url(), &[]).await.failed(3, "no answer");
-    remote(&http.url(), &["--check"]).await.failed(1, "no answer");
+    assert_eq!(monitor.wait_exit(TIMEOUT).await, 0);
+    remote(&http.url(), &[]).await.assert_failure(3, "no answer");
+    remote(&http.url(), &["--check"]).await.assert_failure(1, "no answer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,7 +93,7 @@ async fn a_pause_and_the_lag_are_shown_before_the_first_run() {
     let mut pipeline = TestPipeline::new("remote_first", 1).await;
     pipeline.sink_lines = "start = '2001-01-01T00:00:00Z'".to_owned();
     pipeline.produce(3).await;
-    ended(pipeline.command(&["pause", "--reason", "not yet"]).run(PATIENCE).await).done();
+    command_output(pipeline.command(&["pause", "--reason", "not yet"]).run(TIMEOUT).await).assert_success();
     let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0"]).env("RUST_LOG", "info").start();
     let found = agrees(&pipeline, &Http::of(&monitor).await, "1 partition is paused").await;
     assert_eq!(found["flow"]["lag_records"], 3);

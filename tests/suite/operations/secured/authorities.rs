@@ -8,7 +8,7 @@ use oncesink_test_support::process::Launch;
 use openssl::x509::X509;
 
 use super::fixture::SecuredPipeline;
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Lays this authority out as a system does, and takes ours out of the file.
 fn only_of_the_system(fixture: &mut SecuredPipeline, folder: &Path, authority: &Path) {
@@ -35,7 +35,7 @@ async fn the_file_reads_the_variable_of_the_list_as_it_was_given() {
     let ours = fixture.secured.ca();
     only_of_the_system(&mut fixture, folder.path(), &ours);
     fixture.pipeline.kafka_lines.push_str("ssl.ca.location = \"${env:SSL_CERT_FILE}\"\n");
-    let (code, lines) = command(&fixture, folder.path(), "check").run(PATIENCE).await;
+    let (code, lines) = command(&fixture, folder.path(), "check").run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
 }
 
@@ -47,15 +47,15 @@ mod reports {
         let (mut fixture, folder) =
             (SecuredPipeline::new("authorities", 1).await, tempfile::tempdir().unwrap());
         let list = folder.path().join("list.crt");
-        let (strange, ours) = (fixture.secured.strange_ca(), fixture.secured.ca());
+        let (strange, ours) = (fixture.secured.untrusted_ca(), fixture.secured.ca());
         only_of_the_system(&mut fixture, folder.path(), &strange);
-        let (code, lines) = command(&fixture, folder.path(), "check").run(PATIENCE).await;
+        let (code, lines) = command(&fixture, folder.path(), "check").run(TIMEOUT).await;
         assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
 
         only_of_the_system(&mut fixture, folder.path(), &ours);
         fixture.pipeline.produce(1).await;
         let _process = command(&fixture, folder.path(), "run").start();
-        fixture.pipeline.all_once().await;
+        fixture.pipeline.wait_for_all_rows().await;
         // Whoever opens it from now on waits for ever.
         fs::remove_file(&list).unwrap();
         nix::unistd::mkfifo(&list, Mode::S_IRWXU).unwrap();
@@ -65,6 +65,6 @@ mod reports {
         );
         fixture.pipeline.schema.execute(&end).await;
         fixture.pipeline.produce(1).await;
-        fixture.pipeline.all_once().await;
+        fixture.pipeline.wait_for_all_rows().await;
     }
 }

@@ -9,7 +9,7 @@ use oncesink_test_support::postgres::SecuredPostgres;
 use oncesink_test_support::tls::Authority;
 
 use super::fixture::SecuredPipeline;
-use crate::harness::{PATIENCE, TestDatabaseServer, ended};
+use crate::harness::{TIMEOUT, TestDatabaseServer, command_output};
 
 /// `full` is the parameter that verifies the host name, and `authority_only` makes the client verify only the
 /// CA.
@@ -28,16 +28,16 @@ async fn only_the_bundle_is_trusted<P: TestDatabaseServer>(
     pipeline.url = pipeline.url.replace(&ca, bundle.to_str().unwrap());
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     pipeline.url = pipeline.url.replace(full, authority_only);
-    let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+    let checked = command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
     assert!(checked.lines().any(|line| line.contains("WARN") && line.contains(full)), "{checked}");
 
     // The system now trusts the server's CA, but the file does not.
     fs::write(&bundle, first + &last).unwrap();
-    ended(pipeline.command(&["run"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await)
-        .failed(3, "not in the file named by");
+    command_output(pipeline.command(&["run"]).env("SSL_CERT_FILE", &ca).run(TIMEOUT).await)
+        .assert_failure(3, "not in the file named by");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,8 +62,10 @@ async fn sslrootcert_system_verifies_with_the_systems_cas() {
     let mut fixture = SecuredPipeline::new("system_cas", 1).await;
     let (ca, pipeline) = (fixture.secured.ca().display().to_string(), &mut fixture.pipeline);
     pipeline.url = pipeline.url.replace(&ca, "system").replace("sslmode=verify-full&", "");
-    ended(pipeline.command(&["check"]).run(PATIENCE).await).failed(3, "this system does not trust");
-    ended(pipeline.command(&["check"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await).done();
+    command_output(pipeline.command(&["check"]).run(TIMEOUT).await)
+        .assert_failure(3, "this system does not trust");
+    command_output(pipeline.command(&["check"]).env("SSL_CERT_FILE", &ca).run(TIMEOUT).await)
+        .assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -84,10 +86,10 @@ async fn a_server_can_move_to_another_ca_of_the_bundle() {
 
     let mut identity = intermediate.issue("db", &["localhost"]);
     server.set_identity(&identity);
-    let failure = eventually(PATIENCE, || async { store.connect().await.err() }).await;
+    let failure = eventually(TIMEOUT, || async { store.connect().await.err() }).await;
     assert!(failure.message.contains("does not send its intermediate CA certificate"), "{failure}");
 
     identity.certificate += &intermediate.certificate();
     server.set_identity(&identity);
-    eventually(PATIENCE, || async { store.connect().await.ok() }).await;
+    eventually(TIMEOUT, || async { store.connect().await.ok() }).await;
 }

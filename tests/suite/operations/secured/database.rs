@@ -63,7 +63,7 @@ fn rows<P: TestDatabaseServer>(fixture: &SecuredPipeline<P>, words: &Words) -> V
     let place = format!("localhost:{}", words.port);
     let address = format!("127.0.0.1:{}", words.port);
     let ca = format!("{ca_key}={}", secured.ca().display());
-    let strange = format!("{ca_key}={}", secured.strange_ca().display());
+    let strange = format!("{ca_key}={}", secured.untrusted_ca().display());
     let nowhere = secured.path("nowhere.pem");
     let (certificate, key) =
         (secured.path(&format!("{}.pem", fixture.name)), secured.path(&format!("{}.key", fixture.name)));

@@ -10,7 +10,7 @@ use oncesink_test_support::postgres::{Schema, SecuredPostgres};
 use oncesink_test_support::process::{Line, Stream};
 use tokio::sync::Semaphore;
 
-use crate::harness::{Mysql, PATIENCE, TestDatabaseServer, TestPipeline};
+use crate::harness::{Mysql, TIMEOUT, TestDatabaseServer, TestPipeline};
 
 /// A recognisable password, which must never appear in the command's output.
 pub(super) const PASSWORD: &str = "hunter2-s3cret";
@@ -36,7 +36,7 @@ impl SecuredPipeline {
         stem: &str,
         partitions: i32,
     ) -> Self {
-        let mut pipeline = TestPipeline::between(kafka_of(secured), postgres, stem, partitions).await;
+        let mut pipeline = TestPipeline::with_servers(kafka_of(secured), postgres, stem, partitions).await;
         let name = pipeline.schema.name().to_owned();
         pipeline.schema
             .execute(&format!(
@@ -76,7 +76,7 @@ impl SecuredPipeline<Mysql> {
         partitions: i32,
     ) -> Self {
         let place = Mysql::on(mysql, stem).await;
-        let mut pipeline = TestPipeline::at(kafka_of(secured), place, stem, partitions).await;
+        let mut pipeline = TestPipeline::with_database(kafka_of(secured), place, stem, partitions).await;
         let database = &pipeline.schema.database;
         let name = format!("s{}", database.account());
         database
@@ -127,9 +127,9 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
         let command = |verb| self.pipeline.command(&[verb]).file("oncesink.toml", &file);
         let mut problems = Vec::new();
         let process = command("run").start();
-        let (code, lines) = command("check").run(PATIENCE).await;
+        let (code, lines) = command("check").run(TIMEOUT).await;
         look(row, "check", (code, 3), &lines, &mut problems);
-        let code = process.wait_exit(PATIENCE).await;
+        let code = process.wait_exit(TIMEOUT).await;
         look(row, "run", (code, 3), &process.lines(), &mut problems);
         (!problems.is_empty()).then(|| format!("## {}\n{}", row.what, problems.join("\n")))
     }

@@ -3,7 +3,7 @@
 use oncesink_test_support::eventually;
 
 use super::fixture::SecuredPipeline;
-use crate::harness::{PATIENCE, TestDatabaseServer};
+use crate::harness::{TIMEOUT, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_flow_once_from_sasl_ssl_into_tls_postgres() {
@@ -18,14 +18,14 @@ async fn rows_flow_once_from_sasl_ssl_into_tls_mysql() {
 
 async fn flow<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>) {
     fixture.pipeline.produce(200).await;
-    let (code, lines) = fixture.pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = fixture.pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     let encrypted = |what: &str, says: &str| {
         lines.iter().any(|line| line.text.starts_with(what) && line.text.contains(says))
     };
     assert!(encrypted("kafka ", "; TLS") && encrypted("target ", "; TLSv1."), "{lines:#?}");
     fixture.pipeline.run_until_end().await;
-    fixture.pipeline.each_once().await;
+    fixture.pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,7 +56,7 @@ async fn kills<P: TestDatabaseServer>(
         fixture.pipeline.produce(500).await;
         let before = fixture.pipeline.schema.count(&fixture.pipeline.topic).await;
         let process = fixture.pipeline.run();
-        eventually(PATIENCE, || async {
+        eventually(TIMEOUT, || async {
             let more = fixture.pipeline.schema.count(&fixture.pipeline.topic).await > before;
             (encrypted(&fixture).await && more).then_some(())
         })
@@ -64,8 +64,8 @@ async fn kills<P: TestDatabaseServer>(
         process.kill9();
     }
     let process = fixture.pipeline.run();
-    fixture.pipeline.all_once().await;
+    fixture.pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    fixture.pipeline.each_once().await;
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    fixture.pipeline.assert_exactly_once().await;
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use oncesink_test_support::Secured;
 
 use super::fixture::{Row, SecuredPipeline, refused};
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// What stands in the file of a fixture, to be changed.
 struct File {
@@ -58,7 +58,7 @@ async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
     let rows = vec![
         row(
             "wrong CA",
-            &file.with_ca(&secured.strange_ca()),
+            &file.with_ca(&secured.untrusted_ca()),
             &[password, "Kafka", "a CA that is not in the file", "ssl.ca.location"],
         ),
         row(
@@ -171,6 +171,6 @@ async fn a_client_certificate_of_the_right_authority_is_taken() {
         certificate.display(),
         key.display()
     );
-    let (code, lines) = fixture.pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = fixture.pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
 }

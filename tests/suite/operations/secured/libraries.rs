@@ -4,7 +4,7 @@ use std::process::Command;
 
 use oncesink_test_support::documents::Page;
 
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// What every system has, then the libraries that the installation guide names: zlib and OpenSSL.
 const NAMED: [&str; 11] = [
@@ -44,7 +44,7 @@ fn only_documented_libraries_are_linked() {
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_without_tls_are_said_to_be_open() {
     let pipeline = TestPipeline::new("open", 1).await;
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     for what in ["kafka ", "target "] {
         let open = |text: &str| text.starts_with(what) && text.contains("; not encrypted");

@@ -5,7 +5,7 @@ use oncesink_test_support::postgres::SecuredPostgres;
 use oncesink_test_support::{Secured, eventually};
 
 use super::fixture::SecuredPipeline;
-use crate::harness::{PATIENCE, TestDatabaseServer};
+use crate::harness::{TIMEOUT, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
@@ -43,20 +43,20 @@ async fn server_renewed<P: TestDatabaseServer>(
     renew: impl AsyncFn(),
 ) {
     fixture.pipeline.produce(20).await;
-    let (code, lines) = fixture.pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let (code, lines) = fixture.pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "{lines:#?}");
     let says = [&*format!("connecting to {name} at localhost:"), "its certificate has expired"];
     assert!(lines.iter().any(|line| says.iter().all(|part| line.text.contains(part))), "{lines:#?}");
 
     renew().await;
     // The server takes a moment to read it.
-    eventually(PATIENCE, || async {
-        let (code, _) = fixture.pipeline.command(&["check"]).run(PATIENCE).await;
+    eventually(TIMEOUT, || async {
+        let (code, _) = fixture.pipeline.command(&["check"]).run(TIMEOUT).await;
         (code == 0).then_some(())
     })
     .await;
     fixture.pipeline.run_until_end().await;
-    fixture.pipeline.each_once().await;
+    fixture.pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,7 +76,7 @@ async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_t
 async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, key: &'static str) {
     fixture.pipeline.produce(20).await;
     let process = fixture.pipeline.run();
-    fixture.pipeline.all_once().await;
+    fixture.pipeline.wait_for_all_rows().await;
 
     // From now on no new session comes about; those that are open are ended.
     let authority = &fixture.secured.authority;
@@ -84,7 +84,7 @@ async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, 
     fixture.pipeline.schema.end_sessions(&fixture.name).await;
     fixture.pipeline.produce(20).await;
     process
-        .wait_for_line(move |line| line.text.contains("has expired") && line.text.contains(key), PATIENCE)
+        .wait_for_line(move |line| line.text.contains("has expired") && line.text.contains(key), TIMEOUT)
         .await;
     assert_eq!(
         fixture.pipeline.schema.count(&fixture.pipeline.topic).await,
@@ -94,8 +94,8 @@ async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, 
     assert!(process.is_running(), "a running sink waits");
 
     fixture.secured.client_files(&fixture.name, &authority.issue(&fixture.name, &[]));
-    fixture.pipeline.all_once().await;
+    fixture.pipeline.wait_for_all_rows().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    fixture.pipeline.each_once().await;
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    fixture.pipeline.assert_exactly_once().await;
 }

@@ -6,7 +6,7 @@ use oncesink_test_support::scrape::Http;
 use serde_json::json;
 
 use super::EACH;
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mistake_in_the_mapping_ends_the_job_after_the_other_topics_are_read() {
@@ -24,8 +24,8 @@ async fn a_mistake_in_the_mapping_ends_the_job_after_the_other_topics_are_read()
     pipeline.sink_lines = format!("tables.'{changes}'.create = true");
     let job = pipeline.cli("run --until-end").await;
     assert!(job.err.contains("this is a Debezium change event"), "{}", job.err);
-    job.failed(4, &format!("are blocked, stopped or paused: {changes}/0"));
-    pipeline.each_once().await;
+    job.assert_failure(4, &format!("are blocked, stopped or paused: {changes}/0"));
+    pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -37,8 +37,8 @@ async fn a_job_waits_for_a_locked_table() {
     lock.execute(&*format!("BEGIN; LOCK TABLE \"{}\" IN SHARE MODE", pipeline.topic)).await.unwrap();
     let job = pipeline.command(&["run", "--until-end"]).start();
     let http = Http::of(&job).await;
-    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_lag_seconds", &[]) > 25.0).await;
+    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_lag_seconds", &[]) > 25.0).await;
     drop(lock);
-    assert_eq!(job.wait_exit(PATIENCE).await, 0, "{}", job.text());
-    pipeline.each_once().await;
+    assert_eq!(job.wait_exit(TIMEOUT).await, 0, "{}", job.text());
+    pipeline.assert_exactly_once().await;
 }

@@ -13,7 +13,7 @@ use super::EACH;
 use super::others::member;
 use super::site::Site;
 use super::ways::{Told, Way};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const FIRST: &str = "first-4711";
 const SECOND: &str = "second-4711";
@@ -44,7 +44,7 @@ impl<S: Site> StallScenario<S> {
             let (server, pipeline) = S::on(&disk, &stem, 2).await;
             (Some((disk, server)), pipeline)
         } else {
-            (None, TestPipeline::of(&stem, 2).await)
+            (None, TestPipeline::create(&stem, 2).await)
         };
         // Each stalled writer logs a line, so a single writer makes the count predictable.
         pipeline.sink_lines = "writers = 1".into();
@@ -64,7 +64,7 @@ impl<S: Site> StallScenario<S> {
         self.mend(command.as_deref()).await;
         self.clean(&process, &http).await;
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{:?}: {}", self.way, process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{:?}: {}", self.way, process.text());
     }
 
     /// Sets up the faults that exist before the sink starts.
@@ -95,7 +95,7 @@ impl<S: Site> StallScenario<S> {
         if matches!(self.way, Way::Group | Way::Assignor | Way::TableAtStart | Way::Expired) {
             return;
         }
-        self.pipeline.all_once().await;
+        self.pipeline.wait_for_all_rows().await;
         match self.way {
             Way::Topic => {
                 // From now on, the topic's ACL admits only another user.
@@ -141,7 +141,7 @@ impl<S: Site> StallScenario<S> {
         let program = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("a folder");
         let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
         let shell = Launch::new("/bin/sh").file("oncesink.toml", &self.pipeline.config()).env("PATH", &path);
-        let (code, lines) = shell.args(["-c", command]).run(PATIENCE).await;
+        let (code, lines) = shell.args(["-c", command]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{command}: {lines:?}");
     }
 
@@ -155,7 +155,7 @@ impl<S: Site> StallScenario<S> {
     }
 
     async fn status(&self) -> String {
-        let (_, lines) = self.pipeline.command(&["status"]).run(PATIENCE).await;
+        let (_, lines) = self.pipeline.command(&["status"]).run(TIMEOUT).await;
         lines.iter().map(|line| format!("{}\n", line.text)).collect()
     }
 
@@ -165,8 +165,8 @@ impl<S: Site> StallScenario<S> {
         let Told { says, cause, whole, .. } = way.told::<S>();
         // Quotes are escaped in JSON log lines.
         let escaped = says.replace('"', "\\\"");
-        let line = process.wait_for_line(move |line| line.text.contains(&escaped), PATIENCE).await;
-        eventually(PATIENCE, || async {
+        let line = process.wait_for_line(move |line| line.text.contains(&escaped), TIMEOUT).await;
+        eventually(TIMEOUT, || async {
             let (status, text) = http.get("/readyz").await;
             (text.contains(says) && status == if whole { 503 } else { 200 }).then_some(())
         })
@@ -175,19 +175,19 @@ impl<S: Site> StallScenario<S> {
         let standing = scrape.value("oncesink_standstills", &[("cause", cause)]);
         assert!(standing.is_some_and(|count| count >= 1.0), "{way:?}: {standing:?} of {cause}");
         assert_eq!(scrape.value("oncesink_sink_up", &[]), Some(f64::from(u8::from(!whole))), "{way:?}");
-        eventually(PATIENCE, || async { self.status().await.contains(says).then_some(()) }).await;
+        eventually(TIMEOUT, || async { self.status().await.contains(says).then_some(()) }).await;
         message(&line.text)
     }
 
     /// Checks that rows are written again, and that the log, `/readyz`, the metrics and `status` agree.
     async fn clean(&self, process: &Process, http: &Http) {
         let (way, Told { says, lines, .. }) = (self.way, self.way.told::<S>());
-        self.pipeline.rows_reach(self.pipeline.expected() - self.lost).await;
+        self.pipeline.wait_for_rows(self.pipeline.expected_rows() - self.lost).await;
         super::ready(http).await;
         let scrape = http.scrape().await;
         assert_eq!(scrape.sum("oncesink_standstills", &[]), 0.0, "{way:?}");
         assert_eq!(scrape.value("oncesink_sink_up", &[]), Some(1.0), "{way:?}");
-        eventually(PATIENCE, || async {
+        eventually(TIMEOUT, || async {
             let status = self.status().await;
             (!status.contains(says) && !status.contains("blocked") && status.contains("running"))
                 .then_some(())
@@ -195,7 +195,7 @@ impl<S: Site> StallScenario<S> {
         .await;
         assert_eq!(
             self.pipeline.schema.count(&self.pipeline.topic).await,
-            self.pipeline.expected() - self.lost,
+            self.pipeline.expected_rows() - self.lost,
             "{way:?}"
         );
         let escaped = says.replace('"', "\\\"");

@@ -12,18 +12,18 @@ mod ways;
 use oncesink_test_support::eventually;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::PATIENCE;
+use crate::harness::TIMEOUT;
 
 /// Records of each partition before and behind what goes wrong.
 const EACH: i64 = 10;
 
 async fn ready(http: &Http) {
-    eventually(PATIENCE, || async { (http.get("/readyz").await == (200, "ok\n".to_owned())).then_some(()) })
+    eventually(TIMEOUT, || async { (http.get("/readyz").await == (200, "ok\n".to_owned())).then_some(()) })
         .await;
 }
 
 async fn readyz_says(http: &Http, expected: u16, says: &str) {
-    eventually(PATIENCE, || async {
+    eventually(TIMEOUT, || async {
         let (status, text) = http.get("/readyz").await;
         (status == expected && text.contains(says)).then_some(())
     })

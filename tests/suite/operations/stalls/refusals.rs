@@ -4,7 +4,7 @@ use oncesink_test_support::scrape::Http;
 use tokio::task::JoinSet;
 
 use super::{EACH, ready, readyz_says};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 /// Refusals that only a key of the file mends: `check` sees the first without joining.
 #[tokio::test(flavor = "multi_thread")]
@@ -12,17 +12,17 @@ async fn a_group_that_refuses_our_settings_is_told_with_the_key() {
     let mut pipeline = TestPipeline::new("still_settings", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 500".into();
     let says = "session.timeout.ms = 500 in [kafka]. Set a value between";
-    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(says), TIMEOUT).await;
     readyz_says(&http, 503, says).await;
     process.terminate();
-    process.wait_exit(PATIENCE).await;
+    process.wait_exit(TIMEOUT).await;
 
     pipeline.kafka_lines = "group.protocol = \"consumer\"\ngroup.remote.assignor = \"nope\"".into();
-    let (code, lines) = pipeline.command(&["run"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["run"]).run(TIMEOUT).await;
     let says = "Remove group.remote.assignor from [kafka]";
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
 }
@@ -40,7 +40,7 @@ async fn a_right_that_is_taken_away_is_told_and_given_back_without_a_restart() {
             pipeline.produce(EACH).await;
             let process = pipeline.run();
             let http = Http::of(&process).await;
-            pipeline.all_once().await;
+            pipeline.wait_for_all_rows().await;
             let group = pipeline.topic.clone();
             let right = |user| {
                 ["--allow-principal", user, "--operation", "Read", "--group", &*group].map(str::to_owned)
@@ -57,7 +57,7 @@ async fn a_right_that_is_taken_away_is_told_and_given_back_without_a_restart() {
             give("User:ANONYMOUS").await;
             ready(&http).await;
             pipeline.produce(EACH).await;
-            pipeline.all_once().await;
+            pipeline.wait_for_all_rows().await;
             assert_eq!(told(), 1, "{stem}: {}", process.text());
         });
     }
@@ -75,7 +75,7 @@ async fn a_topic_by_a_mistyped_name_is_told_by_check_and_run_and_ends_a_run_unti
     let launch = |verb: &[&str]| pipeline.command(verb).file("oncesink.toml", &wrong);
     let meant = format!("Did you mean {}?", pipeline.topic);
     for (verb, expected) in [(&["check"][..], 3), (&["run", "--until-end"], 4), (&["status"], 0)] {
-        let (code, lines) = launch(verb).run(PATIENCE).await;
+        let (code, lines) = launch(verb).run(TIMEOUT).await;
         assert_eq!(code, expected, "{verb:?}: {lines:?}");
         assert!(lines.iter().any(|line| line.text.contains(&meant)), "{verb:?}: {lines:?}");
     }

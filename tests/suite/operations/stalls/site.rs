@@ -71,7 +71,7 @@ impl Site for Schema {
 
     async fn on(disk: &Disk, stem: &str, partitions: i32) -> (PostgresServer, TestPipeline<Self>) {
         let server = PostgresServer::start_on(disk, &[]).await;
-        let pipeline = TestPipeline::on(&server, stem, partitions).await;
+        let pipeline = TestPipeline::on_postgres(&server, stem, partitions).await;
         (server, pipeline)
     }
 
@@ -126,7 +126,7 @@ impl Site for Sqlite {
     type Server = ();
 
     async fn on(disk: &Disk, stem: &str, partitions: i32) -> ((), TestPipeline<Self>) {
-        let mut pipeline = TestPipeline::of(stem, partitions).await;
+        let mut pipeline = TestPipeline::create(stem, partitions).await;
         pipeline.library = Some(disk.library());
         ((), pipeline)
     }

@@ -5,13 +5,13 @@ use oncesink_test_support::kafka::{ApiKey, Network};
 use oncesink_test_support::scrape::Http;
 
 use super::{EACH, ready, readyz_says};
-use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase, TestPipeline};
+use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline};
 
 const CONFLICT: &str = "has partitions, but does not write them to this database";
 
 /// Returns a pipeline with the same topic and consumer group, but another database.
 async fn second_database<P: TestDatabase>(first: &TestPipeline) -> TestPipeline<P> {
-    let mut second = TestPipeline::<P>::of("second_database", first.partitions).await;
+    let mut second = TestPipeline::<P>::create("second_database", first.partitions).await;
     second.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{}\"", second.topic, first.topic)).await;
     second.topic.clone_from(&first.topic);
     second.kafka_lines.clone_from(&first.kafka_lines);
@@ -24,9 +24,9 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
     let second = second_database::<P>(&first).await;
     first.produce(EACH).await;
     let first_process = first.run();
-    first.all_once().await;
-    first.cli("check").await.done();
-    second.cli("check").await.failed(3, CONFLICT);
+    first.wait_for_all_rows().await;
+    first.cli("check").await.assert_success();
+    second.cli("check").await.assert_failure(3, CONFLICT);
 
     let second_process = second.run();
     for process in [&first_process, &second_process] {
@@ -35,20 +35,20 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
     }
     first.produce(EACH).await;
     let http = Http::of(&first_process).await;
-    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_lag_records", &[]) == EACH as f64).await;
+    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_lag_records", &[]) == EACH as f64).await;
     let stored_reasons =
         || first.schema.number("SELECT count(*) FROM oncesink_events WHERE kind = 'blocked'");
-    eventually_within(PATIENCE, stored_reasons, |count| *count > 0).await;
+    eventually_within(TIMEOUT, stored_reasons, |count| *count > 0).await;
     let (check, first_status, second_status) =
         tokio::join!(first.cli("check"), first.cli("status --check"), second.cli("status --check"));
-    check.failed(3, CONFLICT);
-    first_status.failed(1, "writes to another database");
-    second_status.failed(1, "writes to another database");
+    check.assert_failure(3, CONFLICT);
+    first_status.assert_failure(1, "writes to another database");
+    second_status.assert_failure(1, "writes to another database");
 
     second_process.terminate();
-    first.all_once().await;
+    first.wait_for_all_rows().await;
     ready(&http).await;
-    first.cli("check").await.done();
+    first.cli("check").await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -71,9 +71,9 @@ async fn a_batch_job_ends_although_its_rows_were_claimed_by_an_earlier_run() {
     second.run_until_end().await;
     first.produce(EACH).await;
     let _process = first.run();
-    first.all_once().await;
-    second.cli("status --check").await.failed(1, CONFLICT);
-    second.cli("run --until-end").await.failed(4, CONFLICT);
+    first.wait_for_all_rows().await;
+    second.cli("status --check").await.assert_failure(1, CONFLICT);
+    second.cli("run --until-end").await.assert_failure(4, CONFLICT);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,16 +85,16 @@ async fn peers_with_paused_partitions_and_different_urls_are_no_conflict() {
     pipeline.sink_lines = "timeout = '2 s'".into();
     pipeline.produce(EACH).await;
     let first = pipeline.run();
-    pipeline.all_once().await;
-    pipeline.cli("pause @ --reason test").await.done();
+    pipeline.wait_for_all_rows().await;
+    pipeline.cli("pause @ --reason test").await.assert_success();
     pipeline.produce(EACH).await;
     pipeline.url = pipeline.url.replace("127.0.0.1", "localhost");
     let second = pipeline.run();
     // Each process lists the group once per check.
     let checks = async || network.requests("oncesink", ApiKey::ListGroups);
-    eventually_within(PATIENCE, checks, |checks| *checks >= 12).await;
-    pipeline.cli("check").await.done();
-    pipeline.cli("run --until-end").await.failed(4, "stopped or paused");
+    eventually_within(TIMEOUT, checks, |checks| *checks >= 12).await;
+    pipeline.cli("check").await.assert_success();
+    pipeline.cli("run --until-end").await.assert_failure(4, "stopped or paused");
     for process in [first, second] {
         assert!(!process.text().contains(CONFLICT), "{}", process.text());
     }

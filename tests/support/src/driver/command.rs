@@ -1,6 +1,6 @@
 //! Prepares the command under test with a generated configuration file.
 
-use super::PATIENCE;
+use super::STEP_TIMEOUT;
 use crate::process::{Launch, program};
 
 /// Prepares the command without a subcommand. `instance` is its `group.instance.id`, or empty for a dynamic
@@ -18,6 +18,6 @@ pub fn oncesink(brokers: &str, instance: &str, kafka_options: &str, sections: &s
 
 /// Runs the subcommand `migrate`, which must succeed.
 pub async fn migrate(command: Launch) {
-    let (code, lines) = command.arg("migrate").run(PATIENCE).await;
+    let (code, lines) = command.arg("migrate").run(STEP_TIMEOUT).await;
     assert_eq!(code, 0, "migrate: {lines:#?}");
 }

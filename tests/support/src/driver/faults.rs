@@ -3,19 +3,19 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Missed, until};
+use super::{StepError, until};
 use crate::process::Process;
 use crate::proxy::{Action, Point, Proxy};
 
 /// Arms a fault that cuts, stalls or holds a session, and waits until it has happened. The proxy is disarmed
 /// afterwards.
-pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), Missed> {
+pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), StepError> {
     let what = format!("{action:?} at {point:?}");
     let count = || match action {
         Action::CutBefore | Action::CutAfter => proxy.seen().cuts,
         Action::StallBefore | Action::StallMidway | Action::StallAfter => proxy.seen().stalls,
         Action::Hold | Action::Delay(_) => proxy.seen().held,
-        Action::Respell(..) => panic!("the proxy does not count {action:?}"),
+        Action::ReplaceText(..) => panic!("the proxy does not count {action:?}"),
     };
 
     let before = count();
@@ -30,7 +30,7 @@ pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), M
 pub async fn freeze_in_transaction(
     process: &Process,
     mut is_in_transaction: impl AsyncFnMut() -> bool,
-) -> Result<(), Missed> {
+) -> Result<(), StepError> {
     let attempt = async || {
         if !is_in_transaction().await {
             return false;

@@ -2,8 +2,8 @@
 //! own schedule of faults and its own verdict.
 
 mod command;
-mod crew;
 pub mod faults;
+mod instances;
 mod server;
 pub mod sql;
 
@@ -11,19 +11,17 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 pub use command::{migrate, oncesink};
-pub use crew::{Crew, Instance, Launcher};
+pub use instances::{Instance, InstanceGroup, Launcher};
 pub use server::{Server, Urls};
 
 /// The deadline of each wait. It is far more than any step needs on a busy machine.
-#[deprecated = "RENAME STEP_TIMEOUT"]
-pub const PATIENCE: Duration = Duration::from_secs(90);
+pub const STEP_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The reason why a step or a fault did not happen as planned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[deprecated = "RENAME StepError"]
-pub struct Missed(pub String);
+pub struct StepError(pub String);
 
-impl fmt::Display for Missed {
+impl fmt::Display for StepError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
@@ -34,11 +32,11 @@ pub async fn until(
     what: &str,
     interval: Duration,
     mut holds: impl AsyncFnMut() -> bool,
-) -> Result<(), Missed> {
+) -> Result<(), StepError> {
     let start = Instant::now();
     while !holds().await {
-        if start.elapsed() > PATIENCE {
-            return Err(Missed(format!("not seen within {:?}: {what}", PATIENCE)));
+        if start.elapsed() > STEP_TIMEOUT {
+            return Err(StepError(format!("not seen within {:?}: {what}", STEP_TIMEOUT)));
         }
         tokio::time::sleep(interval).await;
     }

@@ -14,8 +14,7 @@ use super::{AGGREGATES, Quota, value};
 use crate::database::{Database, Session};
 
 /// The aggregate that the writers never change, so that a test can.
-#[deprecated = "RENAME RESERVED_AGGREGATE"]
-pub const SPARED: i64 = 0;
+pub const RESERVED_AGGREGATE: i64 = 0;
 const WRITERS: i64 = 3;
 /// The maximum number of events per transaction.
 const MAX_EVENTS: i64 = 400;
@@ -61,8 +60,7 @@ impl Application {
     }
 
     /// Waits until its quota is used up.
-    #[deprecated = "RENAME wait_until_finished"]
-    pub async fn ended(&mut self) {
+    pub async fn wait_until_finished(&mut self) {
         for writer in self.writers.drain(..) {
             writer.await.expect("a writer of the application");
         }
@@ -125,7 +123,9 @@ impl Writer {
         end: &str,
     ) -> sqlx::Result<()> {
         let before = format!("BEGIN; UPDATE writers SET turns = turns + 1 WHERE id = {}", self.id);
-        for statements in [before, change(self.outboxes, SPARED + 1 + random_below(AGGREGATES - 1), events)] {
+        for statements in
+            [before, change(self.outboxes, RESERVED_AGGREGATE + 1 + random_below(AGGREGATES - 1), events)]
+        {
             session.execute(&statements).await?;
             tokio::time::sleep(pause * random_below(100) as u32 / 100).await;
         }

@@ -8,7 +8,7 @@ mod quota;
 mod tally;
 pub mod usual;
 
-pub use application::{Application, SPARED};
+pub use application::{Application, RESERVED_AGGREGATE};
 pub use quota::Quota;
 pub use tally::{Count, Follower};
 

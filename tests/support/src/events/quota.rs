@@ -44,8 +44,7 @@ impl Quota {
     }
 
     /// Lets the writers run without pauses until `taken` events have been taken.
-    #[deprecated = "RENAME burst_until"]
-    pub fn rush_to(&self, taken: i64) {
+    pub fn burst_until(&self, taken: i64) {
         self.lock().burst_end = taken;
     }
 

@@ -64,7 +64,7 @@ impl Arguments {
     /// Runs until the first error. The harness then restarts the control.
     pub fn run(&self) -> ExitCode {
         let kafka = Kafka::connect(&self.brokers);
-        let producer = kafka.producer_called(CLIENT, TIMEOUT);
+        let producer = kafka.producer_with_client_id(CLIENT, TIMEOUT);
         let ended =
             if self.source.contains("://") { self.relay(&producer) } else { self.copy(&kafka, &producer) };
         eprintln!("ended: {ended:?}");

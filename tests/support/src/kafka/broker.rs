@@ -14,7 +14,7 @@ use rdkafka::consumer::Consumer;
 
 use super::client;
 use super::install::Installed;
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::programs;
 
 /// A broker starts in 2 to 3 seconds on an idle machine, but can take thirty times as long under load.
@@ -37,7 +37,7 @@ pub(super) struct BrokerConfig {
 pub struct Broker {
     config: BrokerConfig,
     java: Vec<String>,
-    process: Mutex<Option<Guarded>>,
+    process: Mutex<Option<GuardedChild>>,
 }
 
 impl Broker {
@@ -75,11 +75,11 @@ impl Broker {
         let mut command = Command::new(programs::java());
         command.args(&self.java).stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the broker's log")).stderr(log);
-        let process = Guarded::spawn(command, Signal::SIGKILL).expect("starting java");
+        let process = GuardedChild::spawn(command, Signal::SIGKILL).expect("starting java");
         *self.lock_process() = Some(process);
     }
 
-    fn lock_process(&self) -> std::sync::MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> std::sync::MutexGuard<'_, Option<GuardedChild>> {
         self.process.lock().expect("the broker's lock")
     }
 
@@ -116,7 +116,7 @@ impl Broker {
     }
 
     fn assert_running(&self) {
-        if let Some(status) = self.lock_process().as_ref().and_then(Guarded::ended) {
+        if let Some(status) = self.lock_process().as_ref().and_then(GuardedChild::exit_status) {
             panic!("broker {} ended with {status}:\n{}", self.config.id, self.log_tail());
         }
     }
@@ -147,7 +147,7 @@ impl Broker {
 
     /// Whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
-        self.lock_process().as_ref().is_some_and(|process| process.ended().is_none())
+        self.lock_process().as_ref().is_some_and(|process| process.exit_status().is_none())
     }
 
     /// Sends SIGKILL and waits until the process has exited.
@@ -193,8 +193,7 @@ impl Broker {
     }
 
     /// Copies the broker's data and logs to a subfolder of `folder`.
-    #[deprecated = "RENAME copy_files_to"]
-    pub fn keep(&self, folder: &Path) {
+    pub fn copy_files_to(&self, folder: &Path) {
         copy_folder(&self.config.folder, &folder.join(format!("broker-{}", self.config.id)));
     }
 
@@ -226,8 +225,7 @@ pub struct FlippedBit {
 
 impl FlippedBit {
     /// Restores the bit.
-    #[deprecated = "RENAME restore"]
-    pub fn mend(self) {
+    pub fn restore(self) {
         self.flip();
     }
 

@@ -57,8 +57,7 @@ impl Connect {
 
     /// Starts a worker with JDBC sinks, Connect's default heap, the optimizing compiler and the throughput
     /// collector.
-    #[deprecated = "RENAME tuned_for_throughput"]
-    pub fn at_its_best(kafka: &Kafka, connectors: &[String]) -> Self {
+    pub fn tuned_for_throughput(kafka: &Kafka, connectors: &[String]) -> Self {
         let jvm = ["-Xms256m", "-Xmx2g", "-XX:+UseParallelGC"];
         Self::launch(kafka, "connect-jdbc", JDBC_POM, &jvm, "consumer.session.timeout.ms=10000", connectors)
     }
@@ -113,8 +112,7 @@ impl Connect {
     }
 
     /// Sends the command `stop` or `resume` to a connector.
-    #[deprecated = "RENAME send_command"]
-    pub async fn order(&self, connector: &str, command: &str) {
+    pub async fn send_command(&self, connector: &str, command: &str) {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).await.expect("the REST API");
         let request = format!("PUT /connectors/{connector}/{command} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
         stream.write_all(request.as_bytes()).await.expect("a request");
@@ -145,8 +143,7 @@ impl Connect {
     }
 
     /// Whether the worker is running and none of its tasks has failed.
-    #[deprecated = "RENAME is_healthy"]
-    pub fn works(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.process.is_running() && !self.log().contains("unrecoverable exception")
     }
 

@@ -22,8 +22,7 @@ pub struct Ended {
     /// Its value, which is empty for a tombstone.
     pub value: Vec<u8>,
     /// Whether it was committed.
-    #[deprecated = "RENAME is_committed"]
-    pub counts: bool,
+    pub is_committed: bool,
 }
 
 impl Broker {
@@ -32,8 +31,7 @@ impl Broker {
     /// Brokers do not always end a transaction as they reported to its producer. A coordinator treats a
     /// partition without a leader as deleted, and writes no marker there (KAFKA-20734, seen in 4.4.0). The
     /// records stay uncommitted, and share the outcome of the producer's next transaction in that partition.
-    #[deprecated = "RENAME ended_records"]
-    pub fn ended(&self, topic: &str, partition: i32) -> Vec<Ended> {
+    pub fn ended_records(&self, topic: &str, partition: i32) -> Vec<Ended> {
         let folder = fs::read_dir(self.partition_folder(topic, partition)).expect("the partition's folder");
         let files = folder.map(|entry| entry.expect("a file of the partition").path());
         let mut segments: Vec<PathBuf> =
@@ -47,10 +45,12 @@ impl Broker {
             if record.control {
                 let committed = record.key.is_some_and(|key| key.last() == Some(&COMMIT));
                 let transaction = open.remove(&record.producer_id).unwrap_or_default();
-                ended.extend(transaction.into_iter().map(|record| Ended { counts: committed, ..record }));
+                ended.extend(
+                    transaction.into_iter().map(|record| Ended { is_committed: committed, ..record }),
+                );
             } else if record.transactional {
                 let value = record.value.unwrap_or_default().to_vec();
-                let pending = Ended { offset: record.offset, value, counts: false };
+                let pending = Ended { offset: record.offset, value, is_committed: false };
                 open.entry(record.producer_id).or_default().push(pending);
             }
         }

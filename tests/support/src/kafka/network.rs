@@ -20,7 +20,7 @@ use tokio::net::tcp::WriteHalf;
 use tokio::sync::watch;
 
 use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
-use super::snare::{AwaitedResponses, Cut, FaultKind, Late, RequestFaults, Snare};
+use super::request_fault::{AwaitedResponses, Cut, FaultKind, Late, RequestFault, RequestFaults};
 use crate::ports;
 use crate::relay::{self, Hooks, Relay};
 
@@ -161,18 +161,18 @@ impl Network {
 
     /// Cuts the connection of the client's next EndTxn, so that the client sends it again. The first copy
     /// reaches the broker late.
-    pub fn delay_end(&self, client: &str, late: Late) -> Snare {
+    pub fn delay_end(&self, client: &str, late: Late) -> RequestFault {
         client_state(&self.clients, client).request_faults.add(ApiKey::EndTxn, FaultKind::Late(late))
     }
 
     /// Cuts the connection of the client's next EndTxn.
-    pub fn cut_end(&self, client: &str, cut: Cut) -> Snare {
+    pub fn cut_end(&self, client: &str, cut: Cut) -> RequestFault {
         client_state(&self.clients, client).request_faults.add(ApiKey::EndTxn, FaultKind::Cut(cut))
     }
 
     /// Holds the client's next request of this type, and all later ones on its connection, until it is
     /// released or discarded.
-    pub fn hold(&self, client: &str, api: ApiKey) -> Snare {
+    pub fn hold(&self, client: &str, api: ApiKey) -> RequestFault {
         client_state(&self.clients, client).request_faults.add(api, FaultKind::Hold)
     }
 

@@ -17,7 +17,7 @@ use sqlx::{Connection, MySqlConnection};
 
 use super::Mysql;
 use super::installed::{Installed, as_root, run};
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::disk::Disk;
 use crate::ports;
 use crate::workdir::Workdir;
@@ -41,7 +41,7 @@ struct Instance {
     /// The library to preload for a simulated full disk, if any.
     disk: Option<PathBuf>,
     // This is declared before the folder, so that the folder is removed only after the processes have ended.
-    process: Mutex<Option<Guarded>>,
+    process: Mutex<Option<GuardedChild>>,
     folder: Workdir,
 }
 
@@ -167,7 +167,7 @@ impl Deref for MysqlServer {
 }
 
 impl Instance {
-    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<GuardedChild>> {
         self.process.lock().expect("the server's lock")
     }
 
@@ -180,7 +180,7 @@ impl Instance {
         *self.lock_process() = Some(self.spawn());
         loop {
             // This is a separate statement, so that the lock is released before it is taken again.
-            let ended = self.lock_process().as_ref().and_then(Guarded::ended);
+            let ended = self.lock_process().as_ref().and_then(GuardedChild::exit_status);
             if let Some(status) = ended {
                 // The previous server may still hold its lock on the data for a moment.
                 assert!(begin.elapsed() < DEADLINE, "the server ended with {status}:\n{}", self.log());
@@ -198,8 +198,8 @@ impl Instance {
         }
     }
 
-    fn spawn(&self) -> Guarded {
-        Guarded::spawn(self.command(self.folder.path()), Signal::SIGKILL).expect("starting the server")
+    fn spawn(&self) -> GuardedChild {
+        GuardedChild::spawn(self.command(self.folder.path()), Signal::SIGKILL).expect("starting the server")
     }
 
     fn keep(&self) {

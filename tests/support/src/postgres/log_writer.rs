@@ -22,8 +22,7 @@ pub struct LogWriter(Pid);
 
 impl PostgresServer {
     /// Starts a server that can be made to lose asynchronous commits.
-    #[deprecated = "RENAME start_with_volatile_async_commits"]
-    pub async fn start_forgetful() -> Self {
+    pub async fn start_with_volatile_async_commits() -> Self {
         Self::start_with(&SETTINGS).await
     }
 

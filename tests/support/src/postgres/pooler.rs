@@ -12,7 +12,7 @@ use sqlx::{ConnectOptions, Connection};
 
 use super::Postgres;
 use super::server::{account, unprivileged};
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::workdir::Workdir;
 use crate::{ports, url};
 
@@ -24,7 +24,7 @@ pub struct Pooler {
     port: u16,
     server: String,
     // This is dropped before the folder, which contains the pooler's log.
-    process: Mutex<Option<Guarded>>,
+    process: Mutex<Option<GuardedChild>>,
     folder: Workdir,
 }
 
@@ -100,7 +100,7 @@ impl Pooler {
             File::create(self.folder.path().join("said")).expect("a file for the error output of PgBouncer");
         command.arg(self.folder.path().join("pgbouncer.ini")).current_dir(self.folder.path());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
-        let child = Guarded::spawn(command, Signal::SIGKILL).expect("starting pgbouncer");
+        let child = GuardedChild::spawn(command, Signal::SIGKILL).expect("starting pgbouncer");
         *self.process.lock().expect("the lock of PgBouncer") = Some(child);
 
         let begin = Instant::now();

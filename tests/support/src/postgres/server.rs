@@ -17,7 +17,7 @@ use nix::unistd::{User, geteuid};
 use sqlx::{Connection, PgConnection};
 
 use super::Postgres;
-use crate::child::Guarded;
+use crate::child::GuardedChild;
 use crate::disk::Disk;
 use crate::workdir::Workdir;
 use crate::{cache, conda, ports, programs};
@@ -42,7 +42,7 @@ pub(super) struct Instance {
     /// The library to preload for a simulated full disk, if any.
     disk: Option<PathBuf>,
     // This is declared before the folder, so that the folder is removed only after the processes have ended.
-    process: Mutex<Option<Guarded>>,
+    process: Mutex<Option<GuardedChild>>,
     pub(super) folder: Workdir,
 }
 
@@ -198,7 +198,7 @@ impl Deref for PostgresServer {
 }
 
 impl Instance {
-    fn lock_process(&self) -> MutexGuard<'_, Option<Guarded>> {
+    fn lock_process(&self) -> MutexGuard<'_, Option<GuardedChild>> {
         self.process.lock().expect("the server's lock")
     }
 
@@ -212,7 +212,7 @@ impl Instance {
         loop {
             // After kill -9, the old backends briefly keep the shared memory, which makes a new postmaster
             // exit. This is a separate statement, because the lock is taken again below.
-            let ended = self.lock_process().as_ref().and_then(Guarded::ended);
+            let ended = self.lock_process().as_ref().and_then(GuardedChild::exit_status);
             if let Some(status) = ended {
                 assert!(begin.elapsed() < DEADLINE, "postgres ended with {status}:\n{}", self.log());
                 std::thread::sleep(Duration::from_millis(100));
@@ -229,9 +229,9 @@ impl Instance {
         }
     }
 
-    fn spawn(&self) -> Guarded {
+    fn spawn(&self) -> GuardedChild {
         // SIGQUIT ends the postmaster with all of its backends at once.
-        Guarded::spawn(self.command(self.folder.path()), Signal::SIGQUIT).expect("starting postgres")
+        GuardedChild::spawn(self.command(self.folder.path()), Signal::SIGQUIT).expect("starting postgres")
     }
 
     fn keep(&self) {

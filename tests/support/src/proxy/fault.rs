@@ -42,8 +42,7 @@ pub enum Action {
     Hold,
     /// Replaces a text in the message with another of the same length, to imitate a server that does not know
     /// it.
-    #[deprecated = "RENAME ReplaceText"]
-    Respell(&'static str, &'static str),
+    ReplaceText(&'static str, &'static str),
 }
 
 /// Whether a COMMIT is cut before or after the server applies it.

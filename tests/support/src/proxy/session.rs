@@ -191,7 +191,7 @@ impl Requests<'_> {
         self.progress().expected += u64::from(message.expects_ready);
         self.shared.seen().trips += u64::from(message.waits);
         match action {
-            Some(Action::Respell(from, to)) => {
+            Some(Action::ReplaceText(from, to)) => {
                 self.to_server.write_all(&replace_text(frame.bytes(), from, to)).await?;
             }
             _ => self.to_server.write_all(frame.bytes()).await?,
@@ -234,7 +234,7 @@ impl Requests<'_> {
                 let _held = Held::new(self.shared);
                 let _ = releases.changed().await;
             }
-            Action::Respell(..) => {}
+            Action::ReplaceText(..) => {}
         }
         Ok(())
     }

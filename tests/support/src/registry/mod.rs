@@ -1,6 +1,6 @@
 //! Runs the Apicurio schema registry with in-memory storage. A proxy adds the features that it lacks.
 
-mod front;
+mod proxy;
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -12,8 +12,8 @@ use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 
-pub use self::front::{Front, Mood, guid_header};
-use crate::child::Guarded;
+pub use self::proxy::{RegistryMode, RegistryProxy, guid_header};
+use crate::child::GuardedChild;
 use crate::kafka::install::run;
 use crate::workdir::Workdir;
 use crate::{cache, ports, programs};
@@ -26,7 +26,7 @@ const START_DEADLINE: Duration = Duration::from_secs(300);
 pub struct Registry {
     port: u16,
     url: String,
-    child: Guarded,
+    child: GuardedChild,
     _folder: Workdir,
 }
 
@@ -101,12 +101,12 @@ impl Registry {
             .stdin(Stdio::null())
             .stderr(output.try_clone().expect("a log"))
             .stdout(output);
-        let child = Guarded::spawn(java, Signal::SIGKILL).expect("running java");
+        let child = GuardedChild::spawn(java, Signal::SIGKILL).expect("running java");
 
         let url = format!("http://127.0.0.1:{port}/apis/ccompat/v7");
         let began = Instant::now();
         while !matches!(get(&format!("{url}/subjects")), Some((200, _))) {
-            let is_starting = child.ended().is_none() && began.elapsed() < START_DEADLINE;
+            let is_starting = child.exit_status().is_none() && began.elapsed() < START_DEADLINE;
             assert!(
                 is_starting,
                 "the registry does not start:\n{}",

@@ -157,7 +157,7 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
     backlog.map_with(&format!(r#"format = "debezium"{options}"#));
 
     while let Some(n) = backlog.next_number() {
-        let table = backlog.random.place(tables);
+        let table = backlog.random.index(tables);
         let id = backlog.random.within(0..KEYS / tables as u64);
         let rows = &mut backlog.tables[table];
         if backlog.random.chance(10) && n + 1 < backlog.size as u64 {

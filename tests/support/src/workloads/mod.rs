@@ -8,7 +8,7 @@ mod catalog;
 use std::collections::BTreeMap;
 
 pub use self::catalog::{ALL, PLAIN_UPSERTS};
-use crate::Dice;
+use crate::SeededRandom;
 use crate::database::Session;
 use crate::kafka::{self, Kafka};
 
@@ -31,7 +31,7 @@ impl Workload {
             records: Vec::with_capacity(size),
             dead_letters: 0,
             size,
-            random: Dice::new(1),
+            random: SeededRandom::new(1),
             setup: Vec::new(),
             tables: Vec::new(),
         };
@@ -70,7 +70,7 @@ pub struct Backlog {
     /// The number of records that the database rejects.
     pub dead_letters: usize,
     size: usize,
-    random: Dice,
+    random: SeededRandom,
     setup: Vec<String>,
     /// The expected rows of the tables `t0`, `t1` and so on, in the order of their primary keys.
     tables: Vec<BTreeMap<u64, Row>>,

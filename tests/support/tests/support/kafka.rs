@@ -146,7 +146,7 @@ async fn a_flipped_bit_reaches_consumers() {
     let damaged = read(cluster.bootstrap(), &topic, 1).await;
     assert_eq!(damaged, [Some(b"0123456788".to_vec())]);
 
-    flipped.mend();
+    flipped.restore();
     assert_eq!(read(cluster.bootstrap(), &topic, 1).await, [Some(b"0123456789".to_vec())]);
 }
 

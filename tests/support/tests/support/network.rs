@@ -104,12 +104,12 @@ async fn only_a_delayed_end_txn_splits_the_next_transaction() {
     let cuts = [Cut::BeforeBroker, Cut::AfterBroker].map(|cut| network.cut_end("hit", cut));
     write(&["cut"]);
     producer.commit_transaction(DEADLINE).unwrap();
-    assert_eq!((cuts[0].over().await, cuts[1].over().await), (None, Some(0)));
+    assert_eq!((cuts[0].wait_until_complete().await, cuts[1].wait_until_complete().await), (None, Some(0)));
 
     let held = network.hold("hit", ApiKey::EndTxn);
     write(&["held"]);
     producer.commit_transaction(Duration::from_millis(200)).unwrap_err();
-    held.caught().await;
+    held.wait_until_caught().await;
     assert_eq!(cluster.read_committed(&topic).await.len(), 1);
     held.release();
     producer.commit_transaction(DEADLINE).unwrap();
@@ -117,9 +117,9 @@ async fn only_a_delayed_end_txn_splits_the_next_transaction() {
     let late = network.delay_end("hit", Late::InNextTransaction);
     write(&["late"]);
     producer.commit_transaction(DEADLINE).unwrap();
-    assert!(late.is_caught() && !late.is_over());
+    assert!(late.is_caught() && !late.is_complete());
     write(&["torn off"]);
-    assert_eq!(late.over().await, Some(0));
+    assert_eq!(late.wait_until_complete().await, Some(0));
 
     // Until the marker is written, the partition would take more records into the transaction.
     cluster.wait_decided(&topic).await;

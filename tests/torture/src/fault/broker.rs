@@ -2,9 +2,9 @@
 //! its connections open.
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 
 pub(crate) const KILLED: Kind =
@@ -31,19 +31,19 @@ enum How {
 
 struct Away {
     how: How,
-    dice: Dice,
+    dice: SeededRandom,
     broker: Option<i32>,
 }
 
 impl Away {
-    fn of(how: How, dice: Dice) -> Box<dyn Fault> {
+    fn of(how: How, dice: SeededRandom) -> Box<dyn Fault> {
         Box::new(Self { how, dice, broker: None })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Away {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         // Right behind a restart of all, one may be the only one that can lead.
         for topic in [arena.ledger.topic, GROUPS] {
             arena.until("all replicas are in sync", async || arena.kafka.is_in_sync(topic).await).await?;
@@ -54,7 +54,7 @@ impl Fault for Away {
             _ => {
                 arena
                     .kafka
-                    .leader(arena.ledger.topic, self.dice.place(arena.ledger.partitions() as usize) as i32)
+                    .leader(arena.ledger.topic, self.dice.index(arena.ledger.partitions() as usize) as i32)
                     .await
             }
         };
@@ -69,7 +69,7 @@ impl Fault for Away {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(id) = self.broker else { return Ok(()) };
         let moved = async || {
             for partition in 0..arena.ledger.partitions() {
@@ -82,7 +82,7 @@ impl Fault for Away {
         arena.until("other brokers lead what it led", moved).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(id) = self.broker else { return Ok(()) };
         match self.how {
             How::Frozen => arena.kafka.broker(id).thaw(),

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use futures_util::future::join_all;
 use tokio::net::TcpStream;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::watch::Excuse;
 
@@ -17,7 +17,7 @@ struct Brokers {
 
 #[async_trait(?Send)]
 impl Fault for Brokers {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.excuse = Some(arena.watch.excuse());
         arena.say("killing all brokers");
         for broker in arena.kafka.brokers() {
@@ -26,7 +26,7 @@ impl Fault for Brokers {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         for broker in arena.kafka.brokers() {
             let silent = async || TcpStream::connect(broker.address()).await.is_err();
             arena.until("nobody answers there", silent).await?;
@@ -34,7 +34,7 @@ impl Fault for Brokers {
         Ok(())
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         // Together: one alone is no quorum.
         join_all(arena.kafka.brokers().iter().map(|broker| broker.restart())).await;
         arena.say("the brokers are back");

@@ -6,11 +6,11 @@
 use std::cell::Cell;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Direction;
 
@@ -21,7 +21,7 @@ pub(crate) const KIND: Kind = Kind::new("clock_jumps", 10, |dice| Box::new(Clock
 const HOUR: f64 = 3_600.0;
 
 struct Clock {
-    dice: Dice,
+    dice: SeededRandom,
     place: Option<usize>,
 }
 
@@ -45,7 +45,7 @@ fn set(arena: &Arena, place: usize, hours: i64) {
 
 #[async_trait(?Send)]
 impl Fault for Clock {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let place = arena.pick(&mut self.dice).await?;
         arena.crew.stop(place).await?;
         self.place = Some(place);
@@ -55,7 +55,7 @@ impl Fault for Clock {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(place) = self.place else { return Ok(()) };
         let before = ages(arena, place).await;
         let old = async || ages(arena, place).await.seconds > before.seconds + HOUR;
@@ -71,7 +71,7 @@ impl Fault for Clock {
         arena.until("what it writes is not old at all by its clock", from_the_future).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(place) = self.place else { return Ok(()) };
         arena.crew.stop(place).await?;
         arena.crew.restart(place);

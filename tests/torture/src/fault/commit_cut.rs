@@ -1,11 +1,11 @@
 //! Cuts the connection at a COMMIT, either before the server receives it or before its response arrives.
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::driver::faults;
 use oncesink_test_support::proxy::{Action, Point};
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Target;
 
@@ -14,7 +14,7 @@ pub(crate) const KIND: Kind =
         .on(&[Target::Postgres, Target::Mysql]);
 
 struct CommitCut {
-    dice: Dice,
+    dice: SeededRandom,
     place: usize,
     /// Lines that the instance had written before.
     earlier_lines: usize,
@@ -22,18 +22,18 @@ struct CommitCut {
 
 #[async_trait(?Send)]
 impl Fault for CommitCut {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.place = arena.pick(&mut self.dice).await?;
         let instance = &arena.crew.running[self.place];
-        let Some(proxy) = &instance.proxy else { return Err(Missed("SQLite has no proxy".into())) };
-        let action = self.dice.of(&[Action::CutBefore, Action::CutAfter]);
+        let Some(proxy) = &instance.proxy else { return Err(StepError("SQLite has no proxy".into())) };
+        let action = self.dice.choose(&[Action::CutBefore, Action::CutAfter]);
         self.earlier_lines = instance.process.lines().len();
         faults::inject(proxy, Point::CommitOf(arena.writing().into()), action).await?;
         arena.say(&format!("{action:?} at a COMMIT of instance {}", self.place));
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let process = &arena.crew.running[self.place].process;
         let doubts = async || {
             process.lines()[self.earlier_lines..].iter().any(|line| line.text.contains("in doubt: "))
@@ -41,7 +41,7 @@ impl Fault for CommitCut {
         arena.until("the instance is in doubt", doubts).await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::Proxy;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, Server};
 use crate::run::{Direction, Target};
 use crate::watch::Excuse;
@@ -34,7 +34,7 @@ struct CommitsLost {
 }
 
 /// Stored offsets that are in the server's memory only: each has moved since anything of its log was written.
-async fn held_in_memory(arena: &Arena) -> Result<Vec<i64>, Missed> {
+async fn held_in_memory(arena: &Arena) -> Result<Vec<i64>, StepError> {
     let sql = "SELECT (pg_current_wal_lsn() - '0/0')::bigint";
     let written = async || arena.database().try_table::<1>(sql).await.ok();
     for _ in 0..ROUNDS_MAX {
@@ -45,13 +45,15 @@ async fn held_in_memory(arena: &Arena) -> Result<Vec<i64>, Missed> {
             return Ok(offsets);
         }
     }
-    Err(Missed("the server's log is written again and again, although its writer stands".into()))
+    Err(StepError("the server's log is written again and again, although its writer stands".into()))
 }
 
 impl CommitsLost {
     /// One crash; gives the partitions that went back, and from where.
-    async fn crash(&mut self, arena: &Arena) -> Result<Vec<(i64, i64)>, Missed> {
-        let Server::Postgres(server) = &arena.server else { return Err(Missed("not on this server".into())) };
+    async fn crash(&mut self, arena: &Arena) -> Result<Vec<(i64, i64)>, StepError> {
+        let Server::Postgres(server) = &arena.server else {
+            return Err(StepError("not on this server".into()));
+        };
         let log = server.stop_log_writer().await;
         let before = held_in_memory(arena).await?;
         self.owners = arena.owners().await;
@@ -71,7 +73,7 @@ impl CommitsLost {
 
 #[async_trait(?Send)]
 impl Fault for CommitsLost {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.crew.launcher.is_asynchronous = true;
         arena.crew.restart_all().await?;
         arena.rivals.all(Process::freeze);
@@ -82,14 +84,14 @@ impl Fault for CommitsLost {
                 return Ok(());
             }
         }
-        Err(Missed(format!("{CRASHES_MAX} crashes took nothing")))
+        Err(StepError(format!("{CRASHES_MAX} crashes took nothing")))
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.told(arena.database(), &self.lost, &self.owners).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.crew.proxies().for_each(Proxy::pass);
         arena.rivals.all(Process::thaw);
         self.excuse = None;

@@ -4,12 +4,12 @@
 //! it before the bit has flipped.
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::driver::Instance;
 use oncesink_test_support::kafka::FlippedBit;
 
-use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, PATIENCE, SECOND};
+use super::{Fault, Kind, StepError};
+use crate::arena::{Arena, SECOND, STEP_TIMEOUT};
 use crate::producers;
 use crate::run::Direction;
 
@@ -29,7 +29,7 @@ fn aborted(arena: &Arena) -> Option<usize> {
 }
 
 struct Damaged {
-    dice: Dice,
+    dice: SeededRandom,
     flipped: Option<FlippedBit>,
     /// Partition and offset of the record.
     place: (i32, i64),
@@ -44,7 +44,7 @@ impl Damaged {
     }
 
     /// Until the mended record is written, whoever has ended over it is started again.
-    async fn revive(&self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn revive(&self, arena: &mut Arena) -> Result<(), StepError> {
         let (partition, offset) = self.place;
         for _ in 0..=arena.crew.running.len() {
             let is_written = async || arena.stored_of(SECOND).await.get(partition as usize) > Some(&offset);
@@ -54,15 +54,15 @@ impl Damaged {
             arena.say(&format!("librdkafka has ended instance {place} over it; starting it again"));
             arena.crew.restart(place);
         }
-        Err(Missed("instances end over a batch that is mended".into()))
+        Err(StepError("instances end over a batch that is mended".into()))
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Damaged {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        let partition = self.dice.place(arena.second.partitions() as usize) as i32;
-        let mut transaction = arena.kafka.begin(PATIENCE).await;
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+        let partition = self.dice.index(arena.second.partitions() as usize) as i32;
+        let mut transaction = arena.kafka.begin(STEP_TIMEOUT).await;
         // The record must be the last one of the log.
         arena.second.hold();
         let (_, seq, record) = producers::records(&arena.second, partition, 1).remove(0);
@@ -81,23 +81,23 @@ impl Fault for Damaged {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let words = self.words();
         let is_met = async || arena.crew.count_lines(&words) > self.said || aborted(arena).is_some();
         arena.until("an instance is given no record", is_met).await?;
         let (partition, offset) = self.place;
         match arena.stored_of(SECOND).await.get(partition as usize) {
             Some(stored) if *stored <= offset => Ok(()),
-            stored => Err(Missed(format!(
+            stored => Err(StepError(format!(
                 "{SECOND}/{partition} stands at {stored:?}, behind the damage at {offset}"
             ))),
         }
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.second.release();
         let Some(flipped) = self.flipped.take() else { return Ok(()) };
-        flipped.mend();
+        flipped.restore();
         self.revive(arena).await
     }
 }

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, PATIENCE, SECOND};
+use super::{Fault, Kind, StepError};
+use crate::arena::{Arena, SECOND, STEP_TIMEOUT};
 use crate::run::{Direction, Target};
 
 pub(crate) const KIND: Kind = Kind::new("deadlock", 8, |_| Box::new(Deadlock { before: 0 }))
@@ -62,16 +62,16 @@ impl Deadlock {
 
 #[async_trait(?Send)]
 impl Fault for Deadlock {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let (words, begin) = (words(arena.run.target), Instant::now());
-        let failed = |what: &str, error| Missed(format!("{what}: {error}"));
+        let failed = |what: &str, error| StepError(format!("{what}: {error}"));
         self.before = Self::count(arena, &words).await;
         let offsets = format!("SELECT last_offset FROM kafka_offsets WHERE topic = '{SECOND}' FOR UPDATE");
         // On a busy machine the command may have given up before we ask: then once more.
-        while begin.elapsed() < PATIENCE {
+        while begin.elapsed() < STEP_TIMEOUT {
             let mut session = arena.foreign().await?;
             session.execute(&words.hold).await.map_err(|error| failed("holding the table", error))?;
-            while arena.database().integers(words.waits).await == [0] && begin.elapsed() < PATIENCE {
+            while arena.database().integers(words.waits).await == [0] && begin.elapsed() < STEP_TIMEOUT {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
             let went_on = session.execute(&offsets).await.is_ok();
@@ -81,15 +81,15 @@ impl Fault for Deadlock {
                 return Ok(());
             }
         }
-        Err(Missed("no deadlock came about".into()))
+        Err(StepError("no deadlock came about".into()))
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let said = async || arena.retries("transient").await > 0.0;
         arena.until("an instance tried again after it", said).await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use oncesink_test_support::database::Database;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::{Direction, Target};
 use crate::watch::Excuse;
@@ -28,7 +28,7 @@ fn words(target: Target) -> &'static str {
 }
 
 /// Behind a checkpoint SQLite writes over its log from the start, and so needs no room for minutes.
-async fn empty_log(arena: &Arena) -> Result<(), Missed> {
+async fn empty_log(arena: &Arena) -> Result<(), StepError> {
     let file = Database::connect(&arena.admin).await;
     // Its first column is 1 while a reader or a writer is in the way.
     let emptied = async || {
@@ -39,7 +39,7 @@ async fn empty_log(arena: &Arena) -> Result<(), Missed> {
 
 #[async_trait(?Send)]
 impl Fault for DiskFull {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.before = arena.crew.count_lines(words(arena.run.target));
         self.excuse = Some(arena.watch.excuse());
         arena.say("the disk is full");
@@ -50,12 +50,12 @@ impl Fault for DiskFull {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let refused = async || arena.crew.count_lines(words(arena.run.target)) > self.before;
         arena.until("an instance says that there is no room for its rows", refused).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.disk.free();
         self.excuse = None;
         Ok(())

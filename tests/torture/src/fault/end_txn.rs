@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
-use oncesink_test_support::kafka::{Cut, Late, Snare};
+use oncesink_test_support::SeededRandom;
+use oncesink_test_support::kafka::{Cut, Late, RequestFault};
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Direction;
 
@@ -18,19 +18,19 @@ pub(crate) const CUT: Kind =
 
 struct EndTxn {
     is_late: bool,
-    dice: Dice,
-    snares: Vec<Snare>,
+    dice: SeededRandom,
+    snares: Vec<RequestFault>,
 }
 
 impl EndTxn {
-    fn of(is_late: bool, dice: Dice) -> Box<dyn Fault> {
+    fn of(is_late: bool, dice: SeededRandom) -> Box<dyn Fault> {
         Box::new(Self { is_late, dice, snares: Vec::new() })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for EndTxn {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let place = arena.pick(&mut self.dice).await?;
         let (network, client) = (arena.kafka.network(), &arena.crew.running[place].client);
         if self.is_late {
@@ -39,7 +39,9 @@ impl Fault for EndTxn {
                 self.snares.push(network.delay_end(client, late));
                 // Or the next snare would catch the second copy of the same request.
                 arena
-                    .until("a late EndTxn has arrived", async || self.snares.iter().all(Snare::is_over))
+                    .until("a late EndTxn has arrived", async || {
+                        self.snares.iter().all(RequestFault::is_complete)
+                    })
                     .await?;
             }
         } else {
@@ -54,17 +56,17 @@ impl Fault for EndTxn {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let mut answers = Vec::new();
         for snare in &self.snares {
-            answers.extend(snare.over().await);
+            answers.extend(snare.wait_until_complete().await);
         }
         arena.say(&format!("the broker answered with the error codes {answers:?}"));
-        if answers.is_empty() { Err(Missed("no first copy reached a broker".into())) } else { Ok(()) }
+        if answers.is_empty() { Err(StepError("no first copy reached a broker".into())) } else { Ok(()) }
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
-        self.snares.iter().for_each(Snare::release);
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
+        self.snares.iter().for_each(RequestFault::release);
         Ok(())
     }
 }

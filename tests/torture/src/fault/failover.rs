@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use oncesink_test_support::database::Database;
 use oncesink_test_support::postgres::{PostgresServer, with_address};
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, Server};
 use crate::run::{Direction, Target};
 use crate::watch::Excuse;
@@ -29,16 +29,16 @@ struct Failover {
     owners: BTreeMap<i64, u32>,
 }
 
-fn server(arena: &Arena) -> Result<&PostgresServer, Missed> {
+fn server(arena: &Arena) -> Result<&PostgresServer, StepError> {
     match &arena.server {
         Server::Postgres(server) => Ok(server),
-        _ => Err(Missed("not on this server".into())),
+        _ => Err(StepError("not on this server".into())),
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Failover {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let standby = self.standby.insert(server(arena)?.standby().await);
         arena.crew.launcher.second_host = Some(standby.address().to_owned());
         arena.crew.restart_all().await?;
@@ -55,13 +55,13 @@ impl Fault for Failover {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(standby) = &self.standby else { return Ok(()) };
         let there = Database::connect(&with_address(&arena.admin, standby.address())).await;
         arena.told(&there, &self.lost, &self.owners).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         if let Some(standby) = self.standby.take() {
             let former = server(arena)?;
             former.follow(&standby).await;

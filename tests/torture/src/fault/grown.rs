@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, SECOND};
 use crate::run::Direction;
 
@@ -13,7 +13,7 @@ struct Grown;
 
 #[async_trait(?Send)]
 impl Fault for Grown {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let total = (arena.second.partitions() + 1).max(8);
         arena.kafka.grow(SECOND, total).await;
         arena.say(&format!("{SECOND} has {total} partitions"));
@@ -21,7 +21,7 @@ impl Fault for Grown {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let total = arena.second.partitions() as usize;
         let all = async || {
             let stored = arena.stored_of(SECOND).await;
@@ -30,7 +30,7 @@ impl Fault for Grown {
         arena.until("rows come from all new partitions", all).await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Target;
 
@@ -16,22 +16,22 @@ struct Join {
 
 #[async_trait(?Send)]
 impl Fault for Join {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.guest = Some(arena.crew.start(""));
         arena.say("one more instance comes");
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(guest) = self.guest else { return Ok(()) };
         arena.owns_some(guest).await?;
         arena.all_owned().await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(guest) = self.guest else { return Ok(()) };
         arena.crew.stop(guest).await?;
-        arena.crew.dismiss(guest);
+        arena.crew.remove_exited(guest);
         arena.say("and has gone");
         arena.all_owned().await
     }

@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::kafka::Connections;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, Holding};
 
 pub(crate) const CUT: Kind =
@@ -37,21 +37,21 @@ enum How {
 
 struct Weather {
     how: How,
-    dice: Dice,
+    dice: SeededRandom,
     /// Who is hit, by its `client.id`, and its connections before.
     hit: Vec<(String, Connections)>,
     before: Holding,
 }
 
 impl Weather {
-    fn of(how: How, dice: Dice) -> Box<dyn Fault> {
+    fn of(how: How, dice: SeededRandom) -> Box<dyn Fault> {
         Box::new(Self { how, dice, hit: Vec::new(), before: Holding::default() })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Weather {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let places = match self.how {
             // Relays that stand by say too little.
             How::Cut | How::Slow if arena.outbox.is_none() => (0..arena.crew.running.len()).collect(),
@@ -74,7 +74,7 @@ impl Fault for Weather {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         if self.how == How::BlackHole {
             return arena.taken_over(&self.before).await;
         }
@@ -92,7 +92,7 @@ impl Fault for Weather {
         Ok(())
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         for place in 0..arena.crew.running.len() {
             arena.kafka.network().pass(&arena.crew.running[place].client);
             arena.kafka.network().pass(arena.rivals.client(place));

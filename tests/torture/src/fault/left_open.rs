@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_test_support::database::Session;
-use oncesink_test_support::events::SPARED;
+use oncesink_test_support::events::RESERVED_AGGREGATE;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::outbox::TABLE;
 use crate::run::{Direction, Target};
@@ -34,9 +34,9 @@ struct LeftOpen {
 
 #[async_trait(?Send)]
 impl Fault for LeftOpen {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let begin = match (self.writes, arena.run.target) {
-            (true, _) => format!("BEGIN; {}", arena.outbox().application.change(SPARED, 3)),
+            (true, _) => format!("BEGIN; {}", arena.outbox().application.change(RESERVED_AGGREGATE, 3)),
             (false, Target::Mysql) => format!(
                 "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; BEGIN; SELECT count(*) FROM {TABLE}"
             ),
@@ -48,10 +48,10 @@ impl Fault for LeftOpen {
         } else {
             "somebody holds a snapshot"
         });
-        session.execute(&begin).await.map_err(|error| Missed(format!("{begin}: {error}")))
+        session.execute(&begin).await.map_err(|error| StepError(format!("{begin}: {error}")))
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let (outbox, begin) = (arena.outbox(), Instant::now());
         let wanted = outbox.follower.records() + LATER_EVENTS;
         outbox.burst();
@@ -62,10 +62,11 @@ impl Fault for LeftOpen {
             .await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(mut session) = self.session.take() else { return Ok(()) };
         // The aggregate's next event at once: it overtakes the late ones where these are found later than new ones.
-        let end = format!("COMMIT; BEGIN; {}; COMMIT", arena.outbox().application.change(SPARED, 1));
-        session.execute(&end).await.map_err(|error| Missed(format!("committing: {error}")))
+        let end =
+            format!("COMMIT; BEGIN; {}; COMMIT", arena.outbox().application.change(RESERVED_AGGREGATE, 1));
+        session.execute(&end).await.map_err(|error| StepError(format!("committing: {error}")))
     }
 }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::database::Session;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, SECOND};
 use crate::run::{Direction, Target};
 
@@ -37,23 +37,23 @@ enum What {
 
 struct Locked {
     what: What,
-    dice: Dice,
+    dice: SeededRandom,
     holder: Option<Session>,
     /// What the instances had said and counted before.
     before: (usize, f64),
 }
 
 impl Locked {
-    fn new(what: What, dice: Dice) -> Self {
+    fn new(what: What, dice: SeededRandom) -> Self {
         Self { what, dice, holder: None, before: (0, 0.0) }
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Locked {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.before = (arena.crew.count_lines(CONTENDED), arena.retries("sick_object").await);
-        let partition = self.dice.place(arena.ledger.partitions() as usize);
+        let partition = self.dice.index(arena.ledger.partitions() as usize);
         let topic = arena.ledger.topic;
         let lock = match (self.what, arena.run.target) {
             (What::Row, _) => format!(
@@ -64,18 +64,18 @@ impl Fault for Locked {
             (What::File, _) => "BEGIN IMMEDIATE".to_owned(),
         };
         let mut session = arena.foreign().await?;
-        session.execute(&lock).await.map_err(|error| Missed(format!("{lock}: {error}")))?;
+        session.execute(&lock).await.map_err(|error| StepError(format!("{lock}: {error}")))?;
         arena.say(&lock);
         self.holder = Some(session);
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         if self.what == What::File {
             let before = arena.stored().await;
             tokio::time::sleep(FILE_HELD).await;
             let held = arena.stored().await == before;
-            return if held { Ok(()) } else { Err(Missed("rows were written past the lock".into())) };
+            return if held { Ok(()) } else { Err(StepError("rows were written past the lock".into())) };
         }
         let gave_up = async || match self.what {
             What::Row => arena.crew.count_lines(CONTENDED) > self.before.0,
@@ -89,10 +89,10 @@ impl Fault for Locked {
         Ok(())
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         // With the session its locks end.
         if let Some(session) = self.holder.take() {
-            session.close().await.map_err(|error| Missed(format!("letting go: {error}")))?;
+            session.close().await.map_err(|error| StepError(format!("letting go: {error}")))?;
         }
         Ok(())
     }

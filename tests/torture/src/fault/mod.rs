@@ -49,8 +49,8 @@ mod twin;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
-pub(crate) use oncesink_test_support::driver::Missed;
+use oncesink_test_support::SeededRandom;
+pub(crate) use oncesink_test_support::driver::StepError;
 
 use crate::arena::Arena;
 use crate::run::{Direction, Protocol, Run, Target};
@@ -105,13 +105,13 @@ pub(crate) const KINDS: &[&Kind] = &[
 #[async_trait(?Send)]
 pub(crate) trait Fault {
     /// The blow.
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed>;
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError>;
 
     /// Waits until it is seen to have happened.
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed>;
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError>;
 
     /// Takes it back, also when a step before has failed half-way.
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed>;
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError>;
 }
 
 /// A kind of fault, and the runs that it fits.
@@ -124,12 +124,16 @@ pub(crate) struct Kind {
     protocols: &'static [Protocol],
     lasts: bool,
     is_brief: bool,
-    make: fn(Dice) -> Box<dyn Fault>,
+    make: fn(SeededRandom) -> Box<dyn Fault>,
 }
 
 impl Kind {
     /// A kind that fits every run.
-    pub(crate) const fn new(name: &'static str, seconds: u64, make: fn(Dice) -> Box<dyn Fault>) -> Self {
+    pub(crate) const fn new(
+        name: &'static str,
+        seconds: u64,
+        make: fn(SeededRandom) -> Box<dyn Fault>,
+    ) -> Self {
         Self {
             name,
             room: Duration::from_secs(seconds),
@@ -211,7 +215,7 @@ impl Kind {
             && self.protocols.contains(&run.protocol)
     }
 
-    pub(crate) fn make(&self, dice: Dice) -> Box<dyn Fault> {
+    pub(crate) fn make(&self, dice: SeededRandom) -> Box<dyn Fault> {
         (self.make)(dice)
     }
 }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 use oncesink_test_support::proxy::{Action, Point};
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Target;
 
@@ -24,24 +24,24 @@ const LATE_TIMES: u32 = 20;
 
 struct Way {
     swallows: bool,
-    dice: Dice,
+    dice: SeededRandom,
     place: usize,
     /// COMMITs before.
     before: u64,
 }
 
 impl Way {
-    fn of(swallows: bool, dice: Dice) -> Box<dyn Fault> {
+    fn of(swallows: bool, dice: SeededRandom) -> Box<dyn Fault> {
         Box::new(Self { swallows, dice, place: 0, before: 0 })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Way {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.place = arena.pick(&mut self.dice).await?;
         let Some(proxy) = &arena.crew.running[self.place].proxy else {
-            return Err(Missed("no proxy".into()));
+            return Err(StepError("no proxy".into()));
         };
         self.before = proxy.seen().commits_applied;
         if self.swallows {
@@ -57,7 +57,7 @@ impl Fault for Way {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let instance = &arena.crew.running[self.place];
         let Some(proxy) = &instance.proxy else { return Ok(()) };
         if self.swallows {
@@ -71,7 +71,7 @@ impl Fault for Way {
         arena.until("late COMMITs are done", late).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some(proxy) = &arena.crew.running[self.place].proxy else { return Ok(()) };
         proxy.disarm();
         proxy.pass();

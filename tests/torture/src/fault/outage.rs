@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use tokio::net::TcpStream;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, Server};
 use crate::run::Target;
 use crate::watch::Excuse;
@@ -27,7 +27,7 @@ struct Outage {
 
 #[async_trait(?Send)]
 impl Fault for Outage {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.excuse = Some(arena.watch.excuse());
         arena.say(if self.kills { "killing the database" } else { "stopping the database" });
         match (&arena.server, self.kills) {
@@ -35,17 +35,17 @@ impl Fault for Outage {
             (Server::Postgres(server), false) => server.stop_fast().await,
             (Server::Mysql(server), true) => server.kill9(),
             (Server::Mysql(server), false) => server.stop().await,
-            (Server::Sqlite(_) | Server::None, _) => return Err(Missed("there is no server".into())),
+            (Server::Sqlite(_) | Server::None, _) => return Err(StepError("there is no server".into())),
         }
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let address = arena.server.address().unwrap_or_default();
         arena.until("nobody answers there", async || TcpStream::connect(address).await.is_err()).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         match &arena.server {
             Server::Postgres(server) => server.restart().await,
             Server::Mysql(server) => server.restart().await,

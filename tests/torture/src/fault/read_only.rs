@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::{Direction, Target};
 use crate::watch::Excuse;
@@ -28,29 +28,29 @@ fn order(target: Target, read_only: bool) -> Vec<String> {
     vec!["SET default_transaction_read_only = off".into(), set, "SELECT pg_reload_conf()".into()]
 }
 
-async fn tell(arena: &Arena, read_only: bool) -> Result<(), Missed> {
+async fn tell(arena: &Arena, read_only: bool) -> Result<(), StepError> {
     let mut session = arena.foreign().await?;
     for statement in order(arena.run.target, read_only) {
-        session.execute(&statement).await.map_err(|error| Missed(format!("{statement}: {error}")))?;
+        session.execute(&statement).await.map_err(|error| StepError(format!("{statement}: {error}")))?;
     }
     Ok(())
 }
 
 #[async_trait(?Send)]
 impl Fault for ReadOnly {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.before = arena.retries("wrong_server").await;
         self.excuse = Some(arena.watch.excuse());
         arena.say("the database may only be read");
         tell(arena, true).await
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let left = async || arena.retries("wrong_server").await >= self.before + 2.0;
         arena.until("instances have left a server that may not be written", left).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         tell(arena, false).await?;
         self.excuse = None;
         Ok(())

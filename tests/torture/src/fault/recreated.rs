@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, PATIENCE, SECOND};
+use super::{Fault, Kind, StepError};
+use crate::arena::{Arena, SECOND, STEP_TIMEOUT};
 use crate::run::Direction;
 
 pub(crate) const RUNNING: Kind = Kind::new("topic_recreated", 20, |_| Recreated::of(false))
@@ -30,7 +30,7 @@ impl Recreated {
 
 #[async_trait(?Send)]
 impl Fault for Recreated {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let ledger = arena.ledgers()[1].clone();
         ledger.hold();
         arena.all_written().await?;
@@ -54,20 +54,20 @@ impl Fault for Recreated {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena
             .until("the instances ask for a person", async || arena.crew.count_lines(ASKS) > self.asked)
             .await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let reason = ["orders", SECOND, "--to", "earliest", "--reason", "made again"];
         let reset = arena.crew.launcher.operator(&arena.admin).arg("reset").args(reason);
-        let (code, lines) = reset.run(PATIENCE).await;
+        let (code, lines) = reset.run(STEP_TIMEOUT).await;
         arena.ledgers()[1].release();
         match code {
             0 => Ok(()),
-            code => Err(Missed(format!("the reset ended with {code}: {lines:?}"))),
+            code => Err(StepError(format!("the reset ended with {code}: {lines:?}"))),
         }
     }
 }

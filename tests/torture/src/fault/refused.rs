@@ -4,7 +4,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, TOPIC};
 use crate::run::{Direction, Target};
 
@@ -38,7 +38,7 @@ struct Refused {
 
 #[async_trait(?Send)]
 impl Fault for Refused {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.before = arena.retries(self.class).await;
         let Self { times, does, .. } = self;
         let trigger = format!(
@@ -52,13 +52,13 @@ impl Fault for Refused {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let what = format!("instances tried again for {}", self.class);
         let tried = async || arena.retries(self.class).await >= self.before + f64::from(self.times);
         arena.until(&what, tried).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena
             .database()
             .execute("DROP FUNCTION IF EXISTS refuse CASCADE; DROP SEQUENCE IF EXISTS refusals")

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 
 pub(crate) const KIND: Kind =
@@ -15,7 +15,7 @@ struct Retention {
 
 #[async_trait(?Send)]
 impl Fault for Retention {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let topic = arena.ledger.topic;
         self.before = arena.stored().await;
         for (partition, stored) in (0..).zip(&self.before) {
@@ -25,18 +25,18 @@ impl Fault for Retention {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let topic = arena.ledger.topic;
         for (partition, stored) in (0..).zip(&self.before) {
             let start = arena.kafka.watermarks(topic, partition).await.start;
             if start < *stored {
-                return Err(Missed(format!("{topic}/{partition} begins at {start}, not at {stored}")));
+                return Err(StepError(format!("{topic}/{partition} begins at {start}, not at {stored}")));
             }
         }
         Ok(())
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 
 pub(crate) const KIND: Kind = Kind::new("rolling_restart", 20, |_| Box::new(Rolling));
@@ -11,7 +11,7 @@ struct Rolling;
 
 #[async_trait(?Send)]
 impl Fault for Rolling {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         for place in 0..arena.crew.running.len() {
             arena.say(&format!("restarting instance {place}"));
             arena.crew.stop(place).await?;
@@ -22,11 +22,11 @@ impl Fault for Rolling {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.all_owned().await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::Arena;
 use crate::run::Target;
 
@@ -23,7 +23,7 @@ fn opened(arena: &Arena) -> Vec<u64> {
 
 #[async_trait(?Send)]
 impl Fault for SessionsEnded {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         self.opened = opened(arena);
         let database = arena.database();
         let ended = if arena.run.target == Target::Mysql {
@@ -43,10 +43,10 @@ impl Fault for SessionsEnded {
             database.integers(end).await.len()
         };
         arena.say(&format!("ended {ended} sessions"));
-        if ended > 0 { Ok(()) } else { Err(Missed("the command has no session".into())) }
+        if ended > 0 { Ok(()) } else { Err(StepError("the command has no session".into())) }
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         // A relay that stands by needs none.
         let working = if arena.outbox.is_some() { 1 } else { self.opened.len() };
         let others = async || {
@@ -55,7 +55,7 @@ impl Fault for SessionsEnded {
         arena.until("every instance at work has opened another session", others).await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
         Ok(())
     }
 }

@@ -3,9 +3,9 @@
 //! A SQLite file has one process: nobody takes over, but the group has given up on it when it wakes up.
 
 use async_trait::async_trait;
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
-use super::{Fault, Kind, Missed};
+use super::{Fault, Kind, StepError};
 use crate::arena::{Arena, Holding};
 use crate::moment::Moment;
 use crate::run::{Direction, Target};
@@ -13,26 +13,26 @@ use crate::run::{Direction, Target};
 pub(crate) const KIND: Kind = Kind::new("sigstop", 25, |dice| Sigstop::at(Moment::choose, dice)).brief();
 /// Always within its Kafka transaction.
 pub(crate) const RELAY: Kind =
-    Kind::new("relay_frozen", 20, |dice| Sigstop::at(|_, dice| dice.of(Moment::OF_RELAY), dice))
+    Kind::new("relay_frozen", 20, |dice| Sigstop::at(|_, dice| dice.choose(Moment::OF_RELAY), dice))
         .at_least_minutes(3)
         .going(&[Direction::Outbox]);
 
 struct Sigstop {
-    choose: fn(&Arena, &mut Dice) -> Moment,
-    dice: Dice,
+    choose: fn(&Arena, &mut SeededRandom) -> Moment,
+    dice: SeededRandom,
     hit: Option<(usize, Moment)>,
     before: Holding,
 }
 
 impl Sigstop {
-    fn at(choose: fn(&Arena, &mut Dice) -> Moment, dice: Dice) -> Box<dyn Fault> {
+    fn at(choose: fn(&Arena, &mut SeededRandom) -> Moment, dice: SeededRandom) -> Box<dyn Fault> {
         Box::new(Self { choose, dice, hit: None, before: Holding::default() })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Sigstop {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let place = arena.pick(&mut self.dice).await?;
         let moment = (self.choose)(arena, &mut self.dice);
         self.hit = Some((place, moment));
@@ -46,7 +46,7 @@ impl Fault for Sigstop {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         arena.taken_over(&self.before).await?;
         if let Some((place, _)) = self.hit
             && arena.run.target == Target::Sqlite
@@ -58,7 +58,7 @@ impl Fault for Sigstop {
         Ok(())
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
         let Some((place, moment)) = self.hit else { return Ok(()) };
         let process = &arena.crew.running[place].process;
         moment.over(arena, place);

@@ -10,7 +10,7 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -46,7 +46,7 @@ async fn claim_terminates_a_frozen_session_of_its_group() {
         assert_eq!((claim, claimer.sessions_ended()), (Claim::Busy, 0));
 
         let claim = claim_when_free(&fixture, &claimer, true).await;
-        assert_eq!((claimed(&claim).offset, claimed(&claim).fence.epoch), (10, 2));
+        assert_eq!((expect_claimed(&claim).offset, expect_claimed(&claim).fence.epoch), (10, 2));
         assert_eq!(claimer.sessions_ended(), 1);
 
         // When the frozen client resumes, it cannot commit.
@@ -76,7 +76,7 @@ async fn server_timeout_releases_the_locks_of_a_frozen_client() {
             assert_eq!(proxy.seen().stalls, 1);
         }
         let claim = claim_when_free(&fixture, &claimer, false).await;
-        assert_eq!(claimed(&claim).offset, 10);
+        assert_eq!(expect_claimed(&claim).offset, 10);
         assert_eq!((claimer.sessions_ended(), fixture.offset_and_row_count().await), (0, (10, 0)));
     }
 }
@@ -103,7 +103,7 @@ async fn session_abandoned_during_a_statement_is_terminated_by_id() {
     assert_eq!(claims, [Claim::Busy]);
 
     assert!(store.end_session(id.clone()).await.unwrap());
-    assert_eq!(claimed(&claim_when_free(&fixture, &store, false).await).offset, 10);
+    assert_eq!(expect_claimed(&claim_when_free(&fixture, &store, false).await).offset, 10);
 
     let gone = || async { (!store.end_session(id.clone()).await.unwrap()).then_some(()) };
     eventually(DEADLINE, gone).await;
@@ -123,7 +123,7 @@ async fn claim_terminates_a_session_frozen_during_a_statement() {
     assert!(statement.is_err());
     drop(tx);
     let claim = claim_when_free(&fixture, &claimer, true).await;
-    assert_eq!((claimed(&claim).offset, claimer.sessions_ended()), (10, 1));
+    assert_eq!((expect_claimed(&claim).offset, claimer.sessions_ended()), (10, 1));
 }
 
 #[tokio::test]

@@ -303,7 +303,7 @@ async fn dropped_transaction_leaves_no_rows_locks_or_xa_state() {
                 store.claim_waiting(&fixture.identity("b"), &super::wanted("t", 0), false).await.unwrap();
             (claim != oncesink::store::Claim::Busy).then_some(claim)
         });
-        assert_eq!(super::claimed(&claim.await).offset, 10);
+        assert_eq!(super::expect_claimed(&claim.await).offset, 10);
         assert_eq!(fixture.offset_and_row_count().await, (10, 0));
 
         let mut root = fixture.schema.root().await;
@@ -344,7 +344,7 @@ async fn hooks_are_still_guarded_when_the_server_rejects_xa() {
     let proxy = Proxy::start(fixture.schema.url());
 
     let point = Point::Statement("XA START".to_owned());
-    proxy.arm_times(u32::MAX, point, Action::Respell("XA START", "XX START"));
+    proxy.arm_times(u32::MAX, point, Action::ReplaceText("XA START", "XX START"));
     let store = fixture.store_at(proxy.url());
 
     for (sql, expected_text) in [

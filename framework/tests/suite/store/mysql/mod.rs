@@ -8,6 +8,8 @@ mod claim;
 mod completeness;
 #[path = "../shared/dead_letters.rs"]
 mod dead_letters;
+#[path = "../shared/dropped_tables.rs"]
+mod dropped_tables;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
@@ -15,24 +17,22 @@ mod fence;
 mod fixture;
 mod frozen;
 mod guard;
-mod held;
-#[path = "../shared/lost.rs"]
-mod lost;
+mod locked_rows;
 mod migrate;
 #[path = "../shared/register.rs"]
 mod register;
-mod reports;
-mod secured;
+mod regressions;
 mod sessions;
 #[path = "../shared/settle.rs"]
 mod settle;
+mod tls;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
 use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database;
 
-use super::{claimed, names, starts, step, topic, wanted};
+use super::{expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Mysql;

@@ -11,7 +11,7 @@ use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -100,9 +100,11 @@ async fn unsafe_server_defaults_are_overridden() {
             .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
-        let offset = claimed(&claims[0]).offset;
-        let steps: Vec<_> =
-            (0..).zip(&claims).map(|(p, claim)| step(p, claimed(claim).fence, offset, offset + 1)).collect();
+        let offset = expect_claimed(&claims[0]).offset;
+        let steps: Vec<_> = (0..)
+            .zip(&claims)
+            .map(|(p, claim)| step(p, expect_claimed(claim).fence, offset, offset + 1))
+            .collect();
         let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
         assert_eq!(store.advance(&mut tx, &steps).await.unwrap(), [true; 3]);
 

@@ -22,7 +22,7 @@ async fn write(store: &Postgres, fence: oncesink::store::Fence, from: i64, to: i
 
 #[tokio::test]
 async fn claim_and_earlier_batches_survive_a_server_crash() {
-    let server = PostgresServer::start_forgetful().await;
+    let server = PostgresServer::start_with_volatile_async_commits().await;
     let fixture = StoreFixture::on_server(&server, "durable").await;
     let mut config = PostgresConfig::new(fixture.schema.url());
     config.durability = Durability::Asynchronous;

@@ -6,7 +6,7 @@ use oncesink::store::{Claim, Store};
 use oncesink_test_support::eventually;
 use sqlx::Executor;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -32,7 +32,7 @@ async fn claim_terminates_a_frozen_session_of_its_group() {
         (claim != Claim::Busy).then_some(claim)
     })
     .await;
-    assert_eq!((claimed(&claim).offset, claimed(&claim).fence.epoch), (10, 2));
+    assert_eq!((expect_claimed(&claim).offset, expect_claimed(&claim).fence.epoch), (10, 2));
     assert_eq!(claimer.sessions_ended(), 1);
     assert!(frozen.guard(&mut tx).await.is_err());
 }
@@ -89,7 +89,7 @@ async fn abandoned_session_is_terminated_by_id() {
     assert!(store.end_session(id).await.unwrap());
 
     let claim = store.claim_waiting(&fixture.identity("a"), &wanted("t", 0), false).await.unwrap();
-    assert_eq!(claimed(&claim).offset, 10);
+    assert_eq!(expect_claimed(&claim).offset, 10);
 
     let gone = eventually(DEADLINE, || async { (!store.end_session(id).await.unwrap()).then_some(true) });
     assert!(gone.await, "terminating a session that has ended must not fail");
@@ -127,7 +127,7 @@ async fn claim_does_not_terminate_a_session_that_makes_progress() {
     let identity = fixture.identity("next");
     let wanted = wanted("t", 0);
     let (claim, ()) = tokio::join!(claimer.claim_waiting(&identity, &wanted, true), committing);
-    assert_eq!(claimed(&claim.unwrap()).offset, 12);
+    assert_eq!(expect_claimed(&claim.unwrap()).offset, 12);
     assert_eq!(claimer.sessions_ended(), 0);
 }
 
@@ -152,7 +152,7 @@ async fn claim_terminates_a_session_frozen_during_copy() {
         (claim != Claim::Busy).then_some(claim)
     })
     .await;
-    assert_eq!(claimed(&claim).offset, 10);
+    assert_eq!(expect_claimed(&claim).offset, 10);
     assert_eq!(claimer.sessions_ended(), 1);
     assert!(copy.finish().await.is_err());
     assert_eq!(fixture.schema.count("rows").await, 0);

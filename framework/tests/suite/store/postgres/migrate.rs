@@ -126,7 +126,7 @@ async fn legacy_offsets_table_is_adopted_only_on_request() {
             .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
-        let offsets: Vec<i64> = claims.iter().map(|claim| super::claimed(claim).offset).collect();
+        let offsets: Vec<i64> = claims.iter().map(|claim| super::expect_claimed(claim).offset).collect();
         assert_eq!(offsets, [expected[0], expected[1], 100]);
     }
 }

@@ -8,6 +8,8 @@ mod claim;
 mod completeness;
 #[path = "../shared/dead_letters.rs"]
 mod dead_letters;
+#[path = "../shared/dropped_tables.rs"]
+mod dropped_tables;
 mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
@@ -16,9 +18,7 @@ mod fence;
 mod fixture;
 mod frozen;
 mod guard;
-mod held;
-#[path = "../shared/lost.rs"]
-mod lost;
+mod locked_rows;
 mod migrate;
 mod pooled;
 #[path = "../shared/register.rs"]
@@ -34,7 +34,7 @@ use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
-use super::{claimed, names, starts, step, topic, wanted};
+use super::{expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Postgres;

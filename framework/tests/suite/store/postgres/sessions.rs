@@ -25,7 +25,7 @@ async fn a_dropped_transaction_leaves_nothing_and_frees_its_rows() {
     tx.sql().execute("INSERT INTO rows VALUES (10), (11)").await.unwrap();
     drop(tx);
     let claim = store.claim_waiting(&fixture.identity("next"), &wanted("t", 0), false).await.unwrap();
-    assert_eq!(super::claimed(&claim).offset, 10);
+    assert_eq!(super::expect_claimed(&claim).offset, 10);
     assert_eq!(fixture.schema.count("rows").await, 0);
 }
 

@@ -5,7 +5,7 @@ use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::{CommandError, ResetRequest, ResetTarget};
 use oncesink::store::{EventRow, Fence, Row, Store};
 
-use super::{StoreFixture, claimed, names, step, topic, wanted};
+use super::{StoreFixture, expect_claimed, step, topic, topic_names, wanted};
 
 /// Returns the message of a refused command, and panics for any other result.
 #[track_caller]
@@ -206,7 +206,7 @@ async fn reset_rewinds_one_partition_and_records_an_event() {
     let mut identity = fixture.identity("n");
     identity.cluster_id = "cluster-2".into();
     let request = oncesink::store::Wanted { topic: new_topic.clone(), ..wanted("t", 0) };
-    assert_eq!(claimed(&store.claim(&identity, &[request]).await.unwrap()[0]).offset, 3);
+    assert_eq!(expect_claimed(&store.claim(&identity, &[request]).await.unwrap()[0]).offset, 3);
 }
 
 #[tokio::test]
@@ -232,7 +232,7 @@ async fn reset_of_a_topic_replaces_all_its_rows() {
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [1, 2, 30]);
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(3)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(3)]);
 
     // Three partitions had a stored offset in the old topic.
     assert_eq!(
@@ -244,7 +244,7 @@ async fn reset_of_a_topic_replaces_all_its_rows() {
         .map(|partition| oncesink::store::Wanted { topic: new_topic.clone(), ..wanted("t", partition) })
         .collect();
     let claims = store.claim(&fixture.identity("n"), &requests).await.unwrap();
-    assert!(claims.iter().all(|claim| claimed(claim).fence.epoch >= 1));
+    assert!(claims.iter().all(|claim| expect_claimed(claim).fence.epoch >= 1));
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use oncesink::store::{Claim, Store, TopicIdentity, Wanted};
 
-use super::{StoreFixture, claimed, step, topic, wanted};
+use super::{StoreFixture, expect_claimed, step, topic, wanted};
 
 #[tokio::test]
 async fn second_owner_continues_at_the_first_owners_offset() {
@@ -49,7 +49,7 @@ async fn claims_are_returned_in_the_requested_order() {
     let order = [3, 0, 2, 1];
     let all: Vec<_> = order.iter().map(|partition| wanted("t", *partition)).collect();
     let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
-    let offsets: Vec<i64> = claims.iter().map(|claim| claimed(claim).offset).collect();
+    let offsets: Vec<i64> = claims.iter().map(|claim| expect_claimed(claim).offset).collect();
     assert_eq!(offsets, order.map(|partition| i64::from(partition) + 100));
 }
 
@@ -97,7 +97,7 @@ async fn refused_partition_does_not_block_other_claims() {
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1)]).await.unwrap();
     assert!(matches!(&claims[0], Claim::Refused(refusal) if refusal.stored == "elsewhere"), "{claims:?}");
-    assert_eq!(claimed(&claims[1]).fence.epoch, 1);
+    assert_eq!(expect_claimed(&claims[1]).fence.epoch, 1);
     assert_eq!(fixture.epoch_and_offset(0).await, (0, 10));
 }
 
@@ -122,7 +122,7 @@ async fn deleted_offset_row_is_reported_as_missing() {
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 1), wanted("t", 0)]).await.unwrap();
     assert_eq!(claims[0], Claim::Missing);
-    assert_eq!(claimed(&claims[1]).offset, 10);
+    assert_eq!(expect_claimed(&claims[1]).offset, 10);
 
     // A partition beyond the recorded count is not missing. It only has to be registered.
     let failure = fixture.store().claim(&fixture.identity("a"), &[wanted("t", 2)]).await.unwrap_err();
@@ -143,7 +143,7 @@ async fn claim_keeps_a_pause_and_clears_a_stop() {
 
     let claims =
         fixture.store().claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1)]).await.unwrap();
-    assert!(claimed(&claims[0]).paused && !claimed(&claims[1]).paused);
+    assert!(expect_claimed(&claims[0]).paused && !expect_claimed(&claims[1]).paused);
 
     let states: Vec<String> = fixture
         .schema
@@ -165,7 +165,7 @@ async fn topic_names_are_case_sensitive() {
     store.register(&fixture.identity("a"), &super::starts("T", 1, 20)).await.unwrap();
     let upper = super::wanted("T", 0);
     let claims = store.claim(&fixture.identity("a"), &[wanted("t", 0), upper]).await.unwrap();
-    assert_eq!((claimed(&claims[0]).offset, claimed(&claims[1]).offset), (10, 20));
+    assert_eq!((expect_claimed(&claims[0]).offset, expect_claimed(&claims[1]).offset), (10, 20));
     assert_eq!(topic("T").name.as_ref(), "T");
 }
 
@@ -189,7 +189,7 @@ async fn stored_topic_id_must_be_compared_and_missing_id_is_filled() {
     // If no ID is stored either, the claim succeeds. The first claim that knows the ID stores it.
     fixture.schema.execute("UPDATE kafka_offsets SET topic_id = NULL").await;
     let claims = store.claim(&fixture.identity("a"), &[without_id]).await.unwrap();
-    assert_eq!(claimed(&claims[0]).fence.epoch, 1);
+    assert_eq!(expect_claimed(&claims[0]).fence.epoch, 1);
     assert_eq!(id().await, None);
 
     fixture.claim(&store, 0).await;

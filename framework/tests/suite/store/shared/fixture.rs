@@ -2,7 +2,7 @@
 
 use oncesink::store::{Claimed, Identity, Store};
 
-use super::{Db, StoreFixture, claimed, starts, wanted};
+use super::{Db, StoreFixture, expect_claimed, starts, wanted};
 
 impl StoreFixture {
     /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
@@ -24,7 +24,7 @@ impl StoreFixture {
     /// Claims one partition of topic `t`.
     pub(super) async fn claim(&self, store: &Db, partition: i32) -> Claimed {
         let claims = store.claim(&self.identity("claimer"), &[wanted("t", partition)]).await.unwrap();
-        claimed(&claims[0])
+        expect_claimed(&claims[0])
     }
 
     /// Returns the owner epoch and the stored offset of a partition of topic `t`.

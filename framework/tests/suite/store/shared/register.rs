@@ -2,7 +2,7 @@
 
 use oncesink::store::{Claim, Store};
 
-use super::{StoreFixture, claimed, names, starts, wanted};
+use super::{StoreFixture, expect_claimed, starts, topic_names, wanted};
 
 #[tokio::test]
 async fn only_the_first_registration_sets_the_initial_offsets() {
@@ -10,12 +10,12 @@ async fn only_the_first_registration_sets_the_initial_offsets() {
     let store = fixture.store();
     let identity = fixture.identity("a");
 
-    assert_eq!(store.recorded(&names(&["t", "u"])).await.unwrap(), [None, None]);
+    assert_eq!(store.recorded(&topic_names(&["t", "u"])).await.unwrap(), [None, None]);
 
     store.register(&identity, &starts("t", 3, 100)).await.unwrap();
     store.register(&identity, &starts("t", 3, 999)).await.unwrap();
     store.register(&identity, &starts("t", 2, 999)).await.unwrap();
-    assert_eq!(store.recorded(&names(&["u", "t"])).await.unwrap(), [None, Some(3)]);
+    assert_eq!(store.recorded(&topic_names(&["u", "t"])).await.unwrap(), [None, Some(3)]);
 
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
@@ -39,10 +39,10 @@ async fn added_partitions_start_at_the_beginning_of_their_log() {
     let offsets: Vec<i64> =
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [100, 100, 3, 4]);
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(4)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(4)]);
 
     let claims = store.claim(&identity, &[wanted("t", 3)]).await.unwrap();
-    assert_eq!(claimed(&claims[0]).offset, 4);
+    assert_eq!(expect_claimed(&claims[0]).offset, 4);
 }
 
 #[tokio::test]
@@ -54,7 +54,7 @@ async fn topic_created_after_registration_starts_at_its_beginning() {
     let mut absent = starts("t", 0, 0);
     absent.topic.id = "".into();
     store.register(&identity, &absent).await.unwrap();
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(0)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(0)]);
 
     let mut created = starts("t", 2, 500);
     created.beginning = vec![0, 7];
@@ -92,7 +92,7 @@ async fn a_recreated_topic_gets_no_rows_and_is_refused() {
     let mut recreated = starts("t", 4, 0);
     recreated.topic.id = "another id".into();
     store.register(&fixture.identity("a"), &recreated).await.unwrap();
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(2)]);
 
     let wanted: Vec<_> = [0, 3]
         .map(|partition| oncesink::store::Wanted { topic: recreated.topic.clone(), ..wanted("t", partition) })

@@ -7,7 +7,7 @@ use oncesink::store::{Claim, EventRow, Store};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, claimed, names, starts, step, wanted};
+use super::{StoreFixture, expect_claimed, starts, step, topic_names, wanted};
 
 #[tokio::test]
 async fn write_lock_blocks_claims_and_writes_but_not_reads() {
@@ -53,13 +53,13 @@ async fn write_lock_blocks_claims_and_writes_but_not_reads() {
 
     // Reads are not blocked by the lock. They see the last committed state.
     assert_eq!(store.rows(&[all[0].place.clone()]).await.unwrap()[0].fence, fence);
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(2)]);
     assert_eq!(store.status(None).await.unwrap().len(), 2);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 
     holder.execute("COMMIT").await.unwrap();
     let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
-    assert_eq!((claimed(&claims[0]).fence.epoch, claimed(&claims[1]).fence.epoch), (2, 1));
+    assert_eq!((expect_claimed(&claims[0]).fence.epoch, expect_claimed(&claims[1]).fence.epoch), (2, 1));
 }
 
 #[tokio::test]
@@ -83,7 +83,7 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     };
     let (claims, _session) = tokio::join!(claiming, committing);
 
-    let claim = claimed(&claims.unwrap()[0]);
+    let claim = expect_claimed(&claims.unwrap()[0]);
     assert_eq!((claim.offset, claim.fence.epoch), (15, 2));
 }
 
@@ -98,7 +98,7 @@ async fn concurrent_writers_in_one_process_all_commit() {
         let request = wanted("t", partition);
         tokio::spawn(async move {
             let claims = store.claim(&identity, &[request]).await.unwrap();
-            let fence = claimed(&claims[0]).fence;
+            let fence = expect_claimed(&claims[0]).fence;
             let mut session = store.connect().await.unwrap();
             for offset in 10..20 {
                 let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();

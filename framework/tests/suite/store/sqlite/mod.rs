@@ -9,7 +9,8 @@ mod claim;
 mod completeness;
 #[path = "../shared/dead_letters.rs"]
 mod dead_letters;
-mod doubt;
+#[path = "../shared/dropped_tables.rs"]
+mod dropped_tables;
 mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
@@ -17,8 +18,7 @@ mod fence;
 #[path = "../shared/fixture.rs"]
 mod fixture;
 mod guard;
-#[path = "../shared/lost.rs"]
-mod lost;
+mod in_doubt;
 mod migrate;
 mod processes;
 #[path = "../shared/register.rs"]
@@ -31,7 +31,7 @@ use std::time::Duration;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink_test_support::sqlite::File;
 
-use super::{claimed, names, starts, step, topic, wanted};
+use super::{expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Sqlite;

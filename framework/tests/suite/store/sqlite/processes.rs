@@ -15,7 +15,7 @@ use oncesink::store::{Claim, EventRow, Store};
 use oncesink_test_support::eventually;
 use sqlx::Executor;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 /// The environment variable that passes `action|group|url` to the child process.
@@ -250,7 +250,7 @@ async fn transaction_of_killed_process_is_rolled_back() {
 
     let claim = eventually(DEADLINE, || async {
         let claims = store.claim(&fixture.identity("next"), &[wanted("t", 0)]).await.unwrap();
-        (claims[0] != Claim::Busy).then(|| claimed(&claims[0]))
+        (claims[0] != Claim::Busy).then(|| expect_claimed(&claims[0]))
     })
     .await;
     assert_eq!((claim.offset, claim.fence.epoch), (10, 2));

@@ -23,7 +23,7 @@ pub(super) async fn run(kafka: &Kafka, servers: &Servers, kind: Kind) -> Vec<Str
     let (connect, start) = (Connect::with_committing_sinks(kafka, &[connector]), Instant::now());
     let group = kafka.group_offsets(&format!("connect-{name}"));
     while group.of(&recording.topic, 1).await != Some(vec![recording.records() as i64]) {
-        if !connect.works() || start.elapsed() > WORKER_PATIENCE {
+        if !connect.is_healthy() || start.elapsed() > WORKER_PATIENCE {
             return vec![format!("import: the connector {name} did not finish: {:.4000}", connect.log())];
         }
         tokio::time::sleep(Duration::from_millis(500)).await;

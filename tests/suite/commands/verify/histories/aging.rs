@@ -41,7 +41,7 @@ impl<P: TestDatabase> History<P> {
         if self.dice.chance(30) {
             self.add_column("origin", "DEFAULT 1").await;
             let table = r#"table = "t0""#;
-            let option = self.dice.of(&["constant = 2", "optional = true"]);
+            let option = self.dice.choose(&["constant = 2", "optional = true"]);
             self.pipeline.sink_lines =
                 self.pipeline.sink_lines.replace(table, &format!("{table}, columns.origin.{option}"));
             self.journal += &format!("columns.origin.{option}: ");

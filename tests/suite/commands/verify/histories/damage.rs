@@ -222,8 +222,8 @@ impl<P: TestDatabase> History<P> {
         if candidates.is_empty() {
             return;
         }
-        let row = &candidates[self.dice.place(candidates.len())];
-        let damage = match self.dice.of(&[Damage::Edit, Damage::Delete, Damage::Copy]) {
+        let row = &candidates[self.dice.index(candidates.len())];
+        let damage = match self.dice.choose(&[Damage::Edit, Damage::Delete, Damage::Copy]) {
             Damage::Copy if self.only_updates() => Damage::Edit,
             Damage::Edit if !compared.contains(&"n".into()) => Damage::Delete,
             damage => damage,

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use oncesink::plan::capability::Target;
 use oncesink_test_support::database::Session;
-use oncesink_test_support::{Dice, kafka};
+use oncesink_test_support::{SeededRandom, kafka};
 
 use crate::commands::verify::compaction::CompactedTopic;
 use crate::harness::{CommandOutput, TestDatabase, TestPipeline};
@@ -62,7 +62,7 @@ pub(super) struct Produced {
 }
 
 pub(super) struct History<P> {
-    pub(super) dice: Dice,
+    pub(super) dice: SeededRandom,
     pub(super) database: Target,
     pub(super) pipeline: TestPipeline<P>,
     pub(super) session: Session,
@@ -80,7 +80,7 @@ pub(super) struct History<P> {
 }
 
 /// Returns a small scenario with one topic. A quarter of them only insert, which `--delete-rows` needs.
-fn scenario(dice: &mut Dice) -> Scenario {
+fn scenario(dice: &mut SeededRandom) -> Scenario {
     let must_insert = dice.chance(25);
     loop {
         let family = if dice.chance(15) { Family::SecondUniqueIndex } else { Family::General };
@@ -102,7 +102,7 @@ fn scenario(dice: &mut Dice) -> Scenario {
 
 impl<P: TestDatabase> History<P> {
     pub(super) async fn new(seed: u64, database: Target) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut dice = SeededRandom::new(seed);
         let mut scenario = scenario(&mut dice);
         let partitions = scenario.batches.iter().flatten().map(|record| record.partition + 1).max().unwrap();
         let mut pipeline = TestPipeline::<P>::unmigrated("history", partitions).await;
@@ -139,7 +139,7 @@ impl<P: TestDatabase> History<P> {
         );
         let mut session = Session::open(&pipeline.url).await.unwrap();
         session.execute(&setup).await.unwrap();
-        pipeline.cli("migrate").await.done();
+        pipeline.cli("migrate").await.assert_success();
         let journal = format!("{setup}\n{}", pipeline.sink_lines);
         Self {
             dice,
@@ -186,7 +186,7 @@ impl<P: TestDatabase> History<P> {
 
     pub(super) async fn happen(&mut self) {
         // Each event leaves fewer rows determined, so many histories have few of them.
-        let (batches, events) = (self.scenario.batches.clone(), self.dice.of(&[30, 100]));
+        let (batches, events) = (self.scenario.batches.clone(), self.dice.choose(&[30, 100]));
         for (nth, batch) in batches.iter().enumerate() {
             if nth > 0 && self.dice.chance(5) {
                 self.write_from_another_sink(batch).await;
@@ -244,20 +244,20 @@ impl<P: TestDatabase> History<P> {
     }
 
     pub(super) async fn run(&mut self) {
-        self.cli("run --until-end").await.done();
+        self.cli("run --until-end").await.assert_success();
         self.produced[self.passed..].iter_mut().for_each(|produced| produced.was_read = true);
         self.passed = self.produced.len();
     }
 
     pub(super) async fn jump(&mut self) {
-        self.cli("reset @ --to latest --reason test").await.done();
+        self.cli("reset @ --to latest --reason test").await.assert_success();
         self.passed = self.produced.len();
         self.note(Feature::ResetForward);
     }
 
     /// Writes the records so far, and leaves only the traces that Kafka Connect would leave.
     async fn take_over(&mut self) {
-        self.cli("run --until-end").await.done();
+        self.cli("run --until-end").await.assert_success();
         let (offsets, pipeline) = (self.stored().await, &mut self.pipeline);
         let group = format!("connect-{}", pipeline.topic);
         pipeline.kafka.commit_offsets(&group, &pipeline.topic, &offsets).await;
@@ -302,7 +302,7 @@ impl<P: TestDatabase> History<P> {
     /// Does what Kafka or an operator might do between two batches.
     async fn operate(&mut self, events: Range<u64>) {
         let (stored, kafka, topic) = (self.stored().await, self.pipeline.kafka, self.pipeline.topic.clone());
-        let (partition, stored) = self.dice.of(&stored);
+        let (partition, stored) = self.dice.choose(&stored);
         let start = kafka.watermarks(&topic, partition).await.start;
         let earlier = self.dice.within(start as u64..stored as u64 + 1) as i64;
         let is_repeatable =
@@ -321,7 +321,7 @@ impl<P: TestDatabase> History<P> {
             }
             5 | 6 => {
                 self.correct_letters().await;
-                let force = self.dice.of(&["", " --force"]);
+                let force = self.dice.choose(&["", " --force"]);
                 self.cli(&format!("dead-letters replay{force}")).await;
                 if self.pipeline.schema.count("oncesink_events WHERE kind = 'replayed'").await > 0 {
                     self.note(Feature::ReplayedLetters);
@@ -335,7 +335,7 @@ impl<P: TestDatabase> History<P> {
             8 | 9 if is_repeatable && earlier < stored => {
                 self.cli(&format!("reset @/{partition} --to {earlier} --write-again --reason test"))
                     .await
-                    .done();
+                    .assert_success();
                 self.note(Feature::ResetBack);
             }
             10.. if self.stores_offsets && earlier < stored => self.undo(partition, earlier).await,

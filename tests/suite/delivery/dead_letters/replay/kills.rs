@@ -8,7 +8,7 @@ use oncesink_test_support::kafka::Record;
 use super::{
     DEAD_LETTER_POLICY, new_dead_letter_count, pipeline_with_columns, replay, run_json, start_command,
 };
-use crate::harness::{PATIENCE, TestDatabase, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[ignore = "slow"]
@@ -50,7 +50,7 @@ async fn replay_killed_five_times_writes_each_dead_letter_once<P: TestDatabase>(
         let process = start_command(&pipeline, "dead-letters replay");
         // The previous replay may still commit one batch of five. More progress than that comes from this
         // one.
-        eventually_within(PATIENCE, count_new, |count| *count < before - 5).await;
+        eventually_within(TIMEOUT, count_new, |count| *count < before - 5).await;
         pipeline.kafka.produce(&pipeline.topic, records(first_id..first_id + 100)).await;
         assert!(process.is_running(), "{}", process.text());
         process.kill9();
@@ -59,7 +59,7 @@ async fn replay_killed_five_times_writes_each_dead_letter_once<P: TestDatabase>(
     pipeline.sink_lines = DEAD_LETTER_POLICY.to_owned();
     assert_ne!(replay(&pipeline, "", 0).await, "0 replayed");
     let stored = || pipeline.schema.number("SELECT sum(last_offset) FROM kafka_offsets");
-    eventually_within(PATIENCE, stored, |stored| *stored == 15_500).await;
+    eventually_within(TIMEOUT, stored, |stored| *stored == 15_500).await;
 
     assert!(sink.is_running(), "{}", sink.text());
     assert_eq!(pipeline.schema.count(&table).await, 15_500);

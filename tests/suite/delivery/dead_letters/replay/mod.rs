@@ -7,13 +7,13 @@ mod deleting;
 mod faults;
 mod kills;
 mod order;
-mod verbs;
+mod subcommands;
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Line, Process, Stream};
 use serde_json::Value;
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
 const DEAD_LETTER_POLICY: &str = "on_bad_record = \"dead-letter\"\n";
 const UPSERT: &str = "table = { mode = \"upsert\", key = [\"id\"], delete = \"tombstone\" }";
@@ -25,7 +25,7 @@ async fn pipeline_with_columns<P: TestDatabase>(
     columns: &str,
     lines: &str,
 ) -> TestPipeline<P> {
-    let mut pipeline = TestPipeline::<P>::of(name, partitions).await;
+    let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
     pipeline.sink_lines = format!("{DEAD_LETTER_POLICY}{lines}");
     let table = &pipeline.topic;
     pipeline.schema.execute(&format!("DROP TABLE \"{table}\"; CREATE TABLE \"{table}\" ({columns})")).await;
@@ -83,9 +83,9 @@ fn start_command<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> Pro
 
 /// Waits for a command that was started with `--json`, asserts its exit code, and returns its output.
 async fn wait_for_json(process: Process, code: i32) -> Value {
-    assert_eq!(process.wait_exit(PATIENCE).await, code, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, code, "{}", process.text());
     let is_stdout = |line: &Line| line.stream == Stream::Out;
-    serde_json::from_str(&process.wait_for_line(is_stdout, PATIENCE).await.text).expect("JSON")
+    serde_json::from_str(&process.wait_for_line(is_stdout, TIMEOUT).await.text).expect("JSON")
 }
 
 /// Runs a command line with `--json`, asserts its exit code, and returns its output.

@@ -95,7 +95,7 @@ async fn aborted_record_does_not_supersede_a_dead_letter() {
         ready_for_replay::<Schema>("aborted", UPSERT, [good_record(9, 1), record_with_extra(0, 1)]).await;
     pipeline.kafka.produce_aborted(&pipeline.topic, [good_record(0, 2)]).await;
     let high_watermark = || pipeline.kafka.high_watermark(&pipeline.topic, 0);
-    oncesink_test_support::eventually_within(crate::harness::PATIENCE, high_watermark, |end| *end == 4).await;
+    oncesink_test_support::eventually_within(crate::harness::TIMEOUT, high_watermark, |end| *end == 4).await;
     pipeline.run_until_end().await;
 
     assert_eq!(replay(&pipeline, "", 0).await, "1 replayed");

@@ -2,13 +2,13 @@
 //!
 //! Each feature is often missing, because a connector may write differently as soon as a table has one.
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
 use crate::mapping::random::features::{Features, GeneratedId, Rule, Timing};
 use crate::mapping::random::scenario::*;
 use crate::mapping::random::values::Type;
 
-pub(super) fn add(dice: &mut Dice, topic: &mut Topic, partitions: i32, hides_triggers: bool) {
+pub(super) fn add(dice: &mut SeededRandom, topic: &mut Topic, partitions: i32, hides_triggers: bool) {
     // In these cases, a BEFORE INSERT trigger may fire for a row that is not inserted. MySQL then also fires
     // the UPDATE triggers of a row that is left alone.
     let tries_inserts = hides_triggers
@@ -32,7 +32,7 @@ pub(super) fn add(dice: &mut Dice, topic: &mut Topic, partitions: i32, hides_tri
         }
         let rules = [Rule::RefundCheck, Rule::ContactCheck, Rule::InsertTrigger, Rule::Policy];
         table.features = Features {
-            generated_id: dice.of(&[None, None, Some(GeneratedId::Serial), Some(GeneratedId::Identity)]),
+            generated_id: dice.choose(&[None, None, Some(GeneratedId::Serial), Some(GeneratedId::Identity)]),
             audit,
             tolerates_idle_updates: tries_inserts,
             is_touched: dice.chance(20),

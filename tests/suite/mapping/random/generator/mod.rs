@@ -4,7 +4,7 @@ mod features;
 mod records;
 mod topics;
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
 use self::records::Producer;
 use super::reference::Reference;
@@ -23,11 +23,11 @@ pub(crate) enum Family {
 
 /// Returns the scenario of a seed. One seed in 16 has batches that are large enough for bulk writing.
 pub(crate) fn scenario(seed: u64, family: Family) -> Scenario {
-    let dice = &mut Dice::new(seed);
+    let dice = &mut SeededRandom::new(seed);
     let is_large = seed % 16 == 15;
-    let count = if is_large { 1 } else { dice.of(&[1, 1, 2, 3]) };
+    let count = if is_large { 1 } else { dice.choose(&[1, 1, 2, 3]) };
     let mut topics = Vec::from_iter((0..count).map(|nth| topics::draw(dice, format!("t{nth}"), family)));
-    let partitions = dice.of(&[1, 1, 2, PARTITIONS]);
+    let partitions = dice.choose(&[1, 1, 2, PARTITIONS]);
     let hides_triggers = family == Family::Application && dice.chance(25);
     // One bad record splits the batch of all topics, which would hide faults in the order of a whole batch.
     let avoids_bad_records = family == Family::Application && seed % 3 != 2;
@@ -50,11 +50,11 @@ pub(crate) fn scenario(seed: u64, family: Family) -> Scenario {
     let sizes = if is_large {
         vec![dice.within(1500..2200), dice.within(1..600)]
     } else {
-        (0..dice.within(1..5)).map(|_| dice.of(&[1, 3, 10, 25, 25, 60])).collect()
+        (0..dice.within(1..5)).map(|_| dice.choose(&[1, 3, 10, 25, 25, 60])).collect()
     };
     let batch = |size| {
         let mut places =
-            Vec::from_iter((0..size).map(|_| (dice.place(count), dice.place(partitions as usize))));
+            Vec::from_iter((0..size).map(|_| (dice.index(count), dice.index(partitions as usize))));
         // A batch is written partition by partition.
         places.sort_unstable();
         let record =

@@ -1,6 +1,6 @@
 //! Draws the earlier rows and the records of a topic.
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
 use super::Family;
 use crate::mapping::random::reference::Reference;
@@ -8,7 +8,7 @@ use crate::mapping::random::scenario::*;
 use crate::mapping::random::values::{AWKWARD_TEXTS, Type};
 
 pub(super) struct Producer {
-    dice: Dice,
+    dice: SeededRandom,
     family: Family,
     position: usize,
     topic: Topic,
@@ -31,7 +31,7 @@ pub(super) struct Producer {
 
 impl Producer {
     pub(super) fn new(
-        dice: &mut Dice,
+        dice: &mut SeededRandom,
         position: usize,
         topic: &Topic,
         partitions: i32,
@@ -40,20 +40,20 @@ impl Producer {
     ) -> Self {
         let only_inserts = topic.mappings.iter().any(|mapping| mapping.mode == Mode::Insert);
         Self {
-            dice: Dice::new(dice.number()),
+            dice: SeededRandom::new(dice.number()),
             family,
             position,
             topic: topic.clone(),
             partitions: partitions as u64,
             keys: match (is_large, only_inserts) {
                 (true, true) => 6000,
-                (true, false) => dice.of(&[300, 3000, 3000]),
+                (true, false) => dice.choose(&[300, 3000, 3000]),
                 (false, true) => 240,
-                (false, false) => dice.of(&[6, 6, 12, 30]),
+                (false, false) => dice.choose(&[6, 6, 12, 30]),
             },
-            omitted: dice.of(if is_large { &[0, 0, 50] } else { &[0, 20, 50, 50] }),
-            deletes: dice.of(&[3, 10, 25]),
-            bad_kept: dice.of(if is_large { &[0, 5] } else { &[0, 100, 300, 1000] }),
+            omitted: dice.choose(if is_large { &[0, 0, 50] } else { &[0, 20, 50, 50] }),
+            deletes: dice.choose(&[3, 10, 25]),
+            bad_kept: dice.choose(if is_large { &[0, 5] } else { &[0, 100, 300, 1000] }),
             produced: 0,
             rejected_key: None,
             run_seed: None,
@@ -68,7 +68,7 @@ impl Producer {
     pub(super) fn produce_runs(&mut self) {
         self.run_seed = Some(self.dice.number());
         self.omitted = 30;
-        self.deletes = self.dice.of(&[0, 1]);
+        self.deletes = self.dice.choose(&[0, 1]);
     }
 
     pub(super) fn earlier_rows(&mut self) -> Vec<(usize, Fields)> {
@@ -76,7 +76,7 @@ impl Producer {
         let percent = match topic.mappings[0].mode {
             Mode::Update | Mode::UpdateStatement { .. } => 90,
             _ if self.keys > 100 => 10,
-            _ => self.dice.of(&[0, 50, 90]),
+            _ => self.dice.choose(&[0, 50, 90]),
         };
         let mut rows = Vec::new();
         for number in 0..self.keys {
@@ -155,7 +155,7 @@ impl Producer {
     }
 
     fn row(&mut self, number: u64) -> Body {
-        let mapping = self.dice.of(&self.topic.mappings);
+        let mapping = self.dice.choose(&self.topic.mappings);
         let mut fields = self.fields(MAIN, number);
         if mapping.mode.is_statement() {
             let parameter = if mapping.mode == Mode::InsertStatement { "note" } else { "n" };
@@ -181,7 +181,7 @@ impl Producer {
         let parent = self.dice.within(0..number / 2 + 1);
         let parent = if number > 0 && self.dice.chance(75) { self.id(parent) } else { Field::Null };
         let (table, dice, mut fields) = (&self.topic.tables[table], &mut self.dice, Fields::new());
-        let mut run_dice = self.run_seed.map(Dice::new);
+        let mut run_dice = self.run_seed.map(SeededRandom::new);
         for column in &table.columns {
             if column.name == "mark" {
                 fields.insert(column.name, Field::integer(self.produced));

@@ -1,6 +1,6 @@
 //! Draws the tables and the table mappings of a topic.
 
-use oncesink_test_support::Dice;
+use oncesink_test_support::SeededRandom;
 
 use super::Family;
 use crate::mapping::random::features::Features;
@@ -20,7 +20,7 @@ const OPTIONAL_COLUMNS: [(&str, Type); 10] = [
     ("photo", Type::Bytes),
 ];
 
-pub(super) fn draw(dice: &mut Dice, name: String, family: Family) -> Topic {
+pub(super) fn draw(dice: &mut SeededRandom, name: String, family: Family) -> Topic {
     let family = match family {
         Family::Application if dice.chance(15) => Family::SecondUniqueIndex,
         Family::Application => Family::General,
@@ -43,7 +43,7 @@ pub(super) fn draw(dice: &mut Dice, name: String, family: Family) -> Topic {
     topic
 }
 
-fn main_mapping(dice: &mut Dice, family: Family) -> Mapping {
+fn main_mapping(dice: &mut SeededRandom, family: Family) -> Mapping {
     let mode = match (family, dice.within(0..16)) {
         (_, 0) | (Family::SecondUniqueIndex, 1 | 2) => Mode::InsertIgnore { has_key: true },
         (Family::General, 1) => Mode::InsertIgnore { has_key: false },
@@ -54,7 +54,7 @@ fn main_mapping(dice: &mut Dice, family: Family) -> Mapping {
     };
     let mut mapping = Mapping::new(MAIN, mode);
     if mode.updates() {
-        mapping.delete = Some(dice.of(&[
+        mapping.delete = Some(dice.choose(&[
             Delete::Hard,
             Delete::Hard,
             Delete::Hard,
@@ -74,8 +74,8 @@ fn main_mapping(dice: &mut Dice, family: Family) -> Mapping {
     mapping
 }
 
-fn main_table(dice: &mut Dice, name: &str, mapping: &Mapping, family: Family) -> Table {
-    let id = dice.of(&[Type::Integer, Type::BigInteger, Type::Varchar]);
+fn main_table(dice: &mut SeededRandom, name: &str, mapping: &Mapping, family: Family) -> Table {
+    let id = dice.choose(&[Type::Integer, Type::BigInteger, Type::Varchar]);
     let mut columns = vec![Column { is_not_null: true, ..Column::new("id", id) }];
     if dice.chance(20) {
         columns.push(Column { is_not_null: true, ..Column::new("region", Type::Varchar) });
@@ -87,12 +87,13 @@ fn main_table(dice: &mut Dice, name: &str, mapping: &Mapping, family: Family) ->
         columns.push(Column { constraint: Some(Constraint::Unique), ..Column::new("email", Type::Varchar) });
     }
     if key.len() == 1 && dice.chance(35) {
-        let action = dice.of(&[OnDelete::Cascade, OnDelete::Cascade, OnDelete::SetNull, OnDelete::NoAction]);
+        let action =
+            dice.choose(&[OnDelete::Cascade, OnDelete::Cascade, OnDelete::SetNull, OnDelete::NoAction]);
         columns
             .push(Column { constraint: Some(Constraint::References(action)), ..Column::new("parent", id) });
     }
     if mapping.newer.is_some() {
-        columns.push(Column::new("version", dice.of(&[Type::Integer, Type::BigInteger, Type::Varchar])));
+        columns.push(Column::new("version", dice.choose(&[Type::Integer, Type::BigInteger, Type::Varchar])));
     }
     if mapping.delete == Some(Delete::Soft) {
         columns.push(Column::new("deleted", Type::Boolean));
@@ -108,7 +109,7 @@ fn main_table(dice: &mut Dice, name: &str, mapping: &Mapping, family: Family) ->
 }
 
 /// Returns the columns `n` and `note`, and about `percent` of the optional columns.
-fn data_columns(dice: &mut Dice, percent: u64) -> Vec<Column> {
+fn data_columns(dice: &mut SeededRandom, percent: u64) -> Vec<Column> {
     let mut columns = vec![("n", Type::Integer), ("note", Type::Text)];
     columns.extend(OPTIONAL_COLUMNS.into_iter().filter(|_| dice.chance(percent)));
     let column = |(name, kind)| Column {
@@ -120,7 +121,7 @@ fn data_columns(dice: &mut Dice, percent: u64) -> Vec<Column> {
     columns.into_iter().map(column).collect()
 }
 
-fn default(dice: &mut Dice, kind: Type) -> Option<ColumnDefault> {
+fn default(dice: &mut SeededRandom, kind: Type) -> Option<ColumnDefault> {
     Some(match kind {
         Type::Integer | Type::BigInteger if dice.chance(40) => ColumnDefault::Computed("(abs(-6) * 7)", "42"),
         Type::Varchar | Type::Text if dice.chance(40) => ColumnDefault::Random,
@@ -134,12 +135,12 @@ fn default(dice: &mut Dice, kind: Type) -> Option<ColumnDefault> {
 }
 
 /// Adds a table whose rows belong to those of the main table.
-fn add_child_table(dice: &mut Dice, topic: &mut Topic) {
+fn add_child_table(dice: &mut SeededRandom, topic: &mut Topic) {
     let main = &topic.tables[MAIN];
     let mut columns =
         Vec::from_iter(main.columns.iter().filter(|column| main.key.contains(&column.name)).cloned());
     if let [id] = &mut columns[..] {
-        id.constraint = Some(Constraint::References(dice.of(&[OnDelete::Cascade, OnDelete::NoAction])));
+        id.constraint = Some(Constraint::References(dice.choose(&[OnDelete::Cascade, OnDelete::NoAction])));
     }
     columns.push(Column { is_not_null: true, ..Column::new("nr", Type::Integer) });
     columns.extend(data_columns(dice, 10));
@@ -154,7 +155,7 @@ fn add_child_table(dice: &mut Dice, topic: &mut Topic) {
 }
 
 /// Adds mappings between which the field `type` chooses. All of them read or write the main table.
-fn add_alternatives(dice: &mut Dice, topic: &mut Topic) {
+fn add_alternatives(dice: &mut SeededRandom, topic: &mut Topic) {
     topic.mappings[0].when = Some("row");
     if dice.chance(60) {
         let mode = Mode::UpdateStatement { ignores_missing_row: dice.chance(50) };

@@ -33,12 +33,11 @@ pub enum Outcome {
 impl Kafka {
     /// Returns an idempotent producer that retries each record for up to `retry_timeout`.
     pub fn producer(&self, retry_timeout: Duration) -> Producer {
-        self.producer_called("rdkafka", retry_timeout)
+        self.producer_with_client_id("rdkafka", retry_timeout)
     }
 
     /// Like [`Self::producer`], with this `client.id`.
-    #[deprecated = "RENAME producer_with_client_id"]
-    pub fn producer_called(&self, client: &str, retry_timeout: Duration) -> Producer {
+    pub fn producer_with_client_id(&self, client: &str, retry_timeout: Duration) -> Producer {
         let mut config = self.client_config();
         config.set("client.id", client);
         config.set("enable.idempotence", "true").set("topic.metadata.refresh.interval.ms", "1000");

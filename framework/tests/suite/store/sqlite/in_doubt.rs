@@ -11,7 +11,7 @@ use oncesink_test_support::eventually;
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 /// The time limit for waits that normally take at most a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -110,7 +110,7 @@ async fn abandoned_statement_is_interrupted_and_releases_the_lock() {
         (claim != Claim::Busy).then_some(claim)
     })
     .await;
-    assert_eq!(claimed(&claim).offset, 10);
+    assert_eq!(expect_claimed(&claim).offset, 10);
     assert_eq!(fixture.schema.count("rows").await, 0);
 
     // `end_session` also interrupts a running statement.
@@ -156,7 +156,7 @@ async fn cancelled_begin_never_leaves_an_open_transaction() {
 
     let claim = eventually(DEADLINE, || async {
         let claims = store.claim(&fixture.identity("a"), &[wanted("t", 0)]).await.unwrap();
-        (claims[0] != Claim::Busy).then(|| claimed(&claims[0]))
+        (claims[0] != Claim::Busy).then(|| expect_claimed(&claims[0]))
     });
     assert_eq!(claim.await.offset, 10);
 }

@@ -23,7 +23,7 @@ async fn client_that_fetches_nothing_after_assignment_is_replaced() {
     pipeline.produce(10).await;
 
     wait_for_log(&process, &["has lag", "creating a new client"]).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(fetches.emptied() > 0);
     let replaced = metric(&process, &["oncesink_clients_replaced_total", "starved"]).await;
     assert_eq!(replaced, Some(1.0), "the new client must not be replaced as well");
@@ -39,14 +39,15 @@ async fn slow_broker_does_not_cause_reconnects() {
     fetches.delay(Duration::from_millis(1500));
     let cluster = KafkaCluster::start(KafkaOptions::one().behind(&fetches)).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "slowly", 2).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "slowly", 2).await;
     pipeline.brokers = fetches.bootstrap();
 
     let process = pipeline.run();
     wait_for_log(&process, &["2 partitions claimed"]).await;
     pipeline.produce(10).await;
 
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert_eq!(fetches.connections(), 1);
     shut_down(process).await;
 }

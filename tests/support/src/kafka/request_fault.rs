@@ -61,36 +61,32 @@ struct State {
 /// A fault that waits for a request. The faults of a client each catch one request, in the order of their
 /// creation. Dropping this handle does not cancel the fault.
 #[derive(Debug, Clone)]
-#[deprecated = "RENAME RequestFault"]
-pub struct Snare {
+pub struct RequestFault {
     api: ApiKey,
     kind: FaultKind,
     state: Arc<watch::Sender<State>>,
 }
 
-impl Snare {
+impl RequestFault {
     /// Whether the request has been caught.
     pub fn is_caught(&self) -> bool {
         self.state.borrow().caught
     }
 
     /// Whether the fault is complete.
-    #[deprecated = "RENAME is_complete"]
-    pub fn is_over(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.state.borrow().complete
     }
 
     /// Waits until the request has been caught.
-    #[deprecated = "RENAME wait_until_caught"]
-    pub async fn caught(&self) {
+    pub async fn wait_until_caught(&self) {
         let result = tokio::time::timeout(DEADLINE, self.wait_until(|state| state.caught)).await;
         result.unwrap_or_else(|_| panic!("no request within {DEADLINE:?}: {self:?}"));
     }
 
     /// Waits until the fault is complete. For an EndTxn that was delayed, or cut after reaching the broker,
     /// returns the broker's error code, which is 0 on success.
-    #[deprecated = "RENAME wait_until_complete"]
-    pub async fn over(&self) -> Option<i16> {
+    pub async fn wait_until_complete(&self) -> Option<i16> {
         let result = tokio::time::timeout(DEADLINE, self.wait_until(|state| state.complete)).await;
         result.unwrap_or_else(|_| panic!("the fault did not complete within {DEADLINE:?}: {self:?}"));
         self.state.borrow().error_code
@@ -192,11 +188,11 @@ impl Snare {
 
 /// The request faults of one client.
 #[derive(Debug, Default)]
-pub(super) struct RequestFaults(Mutex<Vec<Snare>>);
+pub(super) struct RequestFaults(Mutex<Vec<RequestFault>>);
 
 impl RequestFaults {
-    pub(super) fn add(&self, api: ApiKey, kind: FaultKind) -> Snare {
-        let fault = Snare { api, kind, state: Arc::default() };
+    pub(super) fn add(&self, api: ApiKey, kind: FaultKind) -> RequestFault {
+        let fault = RequestFault { api, kind, state: Arc::default() };
         self.0.lock().expect("the faults' lock").push(fault.clone());
         fault
     }
@@ -219,9 +215,9 @@ impl RequestFaults {
         }
     }
 
-    fn pending(&self) -> Vec<Snare> {
+    fn pending(&self) -> Vec<RequestFault> {
         let mut faults = self.0.lock().expect("the faults' lock");
-        faults.retain(|fault| !fault.is_over());
+        faults.retain(|fault| !fault.is_complete());
         faults.clone()
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Instant;
 
 use super::{dead_letter_pipeline, wait_for_balanced_metrics, wait_for_rows_and_dead_letters};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
@@ -215,7 +215,7 @@ async fn search_for_a_hundred_bad_records_has_bounded_cost() {
     pipeline.url = proxy.url().to_owned();
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("1 partition claimed"), crate::harness::PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("1 partition claimed"), crate::harness::TIMEOUT).await;
     let started = Instant::now();
     wait_for_rows_and_dead_letters(&pipeline, &bad).await;
     let elapsed = started.elapsed();
@@ -264,7 +264,7 @@ async fn batch_is_encoded_again_after_alter_table() {
             .await;
 
         let process = pipeline.run();
-        pipeline.rows_reach(1).await;
+        pipeline.wait_for_rows(1).await;
 
         let alter = format!(
             "ALTER TABLE {table} ADD extra text NOT NULL DEFAULT 'none'; ALTER TABLE {table} ALTER extra DROP DEFAULT"
@@ -273,7 +273,7 @@ async fn batch_is_encoded_again_after_alter_table() {
         let rows_before_alter = pipeline.schema.count(&pipeline.topic).await;
         assert!(rows_before_alter < RECORDS / 2, "{rows_before_alter} rows were there before the ALTER");
 
-        eventually_within(PATIENCE, || pipeline.stored(0), |stored| *stored == RECORDS).await;
+        eventually_within(TIMEOUT, || pipeline.stored_offset(0), |stored| *stored == RECORDS).await;
         let unexpected_dead_letters = "SELECT concat(reason, ' ', target_column, ' ', min(record_offset), '..', max(record_offset)) FROM oncesink_dead_letters
                        WHERE record_offset % 1000 <> 7 GROUP BY reason, target_column";
         assert_eq!(
@@ -285,6 +285,6 @@ async fn batch_is_encoded_again_after_alter_table() {
         assert_eq!(pipeline.schema.count(&pipeline.topic).await, RECORDS - RECORDS / 1000);
 
         process.terminate();
-        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     }
 }

@@ -26,9 +26,9 @@ async fn without_topic_ids_rows_are_written_with_one_warning() {
     pipeline.produce(0..100);
     pipeline.cluster.without_topic_ids().expect("an older cluster");
 
-    assert!(pipeline.cli("check").await.done().contains(LIMITATION));
+    assert!(pipeline.cli("check").await.assert_success().contains(LIMITATION));
     let process = pipeline.launch(&["run"]).start();
-    pipeline.rows_reach(100).await;
+    pipeline.wait_for_rows(100).await;
     wait_for_log(&process, &["s: exactly once", LIMITATION]).await;
     assert_eq!(count_log_lines(&process, WARNING), 1, "{}", process.text());
     assert_eq!(stored_topic_id(&pipeline).await, None, "an id of all zeros must not be stored");
@@ -38,7 +38,7 @@ async fn without_topic_ids_rows_are_written_with_one_warning() {
     pipeline.produce(100..150);
     pipeline.cluster.with_topic_ids().expect("a newer cluster");
     let process = pipeline.launch(&["run"]).start();
-    pipeline.rows_reach(150).await;
+    pipeline.wait_for_rows(150).await;
     assert_eq!(
         (count_log_lines(&process, LIMITATION), count_log_lines(&process, WARNING)),
         (0, 0),
@@ -54,7 +54,7 @@ async fn sink_with_stored_topic_id_waits_until_brokers_report_one() {
     let pipeline = MockPipeline::<Schema>::new("waited", 0).await;
     pipeline.produce(0..100);
     let process = pipeline.launch(&["run"]).start();
-    pipeline.rows_reach(100).await;
+    pipeline.wait_for_rows(100).await;
     let id = stored_topic_id(&pipeline).await;
     assert!(id.is_some());
     shut_down(process).await;
@@ -70,7 +70,7 @@ async fn sink_with_stored_topic_id_waits_until_brokers_report_one() {
     );
 
     pipeline.cluster.with_topic_ids().expect("a newer cluster");
-    pipeline.rows_reach(150).await;
+    pipeline.wait_for_rows(150).await;
     assert_eq!(stored_topic_id(&pipeline).await, id);
     shut_down(process).await;
 }

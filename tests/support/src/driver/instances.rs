@@ -3,8 +3,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use super::{Missed, PATIENCE};
-use crate::kafka::Snare;
+use super::{STEP_TIMEOUT, StepError};
+use crate::kafka::RequestFault;
 use crate::process::{Launch, Process};
 use crate::proxy::Proxy;
 
@@ -30,12 +30,11 @@ pub struct Instance {
     /// The proxy between the instance and its database.
     pub proxy: Option<Proxy>,
     /// The request to a broker that a fault is holding.
-    pub held: Cell<Option<Snare>>,
+    pub held: Cell<Option<RequestFault>>,
 }
 
 /// The instances of one program. Its methods refer to an instance by its index in `running`.
-#[deprecated = "RENAME InstanceGroup"]
-pub struct Crew<L> {
+pub struct InstanceGroup<L> {
     /// Changes to the launcher apply to the processes that start afterwards.
     pub launcher: L,
     /// The current instances.
@@ -44,7 +43,7 @@ pub struct Crew<L> {
     started: usize,
 }
 
-impl<L: Launcher> Crew<L> {
+impl<L: Launcher> InstanceGroup<L> {
     /// Starts an instance for each name.
     pub fn new(launcher: L, names: &[&'static str]) -> Self {
         let mut group = Self { launcher, running: Vec::new(), exited: Vec::new(), started: 0 };
@@ -92,7 +91,7 @@ impl<L: Launcher> Crew<L> {
     }
 
     /// Stops the instances one after another, and then starts all of them again.
-    pub async fn restart_all(&mut self) -> Result<(), Missed> {
+    pub async fn restart_all(&mut self) -> Result<(), StepError> {
         for index in 0..self.running.len() {
             self.stop(index).await?;
         }
@@ -103,20 +102,19 @@ impl<L: Launcher> Crew<L> {
     }
 
     /// Removes an instance whose process has exited. The indexes of later instances decrease by one.
-    #[deprecated = "RENAME remove_exited"]
-    pub fn dismiss(&mut self, index: usize) {
+    pub fn remove_exited(&mut self, index: usize) {
         let Instance { name, process, .. } = self.running.remove(index);
         self.exited.push((name, process));
     }
 
     /// Sends SIGTERM to an instance, which must then exit with 0.
-    pub async fn stop(&self, index: usize) -> Result<(), Missed> {
+    pub async fn stop(&self, index: usize) -> Result<(), StepError> {
         self.process(index).terminate();
         clean_exit(self.process(index)).await
     }
 
     /// Stops all instances at the same time. It waits for each, even if another one has failed.
-    pub async fn stop_all(&self) -> Result<(), Missed> {
+    pub async fn stop_all(&self) -> Result<(), StepError> {
         self.processes().for_each(Process::terminate);
         let mut result = Ok(());
         for process in self.processes() {
@@ -131,15 +129,19 @@ impl<L: Launcher> Crew<L> {
         what: &str,
         interval: Duration,
         mut holds: impl AsyncFnMut() -> bool,
-    ) -> Result<(), Missed> {
+    ) -> Result<(), StepError> {
         let all_run = || self.processes().all(Process::is_running);
         super::until(what, interval, async || !all_run() || holds().await).await?;
-        if all_run() { Ok(()) } else { Err(Missed(format!("an instance exited while waiting until {what}"))) }
+        if all_run() {
+            Ok(())
+        } else {
+            Err(StepError(format!("an instance exited while waiting until {what}")))
+        }
     }
 
     /// Panics with the logs of the current processes if a step has failed.
     #[track_caller]
-    pub fn require(&self, step: Result<(), Missed>) {
+    pub fn require(&self, step: Result<(), StepError>) {
         let Err(error) = step else { return };
         for Instance { name, process, .. } in &self.running {
             eprintln!("-- {name} ({})\n{}", process.pid(), process.text());
@@ -172,9 +174,9 @@ impl<L: Launcher> Crew<L> {
     }
 }
 
-async fn clean_exit(process: &Process) -> Result<(), Missed> {
-    match process.wait_exit(PATIENCE).await {
+async fn clean_exit(process: &Process) -> Result<(), StepError> {
+    match process.wait_exit(STEP_TIMEOUT).await {
         0 => Ok(()),
-        code => Err(Missed(format!("an instance exited with {code} after SIGTERM"))),
+        code => Err(StepError(format!("an instance exited with {code} after SIGTERM"))),
     }
 }

@@ -6,10 +6,9 @@ use std::ops::Range;
 
 /// A reproducible sequence of pseudorandom numbers.
 #[derive(Debug, Clone)]
-#[deprecated = "RENAME SeededRandom"]
-pub struct Dice(u64);
+pub struct SeededRandom(u64);
 
-impl Dice {
+impl SeededRandom {
     /// Starts the sequence of this seed.
     pub const fn new(seed: u64) -> Self {
         Self(seed)
@@ -31,15 +30,13 @@ impl Dice {
     }
 
     /// Returns an index into a slice of this length.
-    #[deprecated = "RENAME index"]
-    pub fn place(&mut self, length: usize) -> usize {
+    pub fn index(&mut self, length: usize) -> usize {
         self.within(0..length as u64) as usize
     }
 
     /// Returns one of the items.
-    #[deprecated = "RENAME choose"]
-    pub fn of<T: Copy>(&mut self, items: &[T]) -> T {
-        items[self.place(items.len())]
+    pub fn choose<T: Copy>(&mut self, items: &[T]) -> T {
+        items[self.index(items.len())]
     }
 
     /// Returns true with a probability of `percent` in 100.
@@ -50,7 +47,7 @@ impl Dice {
     /// Puts the items in a random order.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
-            items.swap(last, self.place(last + 1));
+            items.swap(last, self.index(last + 1));
         }
     }
 }
@@ -61,7 +58,7 @@ mod tests {
 
     #[test]
     fn seed_produces_the_reference_sequence() {
-        let mut random = Dice::new(1);
+        let mut random = SeededRandom::new(1);
         // These values come from the reference implementation.
         assert_eq!([random.number(), random.number()], [0x910A_2DEC_8902_5CC1, 0xBEEB_8DA1_658E_EC67]);
 

@@ -8,7 +8,7 @@ use oncesink_test_support::proxy::{Cut, Proxy};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 /// The time limit for conditions that normally hold within a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -26,8 +26,8 @@ async fn locked_row_is_busy_while_other_rows_are_claimed() {
     let all: Vec<_> = (0..3).map(|partition| wanted("t", partition)).collect();
     let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
     assert_eq!(claims[1], Claim::Busy);
-    assert_eq!((claimed(&claims[0]).fence.epoch, claimed(&claims[2]).fence.epoch), (1, 1));
-    assert_ne!(claimed(&claims[0]).fence.token, claimed(&claims[2]).fence.token);
+    assert_eq!((expect_claimed(&claims[0]).fence.epoch, expect_claimed(&claims[2]).fence.epoch), (1, 1));
+    assert_ne!(expect_claimed(&claims[0]).fence.token, expect_claimed(&claims[2]).fence.token);
 
     // A claim of a single row waits until the lock timeout, and changes nothing.
     let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
@@ -35,7 +35,7 @@ async fn locked_row_is_busy_while_other_rows_are_claimed() {
 
     sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
     let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
-    assert_eq!(claimed(&claim).fence.epoch, 1);
+    assert_eq!(expect_claimed(&claim).fence.epoch, 1);
 }
 
 #[tokio::test]
@@ -65,7 +65,7 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
         first.commit(tx).await.map_err(|_| "commit").unwrap();
     };
     let (claim, ()) = tokio::join!(claiming, committing);
-    assert_eq!((claimed(&claim).offset, claimed(&claim).fence.epoch), (15, 2));
+    assert_eq!((expect_claimed(&claim).offset, expect_claimed(&claim).fence.epoch), (15, 2));
 }
 
 #[tokio::test]

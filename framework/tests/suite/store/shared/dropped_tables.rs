@@ -3,7 +3,7 @@
 use oncesink::store::operator_rules::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Store};
 
-use super::{StoreFixture, claimed, names, starts, topic, wanted};
+use super::{StoreFixture, expect_claimed, starts, topic, topic_names, wanted};
 
 /// Drops the tables and migrates, checks that no problem remains, and returns the actions that the migration
 /// reported.
@@ -45,7 +45,7 @@ async fn partitions_need_a_reset_after_offsets_table_is_dropped() {
     let reset = ResetRequest { topic: &topic("t"), cluster_id: "cluster-1", to, reason: "its rows end at 6" };
     store.reset(&reset).await.unwrap();
     let claims = store.claim(&identity, &both).await.unwrap();
-    assert_eq!((&claims[0], claimed(&claims[1]).offset), (&Claim::Missing, 7));
+    assert_eq!((&claims[0], expect_claimed(&claims[1]).offset), (&Claim::Missing, 7));
 }
 
 #[tokio::test]
@@ -57,13 +57,13 @@ async fn dropped_topics_table_is_rebuilt_from_the_offsets() {
 
     let store = fixture.store();
     let identity = fixture.identity("a");
-    assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
+    assert_eq!(store.recorded(&topic_names(&["t"])).await.unwrap(), [Some(2)]);
 
     // A partition that was added in the meantime starts at the beginning of its log, whatever the start
     // policy gives now.
     store.register(&identity, &starts("t", 3, 100)).await.unwrap();
     let claims = store.claim(&identity, &[0, 1, 2].map(|partition| wanted("t", partition))).await.unwrap();
-    let offsets: Vec<i64> = claims.iter().map(|claim| claimed(claim).offset).collect();
+    let offsets: Vec<i64> = claims.iter().map(|claim| expect_claimed(claim).offset).collect();
     assert_eq!(offsets, [10, 10, 0]);
 }
 
@@ -84,5 +84,5 @@ async fn every_dropped_table_is_recreated_and_reported() {
     // Without both tables, nothing shows which partitions were already read. The migration warns of this.
     let actions = drop_and_migrate(&fixture, &["kafka_offsets", "oncesink_topics"]).await;
     assert!(actions.len() == 2 && actions[0].contains("as on a first run"), "{actions:?}");
-    assert_eq!(fixture.store().recorded(&names(&["t"])).await.unwrap(), [None]);
+    assert_eq!(fixture.store().recorded(&topic_names(&["t"])).await.unwrap(), [None]);
 }

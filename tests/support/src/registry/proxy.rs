@@ -13,44 +13,36 @@ const GUID_BASE: u128 = 0x5c4e_3a00_0000_4000_8000_0000_0000_0000;
 
 /// How the proxy responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[deprecated = "RENAME RegistryMode"]
-pub enum Mood {
+pub enum RegistryMode {
     /// It forwards the registry's response.
-    #[deprecated = "RENAME Healthy"]
-    Well,
+    Healthy,
     /// It responds with 503.
-    #[deprecated = "RENAME Unavailable"]
-    Away,
+    Unavailable,
     /// It does not respond until the mode changes.
-    #[deprecated = "RENAME Unresponsive"]
-    Slow,
+    Unresponsive,
     /// It responds with 401 unless the request has this `name:password`.
-    #[deprecated = "RENAME RequiresLogin"]
-    Login(&'static str),
+    RequiresLogin(&'static str),
     /// It responds with 404 for this schema id.
-    #[deprecated = "RENAME MissingSchema"]
-    Lacks(u32),
+    MissingSchema(u32),
 }
 
 /// A registry proxy, which runs until the process ends.
 #[derive(Debug)]
-#[deprecated = "RENAME RegistryProxy"]
-pub struct Front {
+pub struct RegistryProxy {
     url: String,
-    mode: Arc<(Mutex<Mood>, Condvar)>,
+    mode: Arc<(Mutex<RegistryMode>, Condvar)>,
 }
 
-impl Front {
+impl RegistryProxy {
     /// Starts a proxy that forwards all requests.
-    #[deprecated = "RENAME in_front_of"]
-    pub fn of(registry: &Registry) -> Self {
-        let mode = Arc::new((Mutex::new(Mood::Well), Condvar::new()));
+    pub fn in_front_of(registry: &Registry) -> Self {
+        let mode = Arc::new((Mutex::new(Mood::Healthy), Condvar::new()));
         let registry_url = registry.url().to_owned();
         let shared = Arc::clone(&mode);
 
         let url = web::serve(None, move |request| {
             let (mode, changed) = &*shared;
-            let mode = *changed.wait_while(mode.lock().ok()?, |mode| *mode == Mood::Slow).ok()?;
+            let mode = *changed.wait_while(mode.lock().ok()?, |mode| *mode == Mood::Unresponsive).ok()?;
             respond(&registry_url, mode, request)
         });
         Self { url, mode }
@@ -62,8 +54,7 @@ impl Front {
     }
 
     /// Changes how the proxy responds.
-    #[deprecated = "RENAME set_mode"]
-    pub fn play(&self, mode: Mood) {
+    pub fn set_mode(&self, mode: RegistryMode) {
         *self.mode.0.lock().expect("the mode's lock") = mode;
         self.mode.1.notify_all();
     }
@@ -74,7 +65,7 @@ pub fn guid_header(schema_id: u32) -> Vec<u8> {
     [&[1][..], &(GUID_BASE | u128::from(schema_id)).to_be_bytes()].concat()
 }
 
-fn respond(registry_url: &str, mode: Mood, request: &Request) -> Answer {
+fn respond(registry_url: &str, mode: RegistryMode, request: &Request) -> Answer {
     let path = request.route.strip_prefix("GET ")?;
     let path = match path.strip_prefix("/schemas/guids/") {
         Some(rest) => {
@@ -91,9 +82,11 @@ fn respond(registry_url: &str, mode: Mood, request: &Request) -> Answer {
 
     let basic = |login: &str| format!("Basic {}", openssl::base64::encode_block(login.as_bytes()));
     match mode {
-        Mood::Away => Some((503, String::new())),
-        Mood::Login(login) if request.get("authorization") != basic(login) => Some((401, String::new())),
-        Mood::Lacks(schema_id) if path == format!("/schemas/ids/{schema_id}") => {
+        Mood::Unavailable => Some((503, String::new())),
+        Mood::RequiresLogin(login) if request.get("authorization") != basic(login) => {
+            Some((401, String::new()))
+        }
+        Mood::MissingSchema(schema_id) if path == format!("/schemas/ids/{schema_id}") => {
             get(&format!("{registry_url}/schemas/ids/{}", i32::MAX))
         }
         _ => get(&format!("{registry_url}{path}?{}", request.query)),

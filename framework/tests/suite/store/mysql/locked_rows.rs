@@ -10,7 +10,7 @@ use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, claimed, step, wanted};
+use super::{StoreFixture, expect_claimed, step, wanted};
 
 /// The time limit for conditions that normally hold within a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -28,8 +28,8 @@ async fn locked_row_is_busy_while_other_rows_are_claimed() {
     let all: Vec<_> = (0..3).map(|partition| wanted("t", partition)).collect();
     let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
     assert_eq!(claims[1], Claim::Busy);
-    assert_eq!((claimed(&claims[0]).fence.epoch, claimed(&claims[2]).fence.epoch), (1, 1));
-    assert_ne!(claimed(&claims[0]).fence.token, claimed(&claims[2]).fence.token);
+    assert_eq!((expect_claimed(&claims[0]).fence.epoch, expect_claimed(&claims[2]).fence.epoch), (1, 1));
+    assert_ne!(expect_claimed(&claims[0]).fence.token, expect_claimed(&claims[2]).fence.token);
 
     // A claim of a single row waits until the lock timeout, and changes nothing.
     let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
@@ -37,7 +37,7 @@ async fn locked_row_is_busy_while_other_rows_are_claimed() {
 
     holder.execute("COMMIT").await.unwrap();
     let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
-    assert_eq!(claimed(&claim).fence.epoch, 1);
+    assert_eq!(expect_claimed(&claim).fence.epoch, 1);
 }
 
 /// On a small table without statistics, the server scans rows that the statement does not list, and would
@@ -58,7 +58,7 @@ async fn claims_on_a_small_table_ignore_locks_of_other_partitions() {
 
     for request in &free {
         let claim = second.claim_waiting(&fixture.identity("b"), request, true).await.unwrap();
-        assert_eq!(claimed(&claim).offset, 10);
+        assert_eq!(expect_claimed(&claim).offset, 10);
     }
 
     // Advancing, settling and checking for locks do not wait for partition 7 either.
@@ -66,7 +66,7 @@ async fn claims_on_a_small_table_ignore_locks_of_other_partitions() {
         let claims = second.claim(&fixture.identity("b"), &free).await.unwrap();
         free.iter()
             .zip(&claims)
-            .map(|(request, claim)| step(request.place.partition, claimed(claim).fence, 10, 11))
+            .map(|(request, claim)| step(request.place.partition, expect_claimed(claim).fence, 10, 11))
             .collect()
     };
     let mut second_tx = second.begin(second.connect().await.unwrap(), Statements::Known).await.unwrap();
@@ -101,7 +101,7 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
         });
         let committing = async { first.commit(tx).await.map_err(|_| "commit").unwrap() };
         let (claim, _) = tokio::join!(claiming, committing);
-        assert_eq!((claimed(&claim).offset, claimed(&claim).fence.epoch), (12, 2));
+        assert_eq!((expect_claimed(&claim).offset, expect_claimed(&claim).fence.epoch), (12, 2));
     }
 }
 

@@ -3,7 +3,7 @@
 use oncesink_test_support::scrape::Http;
 
 use super::{command_with_config, create_table, numbered_records, shut_down, wait_for_log, wait_for_rows};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const NOT_READ: &str = "matches but is not read yet";
 
@@ -25,7 +25,7 @@ async fn create_matching_topic(pipeline: &TestPipeline, suffix: &str) -> String 
 
 /// Runs the command with this configuration file, and returns its exit code and its output.
 async fn run_with_config(config: &str, args: &[&str]) -> (i32, String) {
-    let (code, lines) = command_with_config(config, args).run(PATIENCE).await;
+    let (code, lines) = command_with_config(config, args).run(TIMEOUT).await;
     (code, lines.into_iter().map(|line| line.text + "\n").collect())
 }
 
@@ -50,12 +50,12 @@ async fn unwritable_topics_are_reported_while_others_are_read() {
     pipeline.produce(10).await;
     let (code, text) = run_with_config(&config, &["run", "--until-end"]).await;
     assert!(code == 4 && text.contains(&format!("{has_rows}, {no_table}")), "{code}: {text}");
-    pipeline.each_once().await;
+    pipeline.assert_exactly_once().await;
 
     let process = command_with_config(&config, &["run"]).start();
     wait_for_log(&process, &[&no_table, NOT_READ]).await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     create_table(&pipeline, &no_table).await;
     wait_for_rows(&pipeline, &no_table, 10).await;
@@ -85,10 +85,10 @@ async fn topic_that_becomes_unwritable_stalls_and_resumes_from_its_offset() {
     let process = command_with_config(&config, &["run"]).start();
     wait_for_log(&process, &[&topic, NOT_READ, "unique index"]).await;
     pipeline.produce(10).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     let http = Http::of(&process).await;
     let stalls = || async { http.scrape().await.value("oncesink_standstills", &[("cause", "table")]) };
-    oncesink_test_support::eventually_within(PATIENCE, stalls, |stalls| *stalls == Some(1.0)).await;
+    oncesink_test_support::eventually_within(TIMEOUT, stalls, |stalls| *stalls == Some(1.0)).await;
 
     pipeline.schema.execute(&add_index).await;
     wait_for_rows(&pipeline, &topic, 5).await;

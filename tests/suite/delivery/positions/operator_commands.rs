@@ -9,7 +9,7 @@ use super::{
     events, numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log,
     wait_for_offset, wait_for_rows, wait_for_stop,
 };
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     #[slow_on(mysql)]
@@ -26,7 +26,7 @@ async fn an_idle_owner_notices_a_reset() {
     let mut pipeline = TestPipeline::new("idle", 2).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     // Offsets 4 to 9 are written again, which adds 6 rows to the 20.
     let topic_partition = format!("{}/1", pipeline.topic);
@@ -51,10 +51,10 @@ async fn an_idle_owner_notices_a_reset() {
 }
 
 async fn a_stopped_partition_notices_a_skip<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("skip", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("skip", 2).await;
     pipeline.produce(10).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no object")]).await;
     pipeline.produce(3).await;
@@ -69,13 +69,13 @@ async fn a_stopped_partition_notices_a_skip<P: TestDatabaseServer>() {
     )
     .await;
     wait_for_offset(&pipeline, &pipeline.topic, 1, 13).await;
-    assert_eq!(pipeline.stored(0).await, 10);
+    assert_eq!(pipeline.stored_offset(0).await, 10);
 
     run_command(&pipeline, &["skip", &topic_partition, "--expect", "10", "--reason", "not an object"]).await;
     let started = Instant::now();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(started.elapsed() < NOTICE_DEADLINE, "{:?}", started.elapsed());
-    assert_eq!(pipeline.stored(0).await, 14);
+    assert_eq!(pipeline.stored_offset(0).await, 14);
     assert_eq!(offset_column(&pipeline, &pipeline.topic, 0, "state").await.as_deref(), Some("running"));
     shut_down(process).await;
 }
@@ -91,13 +91,13 @@ async fn stopped_partition_resumes_after_table_is_fixed() {
 
     let process = pipeline.run();
     wait_for_stop(&pipeline, &pipeline.topic, 0).await;
-    assert_eq!(pipeline.stored(0).await, 5);
+    assert_eq!(pipeline.stored_offset(0).await, 5);
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, [0, 1, 2, 3, 4]);
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" DROP CONSTRAINT low", pipeline.topic)).await;
     run_command(&pipeline, &["resume", &format!("{}/0", pipeline.topic)]).await;
     let started = Instant::now();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     assert!(started.elapsed() < NOTICE_DEADLINE, "{:?}", started.elapsed());
     shut_down(process).await;
 }
@@ -157,12 +157,12 @@ async fn refused_partition_notices_immediate_reset() {
     // compare the row only with what the refused claim saw.
     run_command(&pipeline, &["reset", &format!("{}/0", pipeline.topic), "--to", "10", "--reason", "ours"])
         .await;
-    eventually_within(PATIENCE, || pipeline.schema.count(&pipeline.topic), |count| *count == 15).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&pipeline.topic), |count| *count == 15).await;
     shut_down(process).await;
 }
 
 async fn pause_in_offset_row_is_obeyed_until_resume<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("pause", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("pause", 2).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
     pipeline
@@ -179,13 +179,13 @@ async fn pause_in_offset_row_is_obeyed_until_resume<P: TestDatabaseServer>() {
     )
     .await;
     wait_for_offset(&pipeline, &pipeline.topic, 1, 15).await;
-    assert_eq!(pipeline.stored(0).await, 10);
+    assert_eq!(pipeline.stored_offset(0).await, 10);
     assert_eq!(
         offset_column(&pipeline, &pipeline.topic, 0, "state_reason").await.as_deref(),
         Some("repairs")
     );
 
     run_command(&pipeline, &["resume", &topic_partition]).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
     shut_down(process).await;
 }

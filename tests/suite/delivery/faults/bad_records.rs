@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
 
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
     #[slow_on(mysql)]
@@ -30,7 +30,7 @@ async fn wait_for_stop<P: TestDatabaseServer>(
     offset: i64,
 ) -> String {
     let message = format!("{}/{partition}@{offset} stopped: ", pipeline.topic);
-    process.wait_for_line(move |line| line.text.contains(&message), PATIENCE).await.text
+    process.wait_for_line(move |line| line.text.contains(&message), TIMEOUT).await.text
 }
 
 async fn count_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) -> i64 {
@@ -49,20 +49,20 @@ async fn assert_written_up_to<P: TestDatabaseServer>(
         pipeline.topic
     );
     assert_eq!(pipeline.schema.texts(&sql).await, [format!("{offset} {offset} {}", offset - 1)]);
-    assert_eq!(pipeline.stored(partition).await, offset);
+    assert_eq!(pipeline.stored_offset(partition).await, offset);
 }
 
 async fn skip<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32, offset: i64) {
     let topic_partition = format!("{}/{partition}", pipeline.topic);
     let expect = offset.to_string();
     let args = ["skip", "ledger", &topic_partition, "--expect", &expect, "--reason", "a test"];
-    let (code, lines) = pipeline.command(&args).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&args).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
 async fn resume<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) {
     let topic_partition = format!("{}/{partition}", pipeline.topic);
-    let (code, lines) = pipeline.command(&["resume", "ledger", &topic_partition]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["resume", "ledger", &topic_partition]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
@@ -75,7 +75,7 @@ async fn assert_bad_record_is_isolated<P: TestDatabaseServer>(
     rejecting_ddl: impl Fn(&str) -> String,
     expected_reason: &str,
 ) {
-    let mut pipeline = TestPipeline::<P>::of(name, 3).await;
+    let mut pipeline = TestPipeline::<P>::create(name, 3).await;
     pipeline.schema.execute(&rejecting_ddl(&pipeline.topic)).await;
     pipeline.produce(RECORDS).await;
 
@@ -86,21 +86,21 @@ async fn assert_bad_record_is_isolated<P: TestDatabaseServer>(
     assert!(line.contains(&command) && line.contains("oncesink resume ledger"), "{line}");
 
     for partition in [0, 2] {
-        eventually_within(PATIENCE, || count_rows(&pipeline, partition), |rows| *rows == RECORDS).await;
+        eventually_within(TIMEOUT, || count_rows(&pipeline, partition), |rows| *rows == RECORDS).await;
     }
     assert_written_up_to(&pipeline, 1, BAD_OFFSET).await;
 
     skip(&pipeline, 1, BAD_OFFSET).await;
-    eventually_within(PATIENCE, || count_rows(&pipeline, 1), |rows| *rows == RECORDS - 1).await;
+    eventually_within(TIMEOUT, || count_rows(&pipeline, 1), |rows| *rows == RECORDS - 1).await;
     let sql = format!(
         "SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD_OFFSET}",
         pipeline.topic
     );
     assert_eq!(pipeline.schema.number(&sql).await, RECORDS - 1);
-    assert_eq!(pipeline.stored(1).await, RECORDS);
+    assert_eq!(pipeline.stored_offset(1).await, RECORDS);
 
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 async fn check_violation_stops_its_partition_at_the_record<P: TestDatabaseServer>() {
@@ -170,8 +170,8 @@ async fn each_bad_record_stops_only_its_own_partition() {
     for (partition, offset) in [(0, 0), (1, 50), (3, 299)] {
         wait_for_stop(&process, &pipeline, partition, offset).await;
     }
-    eventually_within(PATIENCE, || count_rows(&pipeline, 2), |rows| *rows == RECORDS).await;
-    assert_eq!((count_rows(&pipeline, 0).await, pipeline.stored(0).await), (0, 0));
+    eventually_within(TIMEOUT, || count_rows(&pipeline, 2), |rows| *rows == RECORDS).await;
+    assert_eq!((count_rows(&pipeline, 0).await, pipeline.stored_offset(0).await), (0, 0));
     assert_written_up_to(&pipeline, 1, 50).await;
     assert_written_up_to(&pipeline, 3, 299).await;
 
@@ -184,13 +184,13 @@ async fn each_bad_record_stops_only_its_own_partition() {
     // The next bad record of the same partition stops it again.
     skip(&pipeline, 1, 50).await;
     wait_for_stop(&process, &pipeline, 1, 51).await;
-    assert_eq!((count_rows(&pipeline, 1).await, pipeline.stored(1).await), (50, 51));
+    assert_eq!((count_rows(&pipeline, 1).await, pipeline.stored_offset(1).await), (50, 51));
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" DROP CONSTRAINT mended_later")).await;
     for partition in [0, 1, 3] {
         resume(&pipeline, partition).await;
     }
-    eventually_within(PATIENCE, || pipeline.schema.count(&topic), |rows| *rows == 4 * RECORDS - 1).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&topic), |rows| *rows == 4 * RECORDS - 1).await;
     let distinct = format!("SELECT count(DISTINCT (partition_id, seq)) FROM \"{topic}\"");
     assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 4 * RECORDS - 1);
 }
@@ -202,23 +202,23 @@ fn with_colour(partition: i32, seq: i64) -> Record {
 
 /// The sink rejects this record while encoding it, so the server never sees it.
 async fn unknown_field_stops_its_partition_until_column_is_added<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("field", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("field", 2).await;
     pipeline.produce(100).await;
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let _ = pipeline.records(1, 1);
     pipeline.kafka.produce(&pipeline.topic, [with_colour(1, 100)]).await;
     pipeline.produce(100).await;
     let line = wait_for_stop(&process, &pipeline, 1, 100).await;
     assert!(line.contains("colour") && line.contains("has no column"), "{line}");
-    eventually_within(PATIENCE, || count_rows(&pipeline, 0), |rows| *rows == 200).await;
+    eventually_within(TIMEOUT, || count_rows(&pipeline, 0), |rows| *rows == 200).await;
     assert_written_up_to(&pipeline, 1, 100).await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     resume(&pipeline, 1).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
     assert_eq!(pipeline.schema.number(&red).await, 1);
@@ -226,11 +226,11 @@ async fn unknown_field_stops_its_partition_until_column_is_added<P: TestDatabase
 
 /// The catalog is read once more before a field counts as unknown.
 async fn column_added_while_running_is_used_without_stopping<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("column", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("column", 2).await;
     pipeline.produce(100).await;
 
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     for partition in 0..2 {
@@ -238,7 +238,7 @@ async fn column_added_while_running_is_used_without_stopping<P: TestDatabaseServ
         pipeline.kafka.produce(&pipeline.topic, [with_colour(partition, 100)]).await;
     }
     pipeline.produce(50).await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
     assert_eq!(pipeline.schema.number(&red).await, 2);

@@ -6,7 +6,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{eventually_within, unique};
 
 use super::metric;
-use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
+use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
     #[slow_on(mysql)]
@@ -51,7 +51,7 @@ impl TwoTopics {
     /// Waits until the second table has all records of its topic, and asserts that each is there once.
     async fn wait_for_second_table(&self) {
         eventually_within(
-            PATIENCE,
+            TIMEOUT,
             || self.pipeline.schema.count(&self.second),
             |rows| *rows >= self.produced,
         )
@@ -73,7 +73,7 @@ async fn locked_table_blocks_only_its_own_topic() {
     topics.produce().await;
     let process = topics.pipeline.run();
     let address = metric::address(&process).await;
-    topics.pipeline.all_once().await;
+    topics.pipeline.wait_for_all_rows().await;
     topics.wait_for_second_table().await;
 
     let began = Instant::now();
@@ -83,9 +83,9 @@ async fn locked_table_blocks_only_its_own_topic() {
     let table_retries =
         async || metric::sum(&address, "oncesink_retries_total", &["class=\"sick_object\""]).await;
     while table_retries().await < 5.0 {
-        assert!(began.elapsed() < PATIENCE, "{}", process.text());
+        assert!(began.elapsed() < TIMEOUT, "{}", process.text());
         topics.produce().await;
-        topics.pipeline.all_once().await;
+        topics.pipeline.wait_for_all_rows().await;
     }
 
     oncesink::sqlx::Executor::execute(&mut other_session, "COMMIT").await.expect("releasing the lock");
@@ -95,9 +95,9 @@ async fn locked_table_blocks_only_its_own_topic() {
     let count_lines = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
     assert_eq!(count_lines("trying again"), 1, "{}", process.text());
     assert_eq!((count_lines("recovered after"), count_lines(" claimed from ")), (1, 1), "{}", process.text());
-    topics.pipeline.each_once().await;
+    topics.pipeline.assert_exactly_once().await;
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -105,19 +105,19 @@ async fn missing_table_blocks_only_its_own_topic() {
     let mut topics = TwoTopics::new("dropped").await;
     topics.produce().await;
     let process = topics.pipeline.run();
-    topics.pipeline.all_once().await;
+    topics.pipeline.wait_for_all_rows().await;
     topics.wait_for_second_table().await;
 
     topics.pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO elsewhere", topics.second)).await;
     for _ in 0..2 {
         topics.produce().await;
-        topics.pipeline.all_once().await;
+        topics.pipeline.wait_for_all_rows().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
 
     topics.pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", topics.second)).await;
     topics.wait_for_second_table().await;
-    topics.pipeline.each_once().await;
+    topics.pipeline.assert_exactly_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
@@ -131,7 +131,7 @@ async fn table_that_would_lose_rows_blocks_its_topic_until_fixed() {
     let mut topics = TwoTopics::new("losing").await;
     topics.produce_each(FEW).await;
     let process = topics.pipeline.run();
-    topics.pipeline.all_once().await;
+    topics.pipeline.wait_for_all_rows().await;
     topics.wait_for_second_table().await;
 
     let table = topics.second.clone();
@@ -149,15 +149,15 @@ async fn table_that_would_lose_rows_blocks_its_topic_until_fixed() {
     ] {
         topics.pipeline.schema.execute(&break_table).await;
         topics.produce_each(FEW).await;
-        topics.pipeline.all_once().await;
-        process.wait_for_line(move |line| line.text.contains(message), PATIENCE).await;
+        topics.pipeline.wait_for_all_rows().await;
+        process.wait_for_line(move |line| line.text.contains(message), TIMEOUT).await;
 
         topics.pipeline.schema.execute(&fix_table).await;
         topics.wait_for_second_table().await;
         topics.produce_each(FEW).await;
         topics.wait_for_second_table().await;
     }
-    topics.pipeline.all_once().await;
+    topics.pipeline.wait_for_all_rows().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
@@ -180,29 +180,29 @@ async fn revoked_privilege_blocks_only_its_own_topic() {
 
     topics.produce().await;
     let process = topics.pipeline.run();
-    topics.pipeline.all_once().await;
+    topics.pipeline.wait_for_all_rows().await;
     topics.wait_for_second_table().await;
 
     topics.pipeline.schema.execute(&format!("REVOKE INSERT ON \"{}\" FROM {role}", topics.second)).await;
     for _ in 0..2 {
         topics.produce().await;
-        topics.pipeline.all_once().await;
+        topics.pipeline.wait_for_all_rows().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
 
     topics.pipeline.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", topics.second)).await;
     topics.wait_for_second_table().await;
-    topics.pipeline.each_once().await;
+    topics.pipeline.assert_exactly_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
 /// Another session locks one row of the offsets table and leaves its transaction open.
 async fn locked_offset_row_blocks_only_its_own_partition<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::of("lunch", 3).await;
+    let mut pipeline = TestPipeline::<P>::create("lunch", 3).await;
     pipeline.sink_lines = "writers = 1".into();
     pipeline.produce(RECORDS).await;
     let process = pipeline.run();
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 
     let mut other_session = pipeline.schema.foreign().await;
     // The condition names the complete primary key, so that no database locks more than this row.
@@ -215,17 +215,17 @@ async fn locked_offset_row_blocks_only_its_own_partition<P: TestDatabaseServer>(
     pipeline.produce(RECORDS).await;
 
     let others = format!("{} WHERE partition_id <> 1", pipeline.topic);
-    eventually_within(PATIENCE, || pipeline.schema.count(&others), |rows| *rows == 4 * RECORDS).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&others), |rows| *rows == 4 * RECORDS).await;
     assert_eq!(
-        (pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await),
+        (pipeline.stored_offset(1).await, pipeline.schema.count(&pipeline.topic).await),
         (RECORDS, 5 * RECORDS)
     );
     let first_warning = "is locked by another transaction";
-    process.wait_for_line(move |line| line.text.contains(first_warning), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(first_warning), TIMEOUT).await;
     // The sink never terminates another program's session, however long it holds the lock.
     let later_warning = "has been locked by another transaction for";
-    process.wait_for_line(move |line| line.text.contains(later_warning), PATIENCE).await;
+    process.wait_for_line(move |line| line.text.contains(later_warning), TIMEOUT).await;
 
     P::run(&mut other_session, "COMMIT").await;
-    pipeline.all_once().await;
+    pipeline.wait_for_all_rows().await;
 }

@@ -13,7 +13,7 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Outcome, P
 use oncesink_test_support::{Servers, eventually, eventually_within};
 
 use super::{metric, sequence_numbers, shut_down, wait_for_offset};
-use crate::harness::{PATIENCE, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline};
 
 const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -23,12 +23,13 @@ async fn records_without_marker_share_outcome_of_next_transaction() {
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");
     let cluster = KafkaCluster::start(options).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "undecided", 4).await;
+    let mut pipeline =
+        TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), "undecided", 4).await;
     let (leader, [kept, dropped]) = two_partitions_with_same_leader(&pipeline).await;
     let process = pipeline.run();
 
     // The producer commits while both partitions have no leader.
-    let mut producer = kafka.transactional("forgotten", TRANSACTION_TIMEOUT, PATIENCE);
+    let mut producer = kafka.transactional("forgotten", TRANSACTION_TIMEOUT, TIMEOUT);
     let first = [pipeline.records(kept, 3), pipeline.records(dropped, 3)].concat();
     producer = begin_and_send(producer, &pipeline.topic, first).await;
     cluster.broker(leader).kill9();
@@ -44,7 +45,7 @@ async fn records_without_marker_share_outcome_of_next_transaction() {
             "the coordinator must not have written a marker"
         );
         let label = format!("partition=\"{partition}\"");
-        eventually(PATIENCE, || async {
+        eventually(TIMEOUT, || async {
             let has_lag = metric(&process, &["oncesink_lag_records{", &label]).await == Some(3.0);
             let readable = metric(&process, &["oncesink_lag_readable_records{", &label]).await;
             (has_lag && readable == Some(0.0)).then_some(())
@@ -61,10 +62,10 @@ async fn records_without_marker_share_outcome_of_next_transaction() {
         // The four records and the marker end at offset 5. The log is checked first, to distinguish another
         // missing marker from a stalled sink.
         let readable = async || kafka.watermarks(&pipeline.topic, partition).await.last_stable;
-        eventually_within(PATIENCE, readable, |end| *end == 5).await;
+        eventually_within(TIMEOUT, readable, |end| *end == 5).await;
         wait_for_offset(&pipeline, &pipeline.topic, partition, 5).await;
-        let records = cluster.broker(leader).ended(&pipeline.topic, partition);
-        let counts: Vec<bool> = records.iter().map(|record| record.counts).collect();
+        let records = cluster.broker(leader).ended_records(&pipeline.topic, partition);
+        let counts: Vec<bool> = records.iter().map(|record| record.is_committed).collect();
         assert_eq!(counts, [outcome == Outcome::Committed; 4], "one marker must end both transactions");
     }
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use oncesink::internal::kafka::{FetchStart, QueueItem};
-use oncesink_test_support::{Dice, Servers, unique};
+use oncesink_test_support::{SeededRandom, Servers, unique};
 
 use crate::member::{DEADLINE, Member};
 
@@ -86,13 +86,13 @@ async fn every_partition_is_read_before_the_first_one_has_caught_up() {
 #[tokio::test]
 async fn records_stay_in_order_while_overdue_partitions_move_between_writers() {
     const RECORDS: i64 = 5_000;
-    let mut random = Dice::new(1);
+    let mut random = SeededRandom::new(1);
     let mut reader = SlowReader::start(RECORDS as u64).await;
 
     while reader.next_offsets.iter().any(|next| *next < RECORDS) {
-        reader.read(random.place(2), random.place(QUEUE_LIMIT)).await;
+        reader.read(random.index(2), random.index(QUEUE_LIMIT)).await;
         if random.chance(5) {
-            let (partition, writer) = (random.place(PARTITIONS as usize), random.place(2));
+            let (partition, writer) = (random.index(PARTITIONS as usize), random.index(2));
             reader.member.unassign([partition as i32], false).await;
             let start = reader.member.fetch_start(partition as i32, reader.next_offsets[partition]);
             reader.member.start_fetching(vec![FetchStart { writer, ..start }]).await;

@@ -8,7 +8,7 @@ use super::{
     DEAD_LETTER_POLICY, good_record, new_dead_letter_count, pipeline_with_columns, ready_for_replay,
     record_with_extra, replay, run_json, start_command, table_contents,
 };
-use crate::harness::{PATIENCE, Sqlite, TestDatabase, on_all};
+use crate::harness::{Sqlite, TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -135,7 +135,7 @@ async fn example_session_in_the_docs_matches_the_output() {
         };
 
         let process = start_command(&pipeline, &line.replace("orders", "T"));
-        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 
         // Without a terminal, the progress is logged. The manual shows only the result.
         let text = process.text();
