@@ -66,7 +66,7 @@ async fn files_of_import_and_init_run_together() {
     for topic in &topics {
         assert_eq!(pipeline.schema.count(topic).await, 5, "{topic}");
     }
-    let test = command(directory.path(), &["test", "--sink", &topics[2], "--records", "r.jsonl", "--print"]);
+    let test = command(directory.path(), &["test", &topics[2], "--records", "r.jsonl", "--print"]);
     assert!(
         command_output(test.file("r.jsonl", r#"{"id":1}"#).run(TIMEOUT).await)
             .assert_success()

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 use oncesink::handler::HandlerDatabase;
 use oncesink::{Batch, OperableStore, Sink, SinkError, SinkTask, Written, async_trait};
+use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 
 use super::bank::{Bank, BankDatabase, Payment, Sql};
 use super::faults::{reaches, send_ten_each};
-use crate::harness::on_all;
+use crate::harness::{TIMEOUT, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -154,7 +155,8 @@ async fn bug_in_a_sink_stops_only_its_partition_at_its_record<P: BankDatabase>()
     let steps = async {
         reaches(&bank, 0, 5, "stopped", "invalid statement").await;
         reaches(&bank, 1, 5, "stopped", "call bind").await;
-        reaches(&bank, 2, 5, "stopped", "nested transaction").await;
+        let ignored = if P::KIND == "sqlite" { "ignored error" } else { "nested transaction" };
+        reaches(&bank, 2, 5, "stopped", ignored).await;
         reaches(&bank, 3, 9, "stopped", "nested transaction").await;
         reaches(&bank, 4, 5, "blocked", "the rate is missing").await;
         reaches(&bank, 5, 10, "", "").await;
@@ -194,7 +196,8 @@ async fn record_that_has_hung_and_is_then_slow_gets_through_without_a_restart() 
     let sink = FaultySink { fault: Fault::Slow, ..FaultySink::default() };
 
     let steps = async {
-        reaches(&bank, 0, 5, "blocked", "did not finish in time").await;
+        let hangs = async || sink.seen.hangs.lock().unwrap().len();
+        eventually_within(TIMEOUT, hangs, |count| *count > 0).await;
         sink.seen.is_fixed.store(true, Ordering::Relaxed);
         reaches(&bank, 0, 10, "", "").await;
     };

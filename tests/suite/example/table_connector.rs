@@ -114,8 +114,8 @@ fn example_names_no_hidden_function_of_the_mappings() {
     assert!(hidden.contains("dialect"), "{hidden:?}");
 
     let example = sources(Path::new("examples/table_connector"));
-    let words = BTreeSet::from_iter(example.split(|c: char| !c.is_alphanumeric() && c != '_'));
-    // This English word is also the name of a hidden constructor.
-    let used = Vec::from_iter(hidden.intersection(&words).filter(|name| **name != "of"));
-    assert!(used.is_empty() && !words.contains("internal"), "{used:?}");
+    let is_used =
+        |name: &&str| [".", "::", "fn "].iter().any(|start| example.contains(&format!("{start}{name}(")));
+    let used = Vec::from_iter(hidden.into_iter().filter(is_used));
+    assert!(used.is_empty() && !example.contains("internal"), "{used:?}");
 }

@@ -17,7 +17,7 @@ def sign(region: str, service: str, arguments: list[str]) -> str:
     session = botocore.session.get_session()
     if service == "rds":
         host, port, user = arguments
-        client = session.create_client("rds", region_name=region, endpoint_url="http://127.0.0.1:1")
+        client = session.create_client("rds", region_name=region, endpoint_url="http://127.0.0.1:1", verify=True)
         return str(client.generate_db_auth_token(host, int(port), user))
 
     url, body = arguments

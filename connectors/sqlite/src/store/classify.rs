@@ -23,7 +23,12 @@ fn classify_server_error(error: &SqliteError) -> Failure {
 
     // SQLite has no separate code for a syntax error.
     let is_syntax_error = SYNTAX_ERRORS.iter().any(|start| error.message().starts_with(start));
-    if code == native::SQLITE_ERROR && is_syntax_error { failure.of_invalid_statement() } else { failure }
+    let is_invalid = match code {
+        native::SQLITE_ERROR => is_syntax_error,
+        native::SQLITE_CONSTRAINT_COMMITHOOK => true,
+        _ => false,
+    };
+    if is_invalid { failure.of_invalid_statement() } else { failure }
 }
 
 fn classify_error(code: i32, text: &str) -> Failure {
@@ -122,7 +127,8 @@ fn message(code: i32, text: &str) -> String {
             return "rejected by a function or a virtual table".to_owned();
         }
         native::SQLITE_CONSTRAINT_COMMITHOOK => {
-            return "a statement tried to commit the sink's transaction, so the transaction was rolled back"
+            return "a statement tried to commit the sink's transaction, or ran after an ignored error had ended it. \
+                    The transaction was rolled back"
                 .to_owned();
         }
         native::SQLITE_ERROR

@@ -37,7 +37,7 @@ pub struct Tx {
 
 impl Tx {
     /// Returns the connection for running statements. A COMMIT through it fails and rolls everything back,
-    /// and ATTACH is disabled. If you end the transaction, the framework detects that and stops the sink.
+    /// and ATTACH is disabled. If you end the transaction, the framework detects that and commits nothing.
     pub fn sql(&mut self) -> &mut SqliteConnection {
         &mut self.session.connection
     }

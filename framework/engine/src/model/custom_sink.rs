@@ -45,8 +45,11 @@ fn ignored_error(evidence: impl fmt::Display) -> Failure {
 
 /// Converts a failure of [`Store::guard`](crate::Store::guard). An ignored error has committed nothing, so it
 /// stops only the partition of its record.
-pub fn classify_guard_failure(failure: Failure) -> Failure {
-    if failure.has_cause(FailureCause::IgnoredError) { ignored_error(failure) } else { failure }
+pub fn classify_guard_failure(failure: Failure, kind: &str) -> Failure {
+    if !failure.has_cause(FailureCause::IgnoredError) {
+        return failure;
+    }
+    ignored_error(format_args!("the connector {kind:?}: {failure}"))
 }
 
 /// Returns a failure that makes the partition wait at the record that causes it.

@@ -51,7 +51,7 @@ pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
         None
     }
 
-    /// Returns the tables that these topics are written to, each once.
+    /// Returns the tables that must exist for these topics, each once.
     ///
     /// # Errors
     /// Returns a configuration error if the option `table` gives no valid name for a topic.
@@ -59,7 +59,7 @@ pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
         let mut names = Vec::new();
         for topic in topics {
             for (name, section) in self.sections(topic) {
-                if section.write_mode == WriteMode::Skip || section.sql.is_some() {
+                if section.write_mode == WriteMode::Skip || section.sql.is_some() || section.creates {
                     continue;
                 }
                 let table =

@@ -1,5 +1,5 @@
-//! On MySQL, a hook that would separate rows from their offset changes nothing, and stops the sink with an
-//! error.
+//! On MySQL, a hook that would separate rows from their offset changes nothing. Its partition stops, unless the
+//! cause was a lock, in which case the transaction is retried.
 
 use oncesink::sqlx::{Connection, Executor, MySqlConnection};
 use oncesink_test_support::eventually_within;
@@ -152,7 +152,7 @@ async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_comm
 async fn a_swallowed_refusal_to_commit_changes_nothing_either_on_mysql() {
     let fixture = HookPipeline::new("hookwallow", 200, "hook = \"COMMIT\", ignore_errors = true").await;
     let ended = fixture.until_end().await;
-    fixture.broke(ended, "swallowed an error").await;
+    fixture.broke(ended, "continued after a statement had failed").await;
 }
 
 /// Holds row 2 in a transaction that has written more than the sink's, so that a deadlock ends the other one.
@@ -164,31 +164,39 @@ async fn holds(fixture: &HookPipeline) -> MySqlConnection {
     holder
 }
 
-async fn timed_out(stem: &str, keys: &str, told: &str) {
-    let fixture = HookPipeline::new(stem, 200, keys).await;
-    let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
-    fixture.procedure("swallows()", &format!("{handler} UPDATE locks SET n = n + 1 WHERE id = 2;")).await;
-    let holder = holds(&fixture).await;
-    let ended = fixture.until_end().await;
-    holder.close().await.unwrap();
-    fixture.broke(ended, told).await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_swallowed_lock_timeout_changes_nothing_and_is_named_on_mysql() {
+async fn ignored_lock_timeout_is_retried_on_mysql() {
     let hook = "hook = \"UPDATE locks SET n = n + 1 WHERE id = 2\", ignore_errors = true";
-    timed_out("hooktimeout", hook, "swallowed an error").await;
+    let fixture = HookPipeline::new("hooktimeout", 200, hook).await;
+    let holder = holds(&fixture).await;
+
+    let running = fixture.launch().args(["run", "--until-end"]).start();
+    running.wait_for_line(|line| line.text.contains("Lock wait timeout"), TIMEOUT).await;
+    assert_eq!((fixture.sums().await, fixture.stored().await), (["0 0"; 3].map(str::to_owned), 0));
+
+    holder.close().await.unwrap();
+    assert_eq!(running.wait_exit(TIMEOUT).await, 0, "{}", running.text());
+    let [bookings, _, events] = fixture.sums().await;
+    assert_eq!((&*bookings, &*events, fixture.stored().await), ("200 19900", "200 19900", 200));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_lock_timeout_that_the_procedure_swallows_changes_nothing_and_is_named_on_mysql() {
-    timed_out("proctimeout", "hook = \"CALL swallows()\"", "swallowed an error").await;
+    let fixture = HookPipeline::new("proctimeout", 200, "hook = \"CALL swallows()\"").await;
+    let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
+    fixture.procedure("swallows()", &format!("{handler} UPDATE locks SET n = n + 1 WHERE id = 2;")).await;
+
+    let holder = holds(&fixture).await;
+    let ended = fixture.until_end().await;
+    holder.close().await.unwrap();
+
+    fixture.broke(ended, "swallowed an error").await;
 }
 
 /// The sink's transaction is the victim of a deadlock within the hook, which passes over it.
-async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
+async fn deadlocked(stem: &str, keys: &str, handler: &str) {
     let fixture = HookPipeline::new(stem, 200, keys).await;
     fixture.procedure("crosses()", &format!("{handler} {CROSSES}")).await;
     let mut holder = holds(&fixture).await;
@@ -211,8 +219,8 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
     crossing.await.expect("the deadlock has ended the sink's transaction, not this one");
     let ended = command_output((code, running.lines()));
     let version: String = fixture.pipeline.schema.database.value("SELECT VERSION()").await;
-    if !handler.is_empty() && !version.contains("MariaDB") {
-        // MySQL says with the next statement that all was rolled back: it is run again, and the deadlock has gone.
+    if handler.is_empty() || !version.contains("MariaDB") {
+        // The transaction is retried. Only MariaDB hides a deadlock that a procedure has caught.
         ended.assert_success();
         assert_eq!(
             (fixture.pipeline.schema.database.count("bookings").await, fixture.stored().await),
@@ -220,13 +228,13 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
         );
         return;
     }
-    fixture.broke(ended, told).await;
+    fixture.broke(ended, "deadlock").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_swallowed_deadlock_changes_nothing_and_is_named_on_mysql() {
-    deadlocked("hookdead", "hook = \"CALL crosses()\", ignore_errors = true", "", "swallowed an error").await;
+async fn ignored_deadlock_is_retried_on_mysql() {
+    deadlocked("hookdead", "hook = \"CALL crosses()\", ignore_errors = true", "").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -234,5 +242,5 @@ async fn a_swallowed_deadlock_changes_nothing_and_is_named_on_mysql() {
 async fn a_deadlock_that_the_procedure_swallows_changes_nothing_and_is_named_on_mysql() {
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
     // Nothing runs on after it: the event is refused.
-    deadlocked("procdead", "hook = \"CALL crosses()\"", handler, "deadlock").await;
+    deadlocked("procdead", "hook = \"CALL crosses()\"", handler).await;
 }

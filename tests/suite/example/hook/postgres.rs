@@ -127,7 +127,7 @@ async fn one_that_rolls_back_is_fatal_and_named_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_swallows_an_error_is_fatal_and_named_and_changes_nothing() {
+async fn ignored_error_stops_the_partition_and_changes_nothing() {
     let keys = "hook = \"SELECT 1 / 0\", ignore_errors = true";
     let fixture = broken("hookswallow", keys, "swallowed an error").await;
     assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));

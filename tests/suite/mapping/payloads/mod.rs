@@ -29,8 +29,11 @@ const GOOD_TOGETHER: usize = 24;
 const BAD_TOGETHER: usize = 6;
 
 /// The cases that the outside connector refuses at startup, each with a part of its message.
-const REFUSED_OUTSIDE: [(&str, &str); 7] = [
-    ("add-column", "does not support unknown_fields = \"add\""),
+const REFUSED_OUTSIDE: [(&str, &str); 10] = [
+    ("add-column", "does not support unknown_fields"),
+    ("create-table", "does not support create"),
+    ("debezium-structured-times", "does not support create"),
+    ("protobuf-create", "does not support create"),
     ("avro-schema-defaults", "does not support convert_like"),
     ("connect-omitted-fields", "does not support convert_like"),
     ("debezium-truncate", "does not support truncate"),

@@ -227,7 +227,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         took.guard = began.elapsed();
         guarded.map_err(|mut failure| {
             if !K::is_built_in_on(&self.store) {
-                failure = classify_guard_failure(failure);
+                failure = classify_guard_failure(failure, K::kind_on(&self.store));
             }
             // The connector may have committed a part of the batch, and would do so again.
             if failure.class == Class::Fatal {

@@ -230,7 +230,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         })?;
         let guarded = self.timed(self.store.guard(tx)).await;
         guarded
-            .map_err(|failure| if K::IS_BUILT_IN { failure } else { classify_guard_failure(failure) })
+            .map_err(
+                |failure| if K::IS_BUILT_IN { failure } else { classify_guard_failure(failure, K::KIND) },
+            )
             .map_err(as_data_error)?;
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
