@@ -66,6 +66,10 @@ macro_rules! test_on {
         #[ignore = "slow"]
         $test
     };
+    (pooler, #[slow_on(pooler $($rest:tt)*)] $test:item) => {
+        #[ignore = "slow"]
+        $test
+    };
     (mysql, #[slow_on(mysql $($rest:tt)*)] $test:item) => {
         #[ignore = "slow"]
         $test

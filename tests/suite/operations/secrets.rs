@@ -46,7 +46,7 @@ fn assert_no_secret(label: &str, text: &str) {
 on_both!(running_sink_and_commands_reveal_no_secret);
 
 async fn running_sink_and_commands_reveal_no_secret<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::create("c141", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("secrets", 2).await;
     let url = pipeline.schema.account("S3cr3t-x").await;
     pipeline.kafka_lines = KAFKA_SECRETS.to_owned();
     let file = pipeline.config().replace(&pipeline.url, &url);
@@ -101,7 +101,7 @@ async fn running_sink_and_commands_reveal_no_secret<P: TestDatabaseServer>() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn error_messages_reveal_no_secret_on_postgres() {
-    let pipeline = TestPipeline::new("c141_wrong", 1).await;
+    let pipeline = TestPipeline::new("secrets_wrong", 1).await;
     let url = pipeline.schema.account("right").await;
     let role = format!("s_{}", pipeline.schema.name());
     assert!(url.contains(&role));
@@ -153,7 +153,7 @@ async fn error_messages_reveal_no_secret_on_postgres() {
 /// Covers the errors that are specific to MySQL.
 #[tokio::test(flavor = "multi_thread")]
 async fn error_messages_reveal_no_secret_on_mysql() {
-    let pipeline = TestPipeline::<Mysql>::create("c141_wrong", 1).await;
+    let pipeline = TestPipeline::<Mysql>::create("secrets_wrong", 1).await;
     let base_config = pipeline.config();
     let config_with = |url: &str, more: &str| {
         base_config.replace(&format!("url = \"{}\"", pipeline.url), &format!("url = \"{url}\"{more}"))

@@ -1,5 +1,7 @@
 //! Jumps of the wall clock affect neither which records are read nor who owns a partition.
 
+use std::time::Instant;
+
 use oncesink_test_support::scrape::Http;
 
 use crate::harness::{TIMEOUT, TestPipeline};
@@ -21,7 +23,9 @@ async fn delivery_continues_when_wall_clock_jumps_by_hours() {
         process.set_clock(hours);
         // The process sees the new time within a second, and its latencies show when it has. Records appear
         // hours old after the jump forward, and have no age after the jump back.
+        let began = Instant::now();
         loop {
+            assert!(began.elapsed() < TIMEOUT, "the process has not noticed the jump of {hours} hours");
             let before = total_latency(&http).await;
             pipeline.produce(10).await;
             pipeline.wait_for_all_rows().await;

@@ -32,7 +32,7 @@ async fn pipeline_with_expired_offset<P: TestDatabaseServer>(name: &str) -> Test
 
 #[tokio::test(flavor = "multi_thread")]
 async fn expired_partition_stops_and_others_continue_without_rebalance() {
-    let mut pipeline = pipeline_with_expired_offset::<Schema>("c149").await;
+    let mut pipeline = pipeline_with_expired_offset::<Schema>("expired").await;
 
     let process = pipeline.run();
     let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
@@ -68,7 +68,7 @@ async fn expired_partition_stops_and_others_continue_without_rebalance() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn offset_that_expires_while_running_stops_only_its_partition() {
-    let mut pipeline = TestPipeline::new("c137", 2).await;
+    let mut pipeline = TestPipeline::new("retention", 2).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
     pipeline.wait_for_all_rows().await;
@@ -116,7 +116,7 @@ async fn on_expired_earliest_continues_at_log_start_and_records_loss<P: TestData
 
 #[tokio::test(flavor = "multi_thread")]
 async fn log_end_is_valid_position_even_in_empty_partition() {
-    let mut pipeline = TestPipeline::new("c159", 2).await;
+    let mut pipeline = TestPipeline::new("deleted", 2).await;
     let first = pipeline.records(0, 42);
     pipeline.kafka.produce(&pipeline.topic, first).await;
     pipeline.run_until_end().await;

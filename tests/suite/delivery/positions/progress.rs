@@ -29,7 +29,7 @@ async fn offsets_advance_past_trailing_markers_and_aborted_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn aborted_ranges_between_records_are_skipped() {
-    let pipeline = TestPipeline::new("c171", 1).await;
+    let pipeline = TestPipeline::new("progress", 1).await;
     pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 0..7)).await;
     let process = pipeline.run();
     wait_for_offset(&pipeline, &pipeline.topic, 0, 7).await;

@@ -150,7 +150,7 @@ async fn added_topic_uses_start_policy_at_its_first_claim() {
 }
 
 async fn added_partition_is_read_from_beginning_despite_latest<P: TestDatabaseServer>() {
-    let mut pipeline = TestPipeline::<P>::create("c095", 2).await;
+    let mut pipeline = TestPipeline::<P>::create("added", 2).await;
     pipeline.sink_lines = "start = \"latest\"".to_owned();
     pipeline.kafka_lines = FAST_METADATA_REFRESH.to_owned();
     let process = pipeline.run();

@@ -48,7 +48,7 @@ const ALREADY_WRITTEN: i64 = 5_000;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reading_starts_at_the_stored_offset() {
-    let mut pipeline = pipeline_with_short_session::<Schema>("c053", 2).await;
+    let mut pipeline = pipeline_with_short_session::<Schema>("rejoin", 2).await;
     pipeline.produce(ALREADY_WRITTEN).await;
     pipeline.run_until_end().await;
 
@@ -65,7 +65,7 @@ async fn reading_starts_at_the_stored_offset() {
 async fn reassigned_partition_ignores_the_offset_committed_in_kafka() {
     // The offset that is committed in Kafka is first below the stored offset, and then above it.
     for committed in [40, ALREADY_WRITTEN + 50] {
-        let mut pipeline = pipeline_with_short_session::<Schema>("c107", 2).await;
+        let mut pipeline = pipeline_with_short_session::<Schema>("assigned", 2).await;
         pipeline.produce(ALREADY_WRITTEN).await;
         pipeline.run_until_end().await;
         pipeline
@@ -101,7 +101,7 @@ async fn start_owner_at_offset_12<P: TestDatabaseServer>(name: &str) -> (TestPip
 }
 
 async fn stale_owner_does_not_duplicate_rows_of_another_owner<P: TestDatabaseServer>() {
-    let (mut pipeline, process) = start_owner_at_offset_12::<P>("c001_ahead").await;
+    let (mut pipeline, process) = start_owner_at_offset_12::<P>("moved_ahead").await;
 
     // Another owner has written the next two records before this one sees them.
     pipeline
@@ -128,7 +128,7 @@ async fn stale_owner_does_not_duplicate_rows_of_another_owner<P: TestDatabaseSer
 }
 
 async fn owner_reads_again_from_a_rewound_stored_offset<P: TestDatabaseServer>() {
-    let (mut pipeline, process) = start_owner_at_offset_12::<P>("c001_back").await;
+    let (mut pipeline, process) = start_owner_at_offset_12::<P>("moved_back").await;
 
     // This simulates a failover that loses the last commits, so the rows and the offset go back together.
     pipeline
@@ -150,7 +150,7 @@ async fn owner_reads_again_from_a_rewound_stored_offset<P: TestDatabaseServer>()
 #[tokio::test(flavor = "multi_thread")]
 async fn records_buffered_behind_a_failed_batch_are_not_lost() {
     for action in [Action::CutBefore, Action::CutAfter] {
-        let mut pipeline = pipeline_with_short_session::<Schema>("c059", 1).await;
+        let mut pipeline = pipeline_with_short_session::<Schema>("session", 1).await;
         pipeline.sink_lines = "writers = 1\nbatch = { rows = 36 }".to_owned();
         let proxy = Proxy::start(pipeline.schema.url());
         // The connection is cut at the first three commits, while further records are buffered.

@@ -44,7 +44,7 @@ impl<P: TestDatabaseServer> TestPipeline<P> {
 #[tokio::test(flavor = "multi_thread")]
 async fn retained_partition_is_neither_claimed_again_nor_stalled() {
     for protocol in PROTOCOLS {
-        let mut pipeline = pipeline_with_protocol::<Schema>("c133", 2, protocol).await;
+        let mut pipeline = pipeline_with_protocol::<Schema>("revoke", 2, protocol).await;
         let load = Load::start(&pipeline, 20, Duration::from_millis(5));
         let first = pipeline.run();
         pipeline.wait_for_progress(&[0, 1], 200).await;
@@ -76,7 +76,7 @@ async fn retained_partition_is_neither_claimed_again_nor_stalled() {
 /// owner determines the outcome instead.
 async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: TestDatabaseServer>() {
     for delay in [Duration::from_millis(500), Duration::from_secs(2)] {
-        let mut pipeline = pipeline_with_protocol::<P>("c147", 3, PROTOCOLS[0]).await;
+        let mut pipeline = pipeline_with_protocol::<P>("revoked", 3, PROTOCOLS[0]).await;
         // With three writers, each partition has its own transaction.
         pipeline.sink_lines = "writers = 3".to_owned();
         let proxy = Proxy::start(pipeline.schema.url());
@@ -109,7 +109,7 @@ async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: Te
 
 /// A trigger makes the transaction of the first owner sleep for 28 seconds.
 async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>() {
-    let mut pipeline = pipeline_with_protocol::<P>("c129", 2, PROTOCOLS[0]).await;
+    let mut pipeline = pipeline_with_protocol::<P>("handover", 2, PROTOCOLS[0]).await;
     pipeline.sink_lines = "writers = 1".to_owned();
     let sleep = format!("IF EXISTS (SELECT 1 FROM slow) THEN {} END IF;", P::wait(28));
     let trigger = P::after_insert("hold_up", &pipeline.topic, "NEW.seq = 100", &sleep);

@@ -8,7 +8,7 @@ use crate::fixture::{Fixture, batch, failure};
 async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
     // The tests' server has an empty sql_mode, as many have.
     let fixture = Fixture::new(
-        "c017",
+        "charset",
         "CREATE TABLE t (id int PRIMARY KEY, name varbinary(1), small tinyint, positive int unsigned, d date, fine int)",
     )
     .await;
@@ -37,7 +37,7 @@ async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
         oncesink::sqlx::query_scalar("SELECT @@sql_mode").fetch_one(tx.sql()).await.unwrap()
     };
     assert!(mode.contains("STRICT_ALL_TABLES") || mode.contains("STRICT_TRANS_TABLES"), "{mode}");
-    let fixture = Fixture::new("c017", "CREATE TABLE t (v varchar(9) CHARACTER SET cp1251)").await;
+    let fixture = Fixture::new("charset", "CREATE TABLE t (v varchar(9) CHARACTER SET cp1251)").await;
     let refused = failure(fixture.put("{}", &[r#"{"v":"ascii"}"#, r#"{"v":"سلام"}"#]).await.unwrap_err());
     assert_eq!(refused.class, Class::BadRecord, "{refused}");
     assert!(!format!("{refused:?}").contains("\\xD8"), "{refused:?}");
@@ -47,7 +47,7 @@ async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
 #[tokio::test]
 async fn zero_dates_are_rejected_and_never_stored_as_1970() {
     let fixture =
-        Fixture::new("c043", "CREATE TABLE t (id int, d datetime NOT NULL, day date, at timestamp NULL)")
+        Fixture::new("dates", "CREATE TABLE t (id int, d datetime NOT NULL, day date, at timestamp NULL)")
             .await;
     let bad = fixture
         .bad(
@@ -78,7 +78,7 @@ async fn zero_dates_are_rejected_and_never_stored_as_1970() {
 async fn text_is_unchanged_under_any_server_character_set() {
     // The server's own is latin1.
     let fixture = Fixture::new(
-        "c045",
+        "fields",
         "CREATE TABLE t (id int PRIMARY KEY, title varchar(20) CHARACTER SET utf8mb4, old varchar(20) CHARACTER SET utf8mb3)",
     )
     .await;
@@ -95,7 +95,7 @@ async fn text_is_unchanged_under_any_server_character_set() {
 #[tokio::test]
 async fn four_byte_characters_are_stored_or_rejected_but_never_replaced() {
     let fixture = Fixture::new(
-        "c073",
+        "values",
         "CREATE TABLE t (id int PRIMARY KEY, c varchar(20) CHARACTER SET utf8mb4, old varchar(20) CHARACTER SET utf8mb3)",
     )
     .await;

@@ -18,7 +18,8 @@ async fn altered_table_costs_one_retry_with_prepared_statements() {
         ("insert-ignore", 1200),
     ] {
         let fixture =
-            Fixture::new("c079", "CREATE TABLE t (id integer PRIMARY KEY, note text, at timestamptz)").await;
+            Fixture::new("altered", "CREATE TABLE t (id integer PRIMARY KEY, note text, at timestamptz)")
+                .await;
         let keys = if mode == "insert" { String::new() } else { format!(",{KEYS}") };
         let config = format!(r#"{{"table":{{"mode":"{mode}"{keys}}}}}"#);
         if mode == "update" {
@@ -73,7 +74,7 @@ async fn altered_table_costs_one_retry_with_prepared_statements() {
 async fn identity_and_generated_columns_are_detected_after_alter_table() {
     for rows in [1_i64, 300, 1200] {
         let fixture = Fixture::new(
-            "c173",
+            "columns",
             "CREATE TABLE t (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, a integer, b integer, s integer GENERATED ALWAYS AS (a + b) STORED)",
         )
         .await;
