@@ -92,6 +92,13 @@ impl VerifyArgs {
                     .to_owned(),
             );
         }
+        if self.sql.as_ref().is_some_and(|path| path.as_os_str() == "-") {
+            return Err(
+                "--sql cannot write to standard output. Give the name of a new file. If this container \
+                        cannot keep the file, run the repair from another host"
+                    .to_owned(),
+            );
+        }
         if let Some(path) = self.sql.as_ref().filter(|path| path.exists()) {
             return Err(format!("--sql: {} already exists. Give the name of a new file", path.display()));
         }

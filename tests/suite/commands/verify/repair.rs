@@ -146,6 +146,7 @@ async fn a_repair_is_limited_to_the_chosen_tables_and_offsets() {
         (range("0@2-1"), "lower than the first"),
         (range("0"), "FIRST-LAST"),
         ("--sql=oncesink.toml".to_owned(), "already exists"),
+        ("--sql=-".to_owned(), "cannot write to standard output"),
         ("--reverse-dir=absent".to_owned(), "no directory"),
     ] {
         command_output(pipeline.command(&["verify", "--repair", &flag]).run(TIMEOUT).await)
