@@ -132,7 +132,11 @@ impl<D: HandlerDatabase> HandlerTest<D> {
         let mut tx = begin_for(&self.store, &self.sink, self.store.connect().await?).await?;
         let written = async {
             self.sink.write(&mut tx, &batch).await?;
-            Ok(self.store.guard(&mut tx).await.map_err(classify_guard_failure)?)
+            Ok(self
+                .store
+                .guard(&mut tx)
+                .await
+                .map_err(|failure| classify_guard_failure(failure, "handler"))?)
         };
         if let Err(error) = written.await {
             self.store.rollback(tx).await;

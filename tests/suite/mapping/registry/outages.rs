@@ -42,11 +42,11 @@ impl RegistryPipeline {
 async fn records_wait_for_a_registry_that_is_away() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
-    fixture.front.set_mode(Mood::Unavailable);
+    fixture.front.set_mode(RegistryMode::Unavailable);
     fixture.send(new_schema(registry).await).await;
     let process = fixture.pipeline.run();
     fixture.logged(&process, "HTTP 503").await;
-    fixture.front.set_mode(Mood::RequiresLogin("sink:first-4711"));
+    fixture.front.set_mode(RegistryMode::RequiresLogin("sink:first-4711"));
     fixture.all_are_rows().await;
 }
 
@@ -60,15 +60,15 @@ async fn a_standstill_is_told_in_four_places() {
     // An outage during the start is also logged by the check of the first records.
     fixture.logged(&process, "2 partitions claimed").await;
     for (mood, words) in [
-        (Mood::Unavailable, "is not available"),
-        (Mood::RequiresLogin("sink:other"), "refuses the login"),
-        (Mood::Unresponsive, "is slow to answer"),
+        (RegistryMode::Unavailable, "is not available"),
+        (RegistryMode::RequiresLogin("sink:other"), "refuses the login"),
+        (RegistryMode::Unresponsive, "is slow to answer"),
     ] {
         fixture.front.set_mode(mood);
         let before = process.text().matches(words).count();
         fixture.send(new_schema(registry).await).await;
         fixture.shown(&http, words, true).await;
-        fixture.front.set_mode(Mood::Healthy);
+        fixture.front.set_mode(RegistryMode::Healthy);
         fixture.all_are_rows().await;
         fixture.shown(&http, words, false).await;
         assert_eq!(process.text().matches(words).count(), before + 1, "{}", process.text());
@@ -86,13 +86,13 @@ async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() 
     let process = fixture.pipeline.run();
     fixture.all_are_rows().await;
     let schema = new_schema(registry).await;
-    fixture.front.set_mode(Mood::MissingSchema(schema));
+    fixture.front.set_mode(RegistryMode::MissingSchema(schema));
     fixture.send(schema).await;
     tokio::join!(
         tokio::time::sleep(Duration::from_secs(8)),
         fixture.logged(&process, "up to 1 min for it to catch up")
     );
-    fixture.front.set_mode(Mood::Healthy);
+    fixture.front.set_mode(RegistryMode::Healthy);
     fixture.all_are_rows().await;
 }
 
@@ -133,7 +133,7 @@ async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
     fixture.send(new_schema(registry).await).await;
     let waiting = fixture.pipeline.run();
     fixture.all_are_rows().await;
-    fixture.front.set_mode(Mood::Unresponsive);
+    fixture.front.set_mode(RegistryMode::Unresponsive);
     fixture.send(new_schema(registry).await).await;
     fixture.logged(&waiting, "is slow to answer").await;
 

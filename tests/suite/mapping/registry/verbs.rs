@@ -15,7 +15,7 @@ async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     fixture.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
     fixture.says("preview", true, "partition_id = 0\n       seq = 2").await;
     fixture.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
-    fixture.front.set_mode(Mood::Unavailable);
+    fixture.front.set_mode(RegistryMode::Unavailable);
     fixture.says("check", false, "cannot be fetched").await;
     fixture.says("preview", false, "HTTP 503").await;
     fixture.pipeline.kafka_lines = section(&format!("{},{}", fixture.front.url(), registry.url()));
@@ -62,9 +62,9 @@ async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
         .produce(&topic, Vec::from_iter(records(new_schema(registry).await, 0, 1..2)))
         .await;
     fixture.pipeline.run_until_end().await;
-    fixture.front.set_mode(Mood::Unavailable);
+    fixture.front.set_mode(RegistryMode::Unavailable);
     fixture.says("dead-letters replay", false, "HTTP 503").await;
-    fixture.front.set_mode(Mood::Healthy);
+    fixture.front.set_mode(RegistryMode::Healthy);
     fixture.says("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
     fixture.says("dead-letters replay --force", true, "1 replayed").await;
     fixture.pipeline.assert_exactly_once().await;

@@ -36,13 +36,14 @@ pub struct RegistryProxy {
 impl RegistryProxy {
     /// Starts a proxy that forwards all requests.
     pub fn in_front_of(registry: &Registry) -> Self {
-        let mode = Arc::new((Mutex::new(Mood::Healthy), Condvar::new()));
+        let mode = Arc::new((Mutex::new(RegistryMode::Healthy), Condvar::new()));
         let registry_url = registry.url().to_owned();
         let shared = Arc::clone(&mode);
 
         let url = web::serve(None, move |request| {
             let (mode, changed) = &*shared;
-            let mode = *changed.wait_while(mode.lock().ok()?, |mode| *mode == Mood::Unresponsive).ok()?;
+            let mode =
+                *changed.wait_while(mode.lock().ok()?, |mode| *mode == RegistryMode::Unresponsive).ok()?;
             respond(&registry_url, mode, request)
         });
         Self { url, mode }
@@ -82,11 +83,11 @@ fn respond(registry_url: &str, mode: RegistryMode, request: &Request) -> Answer 
 
     let basic = |login: &str| format!("Basic {}", openssl::base64::encode_block(login.as_bytes()));
     match mode {
-        Mood::Unavailable => Some((503, String::new())),
-        Mood::RequiresLogin(login) if request.get("authorization") != basic(login) => {
+        RegistryMode::Unavailable => Some((503, String::new())),
+        RegistryMode::RequiresLogin(login) if request.get("authorization") != basic(login) => {
             Some((401, String::new()))
         }
-        Mood::MissingSchema(schema_id) if path == format!("/schemas/ids/{schema_id}") => {
+        RegistryMode::MissingSchema(schema_id) if path == format!("/schemas/ids/{schema_id}") => {
             get(&format!("{registry_url}/schemas/ids/{}", i32::MAX))
         }
         _ => get(&format!("{registry_url}{path}?{}", request.query)),

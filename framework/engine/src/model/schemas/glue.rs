@@ -17,11 +17,14 @@ const INFLATED_MAX: usize = 16 << 20;
 
 type InflatedPayload = OnceLock<Result<Box<[u8]>, TINFLStatus>>;
 
+/// The offset of a record, with its value and its key.
+type InflatedRecord = (i64, [InflatedPayload; 2]);
+
 /// The decompressed keys and values of a slice. Each is decompressed when it is first needed.
 #[derive(Debug, Default)]
 pub(crate) struct InflatedPayloads {
-    /// The offsets of the slice's records, in ascending order, each with its key and its value.
-    records: OnceLock<Box<[(i64, [InflatedPayload; 2])]>>,
+    /// The slice's records, in ascending order of their offsets.
+    records: OnceLock<Box<[InflatedRecord]>>,
 }
 
 impl InflatedPayloads {
