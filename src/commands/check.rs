@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::entries::TargetCheck;
+use oncesink::internal::config::warnings_about_copies;
 use oncesink::internal::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::internal::store::halts::HaltKind;
 use oncesink::internal::store::{StoredSinkName, StoredState};
@@ -126,6 +127,8 @@ pub(crate) async fn check_all(
         check_sink(context, sink, &mut findings).await?;
     }
 
+    let copies = warnings_about_copies(&context.config.sinks);
+    findings.checks.extend(copies.into_iter().map(|text| CheckFinding::warning("target", "all sinks", text)));
     findings.checks.extend(findings.servers.findings());
     findings.checks.extend(findings.promoted.findings());
     Ok(findings)

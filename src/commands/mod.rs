@@ -21,7 +21,8 @@ pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod monitor;
-pub(crate) mod obstacles;
+pub(crate) mod new_file;
+mod obstacles;
 pub(crate) mod pause;
 pub(crate) mod preview;
 pub(crate) mod relay;
@@ -181,15 +182,6 @@ mod custom_store_tests;
 #[cfg(test)]
 mod sqlite_tests;
 
-/// Returns the file that `init` or `import` writes. If `--config` names a directory, that is a file in it.
-fn new_config_file(path: &std::path::Path, name: &str) -> std::path::PathBuf {
-    if !path.is_dir() {
-        return path.to_owned();
-    }
-    let words = name.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').filter(|word| !word.is_empty());
-    let stem = Vec::from_iter(words).join("_");
-    path.join(format!("{}.toml", if stem.is_empty() { "oncesink" } else { &stem }))
-}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncesink::internal::config::warnings_about_copies;
 use oncesink::metrics::{LiveMetricsSource, PartitionMetrics, SinkMetrics};
 use oncesink::{LiveSink, SinkOutcome};
 
@@ -29,6 +30,10 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         bound => bound?,
     };
     open_files::warn_if_too_low(&context.config.sinks);
+    for warning in warnings_about_copies(&context.config.sinks) {
+        tracing::warn!("{warning}");
+    }
+
     let mut tasks = Vec::new();
     for sink in &context.config.sinks {
         if sink.relay().is_some() {

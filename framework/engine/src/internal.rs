@@ -28,6 +28,7 @@ pub mod command_hints {
 }
 
 pub mod config {
+    pub use crate::config::copies::warnings_about_copies;
     pub use crate::config::files::ConfigFiles;
     pub use crate::config::resolved::{ResolvedConfig, ResolvedOption};
     pub use crate::config::with_topics::ConfigWithTopics;

@@ -51,7 +51,7 @@ enum ConnectorVendor {
 
 pub(crate) fn run(
     import: &ImportArgs,
-    path: &Path,
+    config_path: &Path,
     registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
@@ -59,11 +59,14 @@ pub(crate) fn run(
     if let Some(worker) = &import.worker {
         settings.inherit(read::file(worker, ConnectFileRole::Worker)?);
     }
-    let mut draft = ConfigDraft { is_in_directory: path.is_dir(), ..ConfigDraft::default() };
+    let mut draft = ConfigDraft { is_in_directory: config_path.is_dir(), ..ConfigDraft::default() };
     let text = translate(&mut settings, &mut draft, import.brokers.as_deref(), registry)?;
 
-    let path = &super::new_config_file(path, &draft.name);
-    create(path, &format!("{}{text}", schema::DIRECTIVE))?;
+    let text = format!("{}{text}", schema::DIRECTIVE);
+    let path = &super::new_file::choose_path(config_path, &draft.name)?;
+    super::new_file::check_conflicts(config_path, path, &text)?;
+    create(path, &text)?;
+
     let schema =
         schema::write_beside(path).map(|schema| format!("wrote {} for your editor\n", schema.display()));
     let schema = schema.unwrap_or_default();

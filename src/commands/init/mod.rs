@@ -82,12 +82,12 @@ pub(crate) fn tables_beside(config: &Path) -> PathBuf {
 
 pub(crate) fn run(
     init: &InitArgs,
-    path: &Path,
+    config_path: &Path,
     known: &SupportedKindsAndProperties<'_>,
     registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
-    let path = &super::new_config_file(path, init.topics.first().map_or("", String::as_str));
+    let path = &super::new_file::choose_path(config_path, init.topics.first().map_or("", String::as_str))?;
     let sql_path = tables_beside(path);
     let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
     if earlier.is_none() {
@@ -163,6 +163,7 @@ pub(crate) fn run(
             scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
         }
     } else {
+        super::new_file::check_conflicts(config_path, path, &text)?;
         files.write(path, &text)?;
         files.write(&sql_path, &sql_file(&topics))?;
     }

@@ -96,6 +96,49 @@ async fn imported_sinks_get_variables_of_their_own() {
 }
 
 #[tokio::test]
+async fn import_writes_no_file_that_conflicts() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.toml"), sink_file("a", "brokers = '127.0.0.1:2'")).unwrap();
+    let connector = "name=orders\nconnector.class=io.confluent.connect.jdbc.JdbcSinkConnector\n\
+                     connection.url=jdbc:postgresql://127.0.0.1:1/shop\ntopics=orders";
+
+    for (config, expected) in [("", "kafka.brokers has another value in"), ("absent/", "Create it first")] {
+        let import = command(
+            &directory.path().join(config),
+            &["import", "sink.properties", "--brokers", "127.0.0.1:1"],
+        );
+        command_output(import.file("sink.properties", connector).run(TIMEOUT).await)
+            .assert_failure(2, expected);
+    }
+    assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_and_run_warn_about_a_copy_of_a_sink() {
+    let pipeline = TestPipeline::new("copy", 1).await;
+    let (topic, directory) = (&pipeline.topic, tempfile::tempdir().unwrap());
+    pipeline.schema.execute("CREATE TABLE first (id int); CREATE TABLE second (id int)").await;
+    let write_sink = |name: &str, table: &str| {
+        let text = format!(
+            "kafka.brokers = {:?}\n[sinks.{name}]\ntopics = [{topic:?}]\ngroup = '{topic}_{name}'\n\
+             target = {{ kind = 'postgres', url = {:?} }}\ntable.table = {table:?}",
+            pipeline.brokers, pipeline.url
+        );
+        fs::write(directory.path().join(format!("{name}.toml")), text).unwrap();
+    };
+    write_sink("a", "first");
+
+    for (table, is_copy) in [("second", false), ("first", true)] {
+        write_sink("b", table);
+        let checked = run(directory.path(), &["check"]).await.assert_success();
+        assert_eq!(checked.contains("the sinks a and b both write"), is_copy, "{checked}");
+    }
+
+    let ran = run(directory.path(), &["run", "--until-end"]).await;
+    assert!(ran.err.contains("each record is written twice"), "{}", ran.err);
+}
+
+#[tokio::test]
 async fn links_are_followed_and_other_entries_are_ignored() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path();

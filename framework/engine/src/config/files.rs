@@ -53,6 +53,23 @@ impl ConfigFiles {
         Ok(Self { name, directory: path.to_owned(), files })
     }
 
+    /// Checks that a new file does not conflict with the files that are already in its directory.
+    ///
+    /// # Errors
+    /// Fails for each conflict, and if one of the other files cannot be read or parsed.
+    pub fn check_addition(directory: &Path, path: &Path, text: &str) -> Result<(), ConfigError> {
+        if toml_files(directory).is_ok_and(|paths| paths.is_empty()) {
+            return Ok(());
+        }
+
+        let mut all = Self::read(directory)?;
+        all.files.push((path.display().to_string(), text.to_owned()));
+
+        let mut problems = ConfigProblems::default();
+        all.merge(&mut problems)?;
+        problems.or(Some(()))
+    }
+
     /// Replaces the text of each file.
     #[must_use]
     pub fn map_texts(mut self, change: impl Fn(&str) -> String) -> Self {

@@ -12,6 +12,7 @@
 pub(crate) mod address;
 mod alternatives;
 mod choice;
+pub(crate) mod copies;
 mod de;
 mod environment;
 mod error;

@@ -208,7 +208,8 @@ impl PredecessorGroup {
         let why = if committed.is_empty() {
             "has no offset for any topic of this sink. Check the name: the group of a Kafka Connect \
              connector is connect-NAME. Offsets expire when a group has had no member for 7 days. If the \
-             migration is complete and this is a new topic, remove start"
+             connector has never run, set start = \"earliest\". If the migration is complete and this is a new \
+             topic, remove start"
                 .to_owned()
         } else if committed.iter().all(|one| one.metadata == MIRRORED) {
             "has only offsets that oncesink mirrored, which may not match the rows written. To continue \
