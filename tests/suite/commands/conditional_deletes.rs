@@ -69,3 +69,20 @@ async fn test_prints_the_deletes() {
     assert_eq!(effects[1][0]["delete"], json!({ "id": 2 }), "{printed}");
     assert_eq!(effects[1][1]["upsert"]["id"], 3, "{printed}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_warns_about_a_field_that_no_record_has() {
+    let pipeline = TestPipeline::new("misspelled", 1).await;
+    pipeline.schema.execute(TABLE).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"id":1,"name":"Alma"}"#)]).await;
+
+    for (field, is_misspelled) in [("nmae", true), ("name", false)] {
+        let mapping = format!(
+            "\n[sinks.ledger.table]\ntable = 'boats'\nkey_from = 'value'\ndelete_when.'value.{field}'.exists = false"
+        );
+        let check = pipeline.command(&["check"]).file("oncesink.toml", &(pipeline.config() + &mapping));
+
+        let printed = command_output(check.run(TIMEOUT).await).assert_success();
+        assert_eq!(printed.contains("delete_when: no sampled record has"), is_misspelled, "{printed}");
+    }
+}

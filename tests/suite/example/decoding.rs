@@ -131,14 +131,14 @@ async fn a_custom_sink_reads_records_with_a_schema_file() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_registry_outage_makes_no_bad_record_and_no_duplicate_in_a_custom_sink() {
     let front = RegistryProxy::in_front_of(Registry::shared().await);
-    front.set_mode(Mood::Unavailable);
+    front.set_mode(RegistryMode::Unavailable);
     // The sink has inserted the first record when it finds that the second one needs a schema.
     let pipeline = pipeline([json(), framed(register("AVRO", AVRO).await, &avro()), json()]).await;
     let process =
         program(&pipeline, "payments", Some(front.url()), "").env("RUST_LOG", "info").arg("run").start();
     eventually(TIMEOUT, || async { process.text().contains("HTTP 503").then_some(()) }).await;
     assert!(pipeline.schema.count("payments").await < 2);
-    front.set_mode(Mood::Healthy);
+    front.set_mode(RegistryMode::Healthy);
     pipeline.wait_for_rows_in("payments", 3).await;
     assert_eq!(pipeline.schema.texts(ROWS).await, [ROW; 3]);
     assert_eq!(

@@ -20,7 +20,7 @@ pub struct Account {
     pub fields: Option<(usize, usize)>,
     /// The column that keeps the fields that have no column of their own.
     pub unknown_fields_column: Option<String>,
-    /// Whether any table mapping has a `when` filter.
+    /// Whether any table mapping has `when` or `delete_when`.
     pub has_conditions: bool,
     /// The table mappings whose `when` filter matches none of the records.
     pub unmet: Vec<String>,

@@ -24,8 +24,8 @@ const BOUNDS: [(&str, &[Ordering]); 4] = [
 ];
 
 const FORMS: &str = "expected a value, a list of values, or a table with exists, matches, greater_than, \
-                     at_least, less_than or at_most; put the field path in quotes, as in { \"value.type\" = \
-                     \"paid\" }";
+                     at_least, less_than or at_most; if this is part of a field path, put the field path in \
+                     quotes, as in { \"value.type\" = \"paid\" }";
 
 #[derive(Clone, Debug)]
 pub(super) enum Condition {
@@ -61,8 +61,11 @@ impl Condition {
 
         let accepted: Option<Vec<_>> = values.iter().map(AcceptedValue::parse).collect();
         match accepted {
-            Some(accepted) if !accepted.is_empty() => Ok(vec![Self::OneOf(accepted)]),
-            _ => Err(FORMS.to_owned()),
+            Some(accepted) if accepted.is_empty() => {
+                Err("the list is empty, so no record would match; add a value".to_owned())
+            }
+            Some(accepted) => Ok(vec![Self::OneOf(accepted)]),
+            None => Err(FORMS.to_owned()),
         }
     }
 
@@ -88,11 +91,11 @@ impl Condition {
         match (name, argument) {
             ("exists", Value::Bool(exists)) => Ok(Self::Exists(*exists)),
             ("exists", _) => Err("exists must be true or false".to_owned()),
-            ("matches", Value::String(pattern)) => Regex::new(pattern).map(Self::Matches).map_err(|_| {
-                format!(
-                    "matches = {pattern:?} is not a valid regular expression. Look-around and backreferences \
-                     are not supported"
-                )
+            ("matches", Value::String(pattern)) => Regex::new(pattern).map(Self::Matches).map_err(|error| {
+                // The last line of the error has the cause, and the others repeat the pattern.
+                let error = error.to_string();
+                let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
+                format!("matches = {pattern:?} is not a valid regular expression: {cause}")
             }),
             ("matches", _) => Err("matches needs a regular expression, as in matches = '^order'".to_owned()),
             _ => Err(format!("unknown test {name:?}; {FORMS}")),

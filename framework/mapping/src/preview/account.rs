@@ -83,6 +83,8 @@ impl<T: Table> TopicMappings<T> {
                 misread.push(mapping.hidden_snapshot_warning());
             }
             misread.extend(seen.lost_cascades.clone());
+            let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.places());
+            misread.extend(delete_paths.filter_map(|path| seen.absent_delete_path_warning(path)));
             let sampled_rows = seen.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
             misread.extend(super::excluded::warnings(mapping, sampled_rows));
 
@@ -112,7 +114,9 @@ impl<T: Table> TopicMappings<T> {
             UnknownFieldPolicy::Column(column) => Some(mapping.table.columns()[column].name.clone()),
             _ => None,
         });
-        account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
+        account.has_conditions = topic
+            .mappings()
+            .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
         account.has_ambiguous_columns =
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
         account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
@@ -173,6 +177,21 @@ impl<'r> SamplesByPathRoot<'r> {
         self.headers.push(PathRoot::Headers(
             input.record.headers().iter().map(|(name, _)| name.into_owned()).collect(),
         ));
+    }
+
+    /// Returns a named warning if no sampled value has this field path of `delete_when`.
+    fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<(String, String)> {
+        let FieldPath::Record(Path::Value(names)) = path else { return None };
+        if self.values.is_empty() || self.values.iter().any(|value| value.at(names).is_some()) {
+            return None;
+        }
+
+        let text = format!(
+            "delete_when: no sampled record has {path}. Unless that field is rare, check its spelling, or the \
+             wrong rows are deleted ({})",
+            describe_alternatives(path, names, &self.values)
+        );
+        Some((format!("delete_when {path}"), text))
     }
 
     /// Counts the records that have each of these field paths, and returns the result for the most frequent

@@ -37,6 +37,11 @@ impl RawSection {
                 "delete_when requires mode = \"upsert\", \"update\" or \"replace\", and cannot be used with sql",
             ),
             (
+                delete_when.is_some_and(|condition| condition.excludes(&self.when)),
+                "no record can meet both when and delete_when, so nothing would be deleted; check the spelling \
+                 of the values, and add those of delete_when to when",
+            ),
+            (
                 delete_when.is_some() && debezium,
                 "format = \"debezium\" recognizes deletes by itself; remove delete_when",
             ),
