@@ -23,6 +23,12 @@ pub(crate) const MERGE_FUNCTION: &str = "oncesink_merge";
 
 type SqlFunction = unsafe extern "C" fn(*mut native::sqlite3_context, c_int, *mut *mut native::sqlite3_value);
 
+/// Returns the version of the linked library, such as 3051003 for 3.51.3.
+pub(super) fn library_version() -> c_int {
+    // SAFETY: This function only returns a constant.
+    unsafe { native::sqlite3_libversion_number() }
+}
+
 /// Exclusive access to a raw SQLite connection, while the driver's worker thread waits.
 pub(super) struct LockedConnection<'a>(LockedSqliteHandle<'a>);
 

@@ -10,6 +10,7 @@ pub use config::{SqliteConfig, check_url};
 
 mod ffi;
 pub(crate) use ffi::{HASH_FUNCTION, MERGE_FUNCTION};
+mod library;
 mod names;
 mod operable;
 mod sql_transaction;

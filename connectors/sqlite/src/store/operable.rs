@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::config::{OptionalFeature, SinkSection};
+use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
@@ -9,7 +10,7 @@ use oncesink_sql::internal::time_zone::SessionZone;
 use oncesink_sql::internal::{offsets, replica};
 use oncesink_sql::plan::capability::{self, Target};
 
-use super::{Sqlite, SqliteConfig};
+use super::{Sqlite, SqliteConfig, library};
 
 oncesink_sql::with_shared_methods! {
     impl OperableStore for Sqlite {
@@ -44,6 +45,12 @@ oncesink_sql::with_shared_methods! {
             config.durability = sink.target.durability;
             let is_replica = replica::is_configured(sink, Target::Sqlite.dialect());
             Ok(Self::new(config, group)?.with_replica_mode(is_replica).acting_as(who))
+        }
+
+        async fn advice(&self) -> Result<TargetCheck, Failure> {
+            let mut advice = TargetCheck::default();
+            advice.warnings.extend(library::warning());
+            Ok(advice)
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

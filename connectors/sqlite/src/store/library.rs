@@ -1,0 +1,45 @@
+//! Reports the known bugs of the SQLite library that the program was built with.
+
+use super::ffi::library_version;
+
+/// Returns a warning if the linked library has the WAL-reset bug.
+pub(super) fn warning() -> Option<String> {
+    warning_for(library_version())
+}
+
+fn warning_for(version: i32) -> Option<String> {
+    // The fix was also backported to two older branches.
+    if matches!(version, 3_044_006..3_045_000 | 3_050_007..3_051_000 | 3_051_003..) {
+        return None;
+    }
+
+    Some(format!(
+        "this program was built with SQLite {}.{}.{}, which has the WAL-reset bug. In rare cases, it loses \
+         commits or corrupts the file if two connections write or run a checkpoint at the same moment. Build \
+         with SQLite 3.51.3, as the manual's page on SQLite describes",
+        version / 1_000_000,
+        version / 1_000 % 1_000,
+        version % 1_000
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_affected_versions_get_a_warning() {
+        assert!(warning_for(3_046_000).unwrap().contains("SQLite 3.46.0, which has the WAL-reset bug"));
+        for affected in [3_044_005, 3_045_000, 3_050_006, 3_051_000, 3_051_002] {
+            assert!(warning_for(affected).is_some(), "{affected}");
+        }
+        for fixed in [3_044_006, 3_050_007, 3_051_003, 3_055_000] {
+            assert_eq!(warning_for(fixed), None);
+        }
+    }
+
+    #[test]
+    fn workspace_links_a_fixed_library() {
+        assert_eq!(warning(), None);
+    }
+}
