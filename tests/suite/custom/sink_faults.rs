@@ -155,8 +155,7 @@ async fn bug_in_a_sink_stops_only_its_partition_at_its_record<P: BankDatabase>()
     let steps = async {
         reaches(&bank, 0, 5, "stopped", "invalid statement").await;
         reaches(&bank, 1, 5, "stopped", "call bind").await;
-        let ignored = if P::KIND == "sqlite" { "ignored error" } else { "nested transaction" };
-        reaches(&bank, 2, 5, "stopped", ignored).await;
+        reaches(&bank, 2, 5, "stopped", "nested transaction").await;
         reaches(&bank, 3, 9, "stopped", "nested transaction").await;
         reaches(&bank, 4, 5, "blocked", "the rate is missing").await;
         reaches(&bank, 5, 10, "", "").await;

@@ -29,7 +29,7 @@ const GOOD_TOGETHER: usize = 24;
 const BAD_TOGETHER: usize = 6;
 
 /// The cases that the outside connector refuses at startup, each with a part of its message.
-const REFUSED_OUTSIDE: [(&str, &str); 10] = [
+const REFUSED_OUTSIDE: [(&str, &str); 9] = [
     ("add-column", "does not support unknown_fields"),
     ("create-table", "does not support create"),
     ("debezium-structured-times", "does not support create"),
@@ -38,7 +38,6 @@ const REFUSED_OUTSIDE: [(&str, &str); 10] = [
     ("connect-omitted-fields", "does not support convert_like"),
     ("debezium-truncate", "does not support truncate"),
     ("debezium-truncate-of-two-partitions", "does not support truncate"),
-    ("round-sums", "adds only integers exactly"),
     ("sums-and-statements", "does not support sql"),
 ];
 
