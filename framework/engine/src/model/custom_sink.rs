@@ -43,8 +43,8 @@ fn ignored_error(evidence: impl fmt::Display) -> Failure {
     caused_by_a_record(SuspectedCause::SinkFailed, IGNORED_ERROR, message)
 }
 
-/// Converts a failure of [`Store::guard`](crate::Store::guard). An ignored error has committed nothing, so it
-/// stops only the partition of its record.
+/// Converts a failure of the store's guard. An ignored error has committed nothing, so it stops only the
+/// partition of its record.
 pub fn classify_guard_failure(failure: Failure, kind: &str) -> Failure {
     if !failure.has_cause(FailureCause::IgnoredError) {
         return failure;
