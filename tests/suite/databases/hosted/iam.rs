@@ -129,7 +129,7 @@ impl StandIn {
     }
 
     /// Prepares the command with a URL that has these further parameters.
-    fn command(&self, verb: &str, parameters: &str) -> Launch {
+    fn command(&self, subcommand: &str, parameters: &str) -> Launch {
         let ca = if self.kind == "mysql" { "ssl-ca" } else { "sslrootcert" };
         let url = format!(
             "{}://app%2B1@127.0.0.1:{}/shop?aws_iam=true&aws_region={REGION}&{ca}={}{parameters}",
@@ -138,7 +138,7 @@ impl StandIn {
             self.ca.path().display()
         );
 
-        let launch = aws::with_credentials(self.pipeline.command(&[verb]));
+        let launch = aws::with_credentials(self.pipeline.command(&[subcommand]));
         launch
             .env("ONCESINK_SINKS__LEDGER__TARGET__KIND", self.kind)
             .env("ONCESINK_SINKS__LEDGER__TARGET__URL", &url)
