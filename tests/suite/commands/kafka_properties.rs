@@ -17,8 +17,8 @@ async fn much_memory_for_one_writer_and_a_long_session_move_rows() {
 async fn a_login_by_token_without_a_way_to_one_is_a_mistake_of_the_file() {
     let mut pipeline = TestPipeline::new("no_token", 1).await;
     pipeline.kafka_lines = "security.protocol = \"SASL_SSL\"\nsasl.mechanism = \"OAUTHBEARER\"".into();
-    for verb in ["check", "run"] {
-        command_output(pipeline.command(&[verb]).run(TIMEOUT).await)
+    for subcommand in ["check", "run"] {
+        command_output(pipeline.command(&[subcommand]).run(TIMEOUT).await)
             .assert_failure(2, "OAUTHBEARER needs a token");
     }
 }

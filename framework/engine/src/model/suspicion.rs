@@ -27,7 +27,8 @@ pub enum SuspectedCause {
     NotReady,
     /// The code of a custom sink has failed or panicked. The record may be valid, so its partition stops.
     SinkFailed,
-    /// The code of a custom sink has hung or returned an unknown error. The cause may pass, so the record is retried.
+    /// The code of a custom sink has hung or returned an unknown error. The cause may pass, so the record is
+    /// retried.
     SinkUnavailable,
 }
 

@@ -93,7 +93,8 @@ impl RecordFilter {
             match condition.is_met_by(input.find(place)?.as_ref(), input.is_debezium) {
                 Some(true) => {}
                 Some(false) => return Ok(false),
-                // Another condition may still show that the record is of a kind whose field means something else.
+                // Another condition may still show that the record is of a kind whose field means something
+                // else.
                 None => not_a_number = Some(place),
             }
         }

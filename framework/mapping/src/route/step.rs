@@ -268,7 +268,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.mappings().any(|(_, other)| std::ptr::eq(other, mapping))
     }
 
-    /// Returns whether a condition, or a mapping whose rows are nested, reads this top-level field of the value.
+    /// Returns whether a condition, or a mapping whose rows are nested, reads this top-level field of the
+    /// value.
     fn reads_outside_rows(&self, field: &str) -> bool {
         let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
         self.topic.conditions().any(begins_with_field)

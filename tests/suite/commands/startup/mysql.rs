@@ -129,19 +129,22 @@ async fn look(row: &Row) -> Vec<String> {
     if !row.table.is_empty() {
         file.push_str(&format!("\n[sinks.ledger.table]\n{}\n", row.table));
     }
-    let launch = |verb: &str| {
+    let launch = |subcommand: &str| {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
-        launch.args(["--config", "oncesink.toml"]).args(verb.split(' '))
+        launch.args(["--config", "oncesink.toml"]).args(subcommand.split(' '))
     };
     let mut problems = Vec::new();
-    for verb in if row.waits { ["check"].as_slice() } else { &["check", "run --until-end"] } {
-        let (code, lines) = launch(verb).run(TIMEOUT).await;
+    for subcommand in if row.waits { ["check"].as_slice() } else { &["check", "run --until-end"] } {
+        let (code, lines) = launch(subcommand).run(TIMEOUT).await;
         let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
         let plain = text.replace("\\\"", "\"");
         let missing: Vec<String> =
             row.says.iter().map(|part| named(part)).filter(|part| !plain.contains(part.as_str())).collect();
         if code != row.exit || !missing.is_empty() || plain.contains("hunter2") {
-            problems.push(format!("## {}: {verb} exits {code}, does not say {missing:?}:\n{text}", row.what));
+            problems.push(format!(
+                "## {}: {subcommand} exits {code}, does not say {missing:?}:\n{text}",
+                row.what
+            ));
         }
     }
     if pipeline.kafka.has_group(&pipeline.topic).await {

@@ -81,7 +81,7 @@ async fn a_relay_and_a_sink_share_a_process_and_only_the_relay_asks_for_its_tabl
         "{}[relays.{topic}]\ntopic = '{topic}'\nsource = {{ kind = 'postgres', url = '{url}' }}",
         pipeline.config()
     );
-    let command = |verb| pipeline.command(&[verb]).file("oncesink.toml", &file);
+    let command = |subcommand| pipeline.command(&[subcommand]).file("oncesink.toml", &file);
     let both = command("run").start();
     logs(&both, "Run: oncesink migrate").await;
     assert_eq!(command("migrate").run(PATIENCE).await.0, 0);

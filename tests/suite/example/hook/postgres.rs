@@ -100,9 +100,9 @@ async fn one_that_commits_is_fatal_and_named_and_its_rows_stand_with_their_offse
     let fixture = broken("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
     // The server did as it was told; the offset was part of it, so that nothing comes twice.
     assert_eq!(fixture.pipeline.schema.count("bookings").await, fixture.stored().await);
-    let mended = HookPipeline { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
-    mended.until_end().await.assert_success();
-    assert_eq!((mended.pipeline.schema.count("bookings").await, mended.stored().await), (200, 200));
+    let fixed = HookPipeline { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
+    fixed.until_end().await.assert_success();
+    assert_eq!((fixed.pipeline.schema.count("bookings").await, fixed.stored().await), (200, 200));
 }
 
 #[tokio::test(flavor = "multi_thread")]

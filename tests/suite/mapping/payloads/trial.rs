@@ -245,7 +245,7 @@ impl<'a> Trial<'a> {
         self.halves.iter().map(Vec::len).sum()
     }
 
-    fn command(&self, verb: &str, ways: &[(&str, &str)]) -> Launch {
+    fn command(&self, subcommand: &str, ways: &[(&str, &str)]) -> Launch {
         // By its instance's name the second process has the partitions of the first at once.
         let mut file = format!(
             "[kafka]\nbrokers = {:?}\ngroup.instance.id = \"only\"\nfetch.wait.max.ms = 200\n[http]\nlisten = \"127.0.0.1:0\"\n",
@@ -272,6 +272,6 @@ impl<'a> Trial<'a> {
                 self.group, kind,
             );
         }
-        Launch::new(program).file("oncesink.toml", &file).arg(verb)
+        Launch::new(program).file("oncesink.toml", &file).arg(subcommand)
     }
 }

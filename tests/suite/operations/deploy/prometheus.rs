@@ -23,8 +23,9 @@ async fn alerts(prometheus: &Prometheus, name: &str) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn promtool_checks_and_tests_every_rule() {
-    for (verb, file) in [("check", RULES), ("test", TESTS)] {
-        let (code, lines) = promtool().args([verb, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
+    for (subcommand, file) in [("check", RULES), ("test", TESTS)] {
+        let (code, lines) =
+            promtool().args([subcommand, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:#?}");
     }
     for alert in values(&text(RULES), "- alert: ") {

@@ -24,8 +24,8 @@ fn only_of_the_system(fixture: &mut SecuredPipeline, folder: &Path, authority: &
     assert!(!fixture.pipeline.config().contains(&ours));
 }
 
-fn command(fixture: &SecuredPipeline, folder: &Path, verb: &str) -> Launch {
-    let command = fixture.pipeline.command(&[verb]).env("SSL_CERT_DIR", folder.to_str().unwrap());
+fn command(fixture: &SecuredPipeline, folder: &Path, subcommand: &str) -> Launch {
+    let command = fixture.pipeline.command(&[subcommand]).env("SSL_CERT_DIR", folder.to_str().unwrap());
     command.env("SSL_CERT_FILE", folder.join("list.crt").to_str().unwrap())
 }
 

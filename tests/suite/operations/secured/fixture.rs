@@ -124,7 +124,7 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
     /// Runs a case, and describes any difference from the expected outcome.
     async fn row(&self, row: &Row) -> Option<String> {
         let file = self.changed(&row.changes);
-        let command = |verb| self.pipeline.command(&[verb]).file("oncesink.toml", &file);
+        let command = |subcommand| self.pipeline.command(&[subcommand]).file("oncesink.toml", &file);
         let mut problems = Vec::new();
         let process = command("run").start();
         let (code, lines) = command("check").run(TIMEOUT).await;
@@ -183,14 +183,20 @@ pub(super) fn refused(what: &'static str, changes: &[(&str, &str)], says: &[&str
     Row { what, changes, says: says.iter().map(|part| (*part).to_owned()).collect() }
 }
 
-fn look(row: &Row, verb: &str, (code, expected): (i32, i32), lines: &[Line], problems: &mut Vec<String>) {
+fn look(
+    row: &Row,
+    subcommand: &str,
+    (code, expected): (i32, i32),
+    lines: &[Line],
+    problems: &mut Vec<String>,
+) {
     let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     let text = text.join("\n");
     // Quotes are escaped in JSON log lines.
     let plain = |line: &Line| line.text.replace("\\\"", "\"").replace("\\\\", "\\");
     let says = |line: &Line| row.says.iter().all(|part| plain(line).contains(part.as_str()));
     if text.contains(PASSWORD) || text.contains("PRIVATE KEY") {
-        problems.push(format!("{verb} tells a secret:\n{text}"));
+        problems.push(format!("{subcommand} tells a secret:\n{text}"));
     }
     let telling = lines.iter().filter(|line| says(line)).count();
     let troubled = |line: &&Line| {
@@ -201,10 +207,10 @@ fn look(row: &Row, verb: &str, (code, expected): (i32, i32), lines: &[Line], pro
             && (line.text.contains("\"level\":\"WARN\"") || line.text.contains("\"level\":\"ERROR\""))
     };
     let troubled = lines.iter().filter(troubled).count();
-    let most = usize::from(verb == "run");
+    let most = usize::from(subcommand == "run");
     if code != expected || telling != 1 || troubled > most {
         problems.push(format!(
-            "{verb}: exit {code}, expected {expected}; {telling} lines say {:?}; {troubled} warnings and errors:\n{text}",
+            "{subcommand}: exit {code}, expected {expected}; {telling} lines say {:?}; {troubled} warnings and errors:\n{text}",
             row.says
         ));
     }

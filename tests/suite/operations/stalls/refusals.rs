@@ -72,12 +72,12 @@ async fn a_topic_by_a_mistyped_name_is_told_by_check_and_run_and_ends_a_run_unti
     let wrong = right
         .replace(&format!("topics = [\"{}\"", pipeline.topic), &format!("topics = [\"{}x\"", pipeline.topic));
     let wrong = format!("{wrong}\n[sinks.ledger.table]\ntable = \"{}\"\n", pipeline.topic);
-    let launch = |verb: &[&str]| pipeline.command(verb).file("oncesink.toml", &wrong);
+    let launch = |subcommand: &[&str]| pipeline.command(subcommand).file("oncesink.toml", &wrong);
     let meant = format!("Did you mean {}?", pipeline.topic);
-    for (verb, expected) in [(&["check"][..], 3), (&["run", "--until-end"], 4), (&["status"], 0)] {
-        let (code, lines) = launch(verb).run(TIMEOUT).await;
-        assert_eq!(code, expected, "{verb:?}: {lines:?}");
-        assert!(lines.iter().any(|line| line.text.contains(&meant)), "{verb:?}: {lines:?}");
+    for (subcommand, expected) in [(&["check"][..], 3), (&["run", "--until-end"], 4), (&["status"], 0)] {
+        let (code, lines) = launch(subcommand).run(TIMEOUT).await;
+        assert_eq!(code, expected, "{subcommand:?}: {lines:?}");
+        assert!(lines.iter().any(|line| line.text.contains(&meant)), "{subcommand:?}: {lines:?}");
     }
     let process = launch(&["run"]).env("RUST_LOG", "info").start();
     let http = Http::of(&process).await;

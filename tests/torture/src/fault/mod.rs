@@ -8,7 +8,8 @@
 //! - a struct that keeps what one fault has to remember between its steps, and the steps themselves, [`Fault`]: the blow, how it is *seen* to have happened (in the
 //!   database, in Kafka, in what an instance says or how it ended; never only by having called something), and how it is taken back.
 //!
-//! What the dice decide (which instance, at which moment) is decided by the [`SeededRandom`] that it is made with, and by nothing else: the same seed does the same again.
+//! A fault takes every random choice, such as the instance and the moment, from its [`SeededRandom`]. The
+//! same seed therefore repeats the same choices.
 //! Every wait goes by [`Arena::until`], which has a deadline and says what was waited for. A step that fails, or panics, makes the run a failure ("a planned fault was not
 //! carried out"); `heal` is called all the same. After it the arena waits until every record of before is written, so a fault need not do that.
 //!
