@@ -187,7 +187,6 @@ pub(crate) const ER_TO_VECTOR_CONVERSION: u16 = 6138;
 
 // These numbers are those of MariaDB.
 
-pub(crate) const ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN: u16 = 1907;
 pub(crate) const ER_CONNECTION_KILLED: u16 = 1927;
 pub(crate) const ER_NO_SUCH_TABLE_IN_ENGINE: u16 = 1932;
 pub(crate) const ER_STATEMENT_TIMEOUT: u16 = 1969;
@@ -195,6 +194,7 @@ pub(crate) const ER_CONSTRAINT_FAILED: u16 = 4025;
 /// The errors from here to `ER_JSON_ESCAPING` are all about the syntax of JSON.
 pub(crate) const ER_JSON_NOT_JSON_CHR: u16 = 4036;
 pub(crate) const ER_JSON_ESCAPING: u16 = 4039;
+pub(crate) const ER_UNKNOWN_SEQUENCES: u16 = 4091;
 pub(crate) const ER_USER_IS_BLOCKED: u16 = 4150;
 /// MariaDB calls this `ER_ACCOUNT_HAS_BEEN_LOCKED`, which has another number in MySQL.
 pub(crate) const MARIADB_ER_ACCOUNT_HAS_BEEN_LOCKED: u16 = 4151;

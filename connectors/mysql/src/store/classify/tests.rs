@@ -90,6 +90,24 @@ fn every_number_has_its_class() {
 }
 
 #[test]
+fn missing_sequence_of_mariadb_is_not_mistaken_for_a_temporary_table_of_mysql() {
+    let missing = classify_error(4091, "42S02", "Unknown SEQUENCE: 'ids'");
+    assert_eq!(missing.class, Class::StaleCatalog);
+    assert_eq!(missing.message, "Unknown SEQUENCE: 'ids' (error 4091)");
+
+    let temporary = classify_error(4091, "HY000", "XA: Temporary tables cannot be accessed");
+    assert_eq!(temporary.class, Class::Fatal);
+    assert!(temporary.message.contains("Use a permanent table"), "{temporary}");
+}
+
+#[test]
+fn invalid_geometry_is_not_reported_as_a_number_out_of_range() {
+    let failure = classify_error(1416, "22003", "Cannot get geometry object from data you send");
+    assert_eq!(failure.message, "invalid geometry (error 1416)");
+    assert_eq!(failure.data.unwrap().reason, Reason::ServerData);
+}
+
+#[test]
 fn only_errors_without_a_known_cause_are_suspicious() {
     let unexplained = [(1197, "HY000"), (3548, "SR001"), (1139, "42000"), (1206, "HY000"), (1038, "HY001")];
     for (number, state) in unexplained {
