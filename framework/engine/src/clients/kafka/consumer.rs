@@ -461,7 +461,13 @@ impl ConsumerThread {
 }
 
 /// Subscribes to topics by name. It never uses a pattern, so the group consumes only topics that we know.
+/// Without topics, the client leaves the group.
 fn subscribe(client: &SharedClient, topics: &[String]) -> KafkaResult<()> {
+    if topics.is_empty() {
+        client.unsubscribe();
+        return Ok(());
+    }
+
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     client.subscribe(&topics)
 }

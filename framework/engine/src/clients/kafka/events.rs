@@ -131,6 +131,8 @@ pub enum ConsumerCommand {
     /// Subscribe to these topics, which must include all earlier ones. The command is deferred during a
     /// rebalance and until we are a member. librdkafka then changes the subscription in place, without
     /// interrupting the assigned partitions.
+    ///
+    /// With an empty list, even a static member leaves the group. The client must not subscribe again.
     Subscribe(Vec<String>),
     /// Unassign everything, wait until all drain queues are dropped, leave the group and close.
     Stop {

@@ -23,6 +23,7 @@ pub(crate) mod starts;
 mod startup_line;
 pub(crate) mod startup_retry;
 pub(crate) mod state;
+mod static_member;
 mod status_logger;
 mod subscription;
 mod table_owners;

@@ -49,6 +49,7 @@ use crate::runtime::supervisor::state::{
     AssignedPartition, PartitionEffect, PartitionEvent, PartitionHalt, PartitionMachine, PartitionState,
     StartPosition,
 };
+use crate::runtime::supervisor::static_member;
 use crate::runtime::supervisor::status_logger::StatusLogger;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::TableConflictWatcher;
@@ -161,11 +162,15 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
     live: &LiveSink,
     shutdown: &mut Receiver<bool>,
 ) -> Result<(BackgroundSamples, Arc<StartupCheckReport>), SinkOutcome> {
+    let checks = async {
+        let mut checked =
+            check_for::<S, K>(settings, store, config, Some(live)).await.map_err(SinkOutcome::Refused)?;
+        static_member::drop_outdated_assignment(settings, &checked).await;
+        Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
+    };
+
     tokio::select! {
-        checked = check_for::<S, K>(settings, store, config, Some(live)) => {
-            let mut checked = checked.map_err(SinkOutcome::Refused)?;
-            Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
-        }
+        checked = checks => checked,
         () = shutdown_requested(shutdown) => Err(stopped_during_startup(live)),
     }
 }

@@ -182,10 +182,13 @@ unsafe fn group_member(member: *const native::rd_kafka_MemberDescription_t) -> G
                 TopicPartition::new(text(element.topic), element.partition)
             })
         });
+
+        let instance_id = native::rd_kafka_MemberDescription_group_instance_id(member);
         GroupMember {
             client_id: text(native::rd_kafka_MemberDescription_client_id(member)),
             host: text(native::rd_kafka_MemberDescription_host(member)).trim_start_matches('/').to_owned(),
-            is_static: !native::rd_kafka_MemberDescription_group_instance_id(member).is_null(),
+            is_static: !instance_id.is_null(),
+            instance_id: (!instance_id.is_null()).then(|| text(instance_id)),
             partitions: partitions.collect(),
         }
     }

@@ -20,6 +20,8 @@ pub struct GroupMember {
     pub host: String,
     /// Whether it has a `group.instance.id`. It then remains a member for a while after it has stopped.
     pub is_static: bool,
+    /// Its `group.instance.id`.
+    pub(crate) instance_id: Option<String>,
     /// The partitions that are assigned to it.
     pub partitions: BTreeSet<TopicPartition>,
 }
