@@ -1,6 +1,17 @@
 //! Reports the known bugs of the SQLite library that the program was built with.
 
+use std::sync::Once;
+
 use super::ffi::library_version;
+
+/// Logs the warning once in a process. A program that embeds a sink may never run `check`.
+pub(super) fn log_warning() {
+    static LOGGED: Once = Once::new();
+
+    if let Some(warning) = warning() {
+        LOGGED.call_once(|| tracing::warn!("{warning}"));
+    }
+}
 
 /// Returns a warning if the linked library has the WAL-reset bug.
 pub(super) fn warning() -> Option<String> {
@@ -16,7 +27,7 @@ fn warning_for(version: i32) -> Option<String> {
     Some(format!(
         "this program was built with SQLite {}.{}.{}, which has the WAL-reset bug. In rare cases, it loses \
          commits or corrupts the file if two connections write or run a checkpoint at the same moment. Build \
-         with SQLite 3.51.3, as the manual's page on SQLite describes",
+         with SQLite 3.51.3, as \"The version of SQLite\" in the README of oncesink-sqlite describes",
         version / 1_000_000,
         version / 1_000 % 1_000,
         version % 1_000

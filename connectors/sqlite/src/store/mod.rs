@@ -288,6 +288,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn take_possession(&self) -> Result<(), Failure> {
+            library::log_warning();
             self.take_process_lock(&self.group)
         }
 
