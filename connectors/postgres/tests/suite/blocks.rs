@@ -95,6 +95,19 @@ async fn a_default_that_changes_under_an_open_sink_is_noticed() {
     assert_eq!(failure(error).class, Class::StaleCatalog);
 }
 
+/// The default of a domain is not part of the table's fingerprint.
+#[tokio::test]
+async fn a_changed_default_of_a_domain_is_noticed() {
+    let sql = "CREATE DOMAIN amount AS int DEFAULT 2; CREATE TABLE t (id int, a amount, b int, c int)";
+    let fixture = Fixture::new("domain_default", sql).await;
+    let sink = fixture.open("{}", &["t"]).await.unwrap();
+
+    fixture.schema.execute("ALTER DOMAIN amount SET DEFAULT 3").await;
+    let error = fixture.write(&sink, &mut batch(&subsets(&THREE_FIELDS))).await.unwrap_err();
+
+    assert_eq!(failure(error).class, Class::StaleCatalog);
+}
+
 #[tokio::test]
 async fn an_error_names_the_table_of_its_step() {
     let sql = "CREATE TABLE t (id int CHECK (id <> 5), a int DEFAULT 0, b int, c int); CREATE TABLE u (LIKE t); CREATE TABLE v (LIKE t)";
