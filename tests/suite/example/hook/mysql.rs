@@ -217,18 +217,11 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str) {
     fixture.pipeline.schema.database.execute("INSERT INTO told VALUES (1)").await;
     let code = running.wait_exit(TIMEOUT).await;
     crossing.await.expect("the deadlock has ended the sink's transaction, not this one");
-    let ended = command_output((code, running.lines()));
-    let version: String = fixture.pipeline.schema.database.value("SELECT VERSION()").await;
-    if handler.is_empty() || !version.contains("MariaDB") {
-        // The transaction is retried. Only MariaDB hides a deadlock that a procedure has caught.
-        ended.assert_success();
-        assert_eq!(
-            (fixture.pipeline.schema.database.count("bookings").await, fixture.stored().await),
-            (200, 200)
-        );
-        return;
-    }
-    fixture.broke(ended, "deadlock").await;
+
+    // The retry meets no lock, and writes each booking and each event once.
+    assert_eq!(code, 0, "{}", running.text());
+    let [bookings, _, events] = fixture.sums().await;
+    assert_eq!((&*bookings, &*events, fixture.stored().await), ("200 19900", "200 19900", 200));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -239,8 +232,8 @@ async fn ignored_deadlock_is_retried_on_mysql() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_deadlock_that_the_procedure_swallows_changes_nothing_and_is_named_on_mysql() {
+async fn deadlock_that_a_procedure_ignores_is_retried_on_mysql() {
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
-    // Nothing runs on after it: the event is refused.
+    // MariaDB hides the deadlock, but it rejects the next statement of the XA transaction.
     deadlocked("procdead", "hook = \"CALL crosses()\"", handler).await;
 }
