@@ -190,6 +190,7 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         if let Some(dedupe) = &sink.dedupe {
             keys.insert("dedupe_for".to_owned(), show_duration(dedupe.window).into());
         }
+        keys.insert("memory".to_owned(), show_bytes(sink.memory).into());
         keys.insert("writers".to_owned(), i64::try_from(sink.writers).unwrap_or(i64::MAX).into());
         if let Some(figment::value::Value::Dict(_, batch)) = keys.get_mut("batch") {
             batch.insert("bytes".to_owned(), show_bytes(sink.batch.bytes).into());

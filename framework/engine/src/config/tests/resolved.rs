@@ -72,6 +72,7 @@ fn where_a_value_came_from_is_said() {
         ("sinks.o.batch.rows", serde_json::json!(5000), "ONCESINK_SINKS__O__BATCH__ROWS"),
         ("sinks.o.batch.linger", serde_json::json!("5 ms"), "default"),
         ("sinks.o.group", serde_json::json!("oncesink-o"), "default"),
+        ("sinks.o.memory", serde_json::json!("64 MiB"), "default"),
         ("sinks.o.topics", serde_json::json!(["t"]), "oncesink.toml:4"),
         ("kafka.client.rack", serde_json::json!("a"), "ONCESINK_KAFKA__CLIENT__RACK"),
         ("kafka.session.timeout.ms", serde_json::json!("10000"), "default"),
