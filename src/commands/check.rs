@@ -469,7 +469,7 @@ async fn check_target(
         findings.checks.push(if warning.fails_check {
             CheckFinding::new("table", warning.table, Err(warning.message))
         } else {
-            CheckFinding::warning("table", warning.table, warning.message)
+            CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
         });
     }
     if promised.is_some() {

@@ -44,7 +44,7 @@ impl Database for Mysql {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
-        if catalog::runs_user_code(tx, &table).await? {
+        if catalog::runs_user_code(tx, &table, keys).await? {
             tx.sql().keep_private();
         }
 

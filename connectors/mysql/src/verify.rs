@@ -135,6 +135,7 @@ impl VerifiableDatabase for Mysql {
         tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
         (table.readable, table.auto_increment) = (true, None);
         table.unique.clear();
+        table.triggers = None;
         let replies = tx.run(&catalog::definition_commands(&table)).await.all()?;
         table.definition = catalog::definition_in(&replies)?;
         Ok(table)

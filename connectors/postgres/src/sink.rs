@@ -46,7 +46,7 @@ impl Database for Postgres {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
-        if catalog::runs_user_code(&table) {
+        if catalog::runs_user_code(&table, keys) {
             tx.keep_private();
         }
 

@@ -10,6 +10,7 @@ mod behaviour;
 mod charset;
 pub(crate) mod declared;
 mod kind;
+mod nontransactional;
 mod objects;
 mod omissions;
 mod read;
@@ -27,7 +28,6 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
-pub(crate) use behaviour::{TriggerKinds, runs_user_code};
 pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
@@ -35,6 +35,7 @@ pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
 pub(crate) use objects::{hidden_triggers, read_objects};
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
 pub(crate) use time_zone::with_time_zone;
+pub(crate) use triggers::{CatalogTrigger, runs_user_code};
 pub(crate) use unique::UniqueIndex;
 
 use crate::custom_sql::PARAMETER_TYPE;
@@ -78,7 +79,7 @@ pub struct Table {
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
     /// This is `None` if our account cannot see the table's triggers.
-    pub(crate) triggers: Option<TriggerKinds>,
+    pub(crate) triggers: Option<Vec<CatalogTrigger>>,
     pub(crate) behaviour: TableBehaviour,
     /// The objects that can make a copy wrong, or can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,

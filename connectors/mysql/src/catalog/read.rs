@@ -10,11 +10,10 @@ use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSect
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
-use super::behaviour::{self, TriggerKinds};
 use super::kind::CatalogColumnType;
+use super::nontransactional::{self, SqlOperation};
 use super::omissions::Omissions;
-use super::triggers::{self, SqlOperation};
-use super::{ColumnType, Table, UniqueIndex};
+use super::{CatalogTrigger, ColumnType, Table, UniqueIndex, behaviour};
 use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::quote;
 use crate::store::script::{Command, Reply};
@@ -147,7 +146,7 @@ pub(crate) async fn read(
     table.definition =
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
-    table.triggers = TriggerKinds::read(tx, &table).await?;
+    table.triggers = CatalogTrigger::read_all(tx, &table).await?;
 
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     let mut rules = NewRowRules::default();
@@ -156,13 +155,13 @@ pub(crate) async fn read(
     }
 
     table.omissions = Omissions::of(&table);
-    table.behaviour = behaviour::read(tx, &table, rules).await?;
+    table.behaviour = behaviour::of(&table, rules, tx.is_replica());
     read_unique(tx, &mut table).await?;
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
 
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
     refuse_unreplicated(tx, &table, needs).await?;
-    triggers::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
+    nontransactional::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
     Ok(table)
 }
 
@@ -504,8 +503,9 @@ fn add_column(
         rules.not_null.push(table.columns.len());
     }
 
-    let triggers = table.triggers.unwrap_or_default();
-    let is_filled = generated || auto_increment || flag("filled")? || triggers.before_insert;
+    let before_triggers = Vec::from_iter(table.triggers.iter().flatten().filter(|trigger| trigger.is_before));
+    let has_insert_trigger = before_triggers.iter().any(|trigger| trigger.fires_on("INSERT"));
+    let is_filled = generated || auto_increment || flag("filled")? || has_insert_trigger;
     let may = |word: &str| granted.split(',').any(|granted| granted == word);
     table.columns.push(Column {
         name,
@@ -515,7 +515,7 @@ fn add_column(
             Some(kind) => kind.takes(),
             None => AcceptedValueKind::Unsupported,
         },
-        not_null: not_null && !triggers.before,
+        not_null: not_null && before_triggers.is_empty(),
         required: not_null && !is_filled,
         insert_only: false,
         insertable: may("insert"),

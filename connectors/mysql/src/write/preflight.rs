@@ -14,7 +14,7 @@ use sqlx::{Column as _, Row as _};
 
 use super::by_key;
 use super::sql_builder::{SqlBuilder, name};
-use crate::catalog::{self, Table, TriggerKinds};
+use crate::catalog::{self, CatalogTrigger, Table};
 use crate::sink::Step;
 use crate::store::Tx;
 use crate::store::script::Command;
@@ -35,11 +35,13 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
     tables.sort_by_key(|table| (&table.schema, &table.name));
     tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
     let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
-    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts.
+    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts, but
+    // replacing one can end the sharing of sessions.
     let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.work.key.is_empty());
-    let watched = Vec::from_iter(tables.iter().filter(|table| triggers_matter && table.triggers.is_some()));
+    let mut watched = tables.clone();
+    watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));
     let first_triggers = commands.len();
-    commands.extend(watched.iter().map(|table| Command::query(TriggerKinds::query(table))));
+    commands.extend(watched.iter().map(|table| Command::query(CatalogTrigger::query(table))));
     let first_plan = commands.len();
     let mut explained = Vec::new();
     for ((target, operation), step) in longest_key_lists(steps) {
@@ -56,7 +58,7 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
         }
     }
     for (table, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
-        if Some(TriggerKinds::from_rows(&reply.rows)?) != table.triggers {
+        if Some(CatalogTrigger::from_rows(&reply.rows)?) != table.triggers {
             return Err(altered(table));
         }
     }

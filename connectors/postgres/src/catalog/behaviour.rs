@@ -1,14 +1,14 @@
 //! Reads what a table and its partitions can observe of the statements that write it.
 
 use oncesink_sql::internal::dialect::POSTGRES;
-use oncesink_sql::internal::sink::{BeforeTrigger, NewRowRules};
+use oncesink_sql::internal::sink::NewRowRules;
 use sqlx::Row;
 
 use super::Table;
 use crate::store::Tx;
 
 /// `$1` is the table, and `$2` says whether the store is in replica mode. Columns are matched by name, because
-/// a partition can number them differently. The triggers of TimescaleDB do not depend on the rows.
+/// a partition can number them differently.
 ///
 /// A default that calls a function other than `now` may generate IDs.
 const BEHAVIOUR: &str = r#"
@@ -39,57 +39,14 @@ const BEHAVIOUR: &str = r#"
                                    FROM pg_catalog.pg_policy p WHERE p.polrelid = $1 AND p.polcmd IN ('a', 'r', '*')), ' ') AS policies,
            EXISTS (SELECT FROM defaults WHERE attidentity <> '' OR sql LIKE '%nextval(%') AS has_sequences,
            ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
-                  WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents,
-           ARRAY(SELECT DISTINCT g.tgtype FROM pg_catalog.pg_trigger g
-                  WHERE g.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND NOT g.tgisinternal
-                    AND g.tgenabled::text IN ('A', CASE WHEN $2 THEN 'R' ELSE 'O' END)
-                    AND NOT starts_with(g.tgfoid::regproc::text, '_timescaledb')) AS triggers"#;
+                  WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents"#;
 
-/// Lists the BEFORE row triggers that fire in our sessions, with their code. The parameters are those of
-/// [`BEHAVIOUR`].
-const BEFORE_TRIGGERS: &str = "
-    SELECT DISTINCT g.tgname::text, (SELECT p.prosrc FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid), g.tgtype
-      FROM pg_catalog.pg_trigger g
-     WHERE g.tgrelid = ANY ($1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) p))
-       AND g.tgtype & 3 = 3 AND NOT starts_with(g.tgfoid::regproc::text, '_timescaledb')
-       AND g.tgenabled::text IN ('A', CASE WHEN $2 OR current_setting('session_replication_role') = 'replica' THEN 'R' ELSE 'O' END)
-     ORDER BY 1";
-
-// The bits of `pg_trigger.tgtype`.
-const ROW: i16 = 1;
-const BEFORE: i16 = 2;
-const INSERT: i16 = 4;
-const DELETE: i16 = 8;
-const UPDATE: i16 = 16;
-
-/// The types of the triggers that fire in our sessions.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct TriggerTypes(Vec<i16>);
-
-impl TriggerTypes {
-    /// Returns whether a trigger runs for each deleted row.
-    pub(crate) fn see_deleted_rows(&self) -> bool {
-        self.0.iter().any(|bits| bits & (ROW | DELETE) == ROW | DELETE)
-    }
-
-    /// Returns whether an INSERT should have only one row. The server fires AFTER triggers at the end of the
-    /// statement, where they would see the rows of later records. A trigger for each statement outweighs that,
-    /// because it would then run for every row.
-    pub(crate) fn need_single_rows(&self, is_upsert: bool) -> bool {
-        let events = if is_upsert { INSERT | UPDATE } else { INSERT };
-        let mut fired = self.0.iter().filter(|bits| *bits & events != 0);
-        fired.clone().all(|bits| bits & ROW != 0) && fired.any(|bits| bits & BEFORE == 0)
-    }
-}
-
-/// Completes the description of a table that already has its columns. `rules` describes these columns.
+/// Completes the description of a table that already has its columns and triggers. `rules` describes the columns.
 pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules) -> Result<(), sqlx::Error> {
     let query = sqlx::query(BEHAVIOUR).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
     let row = query.fetch_one(tx.sql()).await?;
-    table.triggers = TriggerTypes(row.try_get("triggers")?);
 
     let behaviour = &mut table.behaviour;
-    behaviour.has_triggers = table.triggers.0.iter().any(|bits| bits & ROW != 0);
     behaviour.parents = row.try_get("parents")?;
     behaviour.checked_columns = POSTGRES.columns_named_in(row.try_get("checked")?, &table.columns);
     behaviour.related_columns = POSTGRES.columns_named_in(row.try_get("related")?, &table.columns);
@@ -102,30 +59,11 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
         rules.not_null.extend(columns);
     }
 
-    if behaviour.has_triggers {
-        rules.checks = row.try_get("checks")?;
-        rules.triggers = before_triggers(tx, table).await?;
-        table.behaviour.insert_triggers = rules.insert_triggers(&POSTGRES, &table.columns);
-    }
+    rules.checks = row.try_get("checks")?;
+    behaviour.insert_triggers = rules.insert_triggers(&POSTGRES, &table.columns, behaviour);
 
     if row.try_get("has_sequences")? {
         table.sequences = super::sequence::read(tx, table).await?;
     }
     Ok(())
-}
-
-async fn before_triggers(tx: &mut Tx, table: &Table) -> Result<Vec<BeforeTrigger>, sqlx::Error> {
-    let query =
-        sqlx::query_as(BEFORE_TRIGGERS).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
-    let rows: Vec<(String, String, i16)> = query.fetch_all(tx.sql()).await?;
-
-    let triggers = rows.into_iter().map(|(name, body, bits)| {
-        let mut trigger = BeforeTrigger::default();
-        trigger.name = name;
-        trigger.body = body;
-        trigger.on_insert = bits & INSERT != 0;
-        trigger.on_update = bits & UPDATE != 0;
-        trigger
-    });
-    Ok(triggers.collect())
 }

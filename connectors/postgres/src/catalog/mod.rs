@@ -15,6 +15,7 @@ mod read;
 mod sequence;
 mod syntax;
 mod time_zone;
+mod triggers;
 mod types;
 mod user_code;
 
@@ -85,11 +86,12 @@ pub struct Table {
     /// The objects that can make a copy wrong, or can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,
     pub(crate) behaviour: TableBehaviour,
-    pub(crate) triggers: behaviour::TriggerTypes,
+    /// The ways in which a write can reach unknown code in the triggers of other tables.
+    pub(crate) indirect_triggers: Vec<triggers::Route>,
     pub(crate) sequences: Vec<SequenceColumn>,
     /// The columns that our role may both read and insert.
     pub(crate) copyable: Vec<usize>,
-    /// Whether a write can run a user's code, apart from policies.
+    /// Whether a write can run a user's code, apart from policies and triggers.
     pub(crate) runs_user_code: bool,
     /// Whether the database has any publication.
     pub(crate) may_be_published: bool,

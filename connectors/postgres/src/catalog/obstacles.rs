@@ -64,8 +64,23 @@ fn add_wasted_sequences(table: &mut Table) {
     }
 }
 
+/// Row triggers observe the order of the rows. One statement can keep that order and spare a sequence only if it
+/// draws the numbers itself.
+fn add_unusable_sequences(table: &mut Table) {
+    if !table.behaviour.has_row_triggers() || table.triggers_need_single_rows(true) {
+        return;
+    }
+
+    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && sequence.may_copy) {
+        let Some(fix) = sequence.missing_grant.clone() else { continue };
+        let column = table.columns[sequence.column].name.clone();
+        table.objects.push(TableObject::UnusableSequence { column, fix });
+    }
+}
+
 pub(crate) async fn add_obstacles(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     add_wasted_sequences(table);
+    add_unusable_sequences(table);
     add_unusable_types(tx, table).await?;
     if !table.row_security {
         return Ok(());

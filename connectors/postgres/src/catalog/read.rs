@@ -13,8 +13,9 @@ use sqlx::postgres::types::Oid;
 
 use super::Table;
 use super::omission::{self, Omission};
+use super::triggers::{self, TRIGGERS};
 use super::types::TypeCatalog;
-use super::user_code::RUNS_USER_CODE;
+use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use crate::store::Tx;
 use crate::{quote, value};
 
@@ -89,7 +90,8 @@ const SIMILAR: &str = "
 /// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
 /// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
 /// because another table may have taken it. A new default or check counts too, since it may call a user's
-/// function. Setting a default rewrites the column's row in `pg_attribute`.
+/// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's function
+/// rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
 ///
 /// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
 /// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
@@ -102,9 +104,14 @@ pub(crate) const FINGERPRINTS: &str = "
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
-               || CASE WHEN c.relhastriggers THEN
-                      (SELECT COALESCE(string_agg(format(' %s%s', g.tgtype, g.tgenabled), '' ORDER BY g.tgname), '')
-                         FROM pg_catalog.pg_trigger g WHERE g.tgrelid = c.oid AND NOT g.tgisinternal)
+               || CASE WHEN c.relhastriggers OR c.relkind = 'p' THEN array_to_string(ARRAY(
+                      SELECT DISTINCT format(' %s%s %s %s %s', g.tgtype, g.tgenabled, g.tgqual IS NULL,
+                                             g.tgfoid, (SELECT p.xmin FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid))
+                             || CASE WHEN g.tgrelid = c.oid THEN ' ' || g.xmin::text ELSE '' END
+                        FROM pg_catalog.pg_trigger g
+                       WHERE g.tgrelid = ANY (c.oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p WHERE c.relkind = 'p'))
+                         AND NOT g.tgisinternal
+                       ORDER BY 1), '')
                   ELSE '' END
                || CASE WHEN c.relkind = 'p' THEN
                       (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
@@ -202,6 +209,7 @@ pub(crate) async fn read(
         ..Table::default()
     };
     refuse_unfit(&table, &relation, needs)?;
+    triggers::add(&mut table, relation.try_get("triggers")?)?;
 
     let filled_by_trigger: bool = relation.try_get("filled")?;
     let columns = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
@@ -254,7 +262,8 @@ pub(crate) async fn read(
 fn relation_query() -> String {
     let fingerprint = FINGERPRINTS.replace("$1::oid[]", "ARRAY[found.oid]");
     format!(
-        "SELECT found.*, ({RUNS_USER_CODE}) AS runs_user_code,
+        "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
+                ({REACHED_TABLES} {TRIGGERS}) AS triggers,
                 COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
                 to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary) FROM ({UNIQUE}) u))::text AS unique_indexes
            FROM ({RELATION}) found"

@@ -16,6 +16,9 @@ const SEQUENCES: &str = r"
            CASE WHEN a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)
                  AND (a.attidentity <> '' OR pg_get_expr(d.adbin, $1) ~ '^nextval\([^()]*\)$')
                  AND has_sequence_privilege(s.seqrelid, 'USAGE, UPDATE') THEN s.seqrelid END AS callable,
+           (SELECT format('GRANT USAGE ON SEQUENCE %s.%I TO %I;', c.relnamespace::regnamespace, c.relname, current_user)
+              FROM pg_catalog.pg_class c
+             WHERE c.oid = s.seqrelid AND a.attidentity <> '' AND NOT has_sequence_privilege(s.seqrelid, 'USAGE, UPDATE')) AS missing_grant,
            current_user::text AS role
       FROM pg_catalog.pg_attribute a
       LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = $1 AND d.adnum = a.attnum
@@ -43,6 +46,8 @@ pub(crate) struct SequenceColumn {
     pub(crate) may_copy: bool,
     /// The sequence, if the default is just its next value and our role may draw that value itself.
     pub(crate) callable: Option<Oid>,
+    /// The statement that would make the sequence of an identity column callable.
+    pub(super) missing_grant: Option<String>,
     /// Our role.
     pub(super) role: String,
 }
@@ -57,6 +62,7 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<SequenceColum
             can_run_out: row.try_get("can_run_out")?,
             may_copy: table.copyable.contains(&column),
             callable: row.try_get("callable")?,
+            missing_grant: row.try_get("missing_grant")?,
             role: row.try_get("role")?,
         });
     }

@@ -74,7 +74,7 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let has_types = run.columns.iter().all(|column| table.column_type(*column).is_some());
     let is_ordered = run.step.is_ordered && run.rows.len() > 1;
     let needs_single_rows =
-        is_ordered && table.triggers.need_single_rows(work.mode == Mode::Upsert) && !is_self_referential(run);
+        is_ordered && table.triggers_need_single_rows(work.mode == Mode::Upsert) && !is_self_referential(run);
     let lacks_key_filter =
         table.has_children && !RowSource::uses_arrays(table, &run.columns) && !table.lacks_plpgsql;
 
@@ -91,7 +91,7 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         Operation::UpdateOrInsert => lookup::update_and_insert(run),
         Operation::Lock => lookup::locks(run).or_else(|| Some(by_key::probes(run))),
         Operation::Find => Some(by_key::probes(run)),
-        Operation::Delete if is_self_referential(run) && !table.triggers.see_deleted_rows() => {
+        Operation::Delete if is_self_referential(run) && !table.triggers_see_deleted_rows() => {
             Some(by_key::deletes(run))
         }
         // The planner chooses the order in which a join changes its rows.

@@ -1,17 +1,17 @@
 //! Reads what a table can observe of the statements that write it.
 
 use oncesink_sql::internal::dialect::SQLITE;
-use oncesink_sql::internal::sink::{BeforeTrigger, NewRowRules, TableBehaviour};
+use oncesink_sql::internal::sink::{NewRowRules, TableBehaviour};
 
-use super::Table;
+use super::{Table, triggers};
 use crate::store::Tx;
 
 /// Lists the definitions of a table's triggers and unique indexes, and the columns of its foreign keys to itself.
 const OBJECTS: &str = "
-    SELECT type, sql FROM main.sqlite_schema
+    SELECT type, name, sql FROM main.sqlite_schema
      WHERE tbl_name = ?1 COLLATE NOCASE AND (type = 'trigger' OR sql LIKE 'CREATE UNIQUE%')
     UNION ALL
-    SELECT 'reference', quote(\"from\") FROM pragma_foreign_key_list(?1, 'main') WHERE \"table\" = ?1 COLLATE NOCASE";
+    SELECT 'reference', '', quote(\"from\") FROM pragma_foreign_key_list(?1, 'main') WHERE \"table\" = ?1 COLLATE NOCASE";
 
 const PARENTS: &str = "SELECT DISTINCT \"table\" FROM pragma_foreign_key_list(?1, 'main')";
 
@@ -21,7 +21,7 @@ pub(super) async fn read(
     table: &Table,
     definition: &str,
 ) -> Result<TableBehaviour, sqlx::Error> {
-    let mut rules = new_row_rules(table, definition);
+    let rules = new_row_rules(table, definition);
     let mut behaviour = TableBehaviour::default();
     behaviour.checked_columns = SQLITE.columns_named_in(&rules.checks.concat(), &table.columns);
     let is_unique = |column: &usize| {
@@ -29,17 +29,16 @@ pub(super) async fn read(
     };
     behaviour.related_columns = (0..table.columns.len()).filter(is_unique).collect();
 
-    let objects: Vec<(String, String)> =
+    let objects: Vec<(String, String, String)> =
         sqlx::query_as(OBJECTS).bind(&table.name).fetch_all(tx.sql()).await?;
-    for (kind, sql) in objects {
+    for (kind, name, sql) in objects {
         if kind == "trigger" {
-            behaviour.has_triggers = true;
-            rules.triggers.push(before_trigger(&sql));
+            behaviour.triggers.push(triggers::classify(table, name, &sql));
         } else {
             behaviour.related_columns.extend(SQLITE.columns_named_in(&sql, &table.columns));
         }
     }
-    behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns);
+    behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns, &behaviour);
 
     if !tx.is_replica() {
         behaviour.parents = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
@@ -55,19 +54,4 @@ fn new_row_rules(table: &Table, definition: &str) -> NewRowRules {
     rules.not_null = columns.clone().filter(|column| table.columns[*column].required).collect();
     rules.with_default = columns.filter(|column| table.defaults[*column].is_some()).collect();
     rules
-}
-
-/// A trigger runs before its event unless it says otherwise. Any other trigger gets no event.
-fn before_trigger(sql: &str) -> BeforeTrigger {
-    let tokens = SQLITE.tokens(sql).filter(|token| !token.is_space_or_comment());
-    // The stored text begins with CREATE TRIGGER and the name.
-    let mut words = tokens.skip(2).map(|token| token.text);
-
-    let mut trigger = BeforeTrigger::default();
-    trigger.name = words.next().unwrap_or_default().to_owned();
-    let event = words.find(|word| !word.eq_ignore_ascii_case("BEFORE")).unwrap_or_default();
-    trigger.on_insert = event.eq_ignore_ascii_case("INSERT");
-    trigger.on_update = event.eq_ignore_ascii_case("UPDATE");
-    trigger.body = Vec::from_iter(words).join(" ");
-    trigger
 }

@@ -10,6 +10,7 @@ pub(crate) mod declared;
 mod kind;
 mod objects;
 mod read;
+mod triggers;
 
 use oncesink_engine::Reason;
 use oncesink_sql::internal::dialect::ColumnAttributes;

@@ -210,16 +210,23 @@ pub struct TableWarning {
     pub needs_replica_mode: bool,
     /// Whether some records are certain not to have their effect, so that `check` must fail.
     pub fails_check: bool,
+    /// Whether the message only says how the table is written, and nothing is wrong.
+    pub is_note: bool,
 }
 
 impl TableWarning {
     pub fn new(table: &str, message: String, needs_replica_mode: bool) -> Self {
-        Self { table: table.to_owned(), message, needs_replica_mode, fails_check: false }
+        Self { table: table.to_owned(), message, needs_replica_mode, fails_check: false, is_note: false }
     }
 
     #[must_use]
     pub fn failing_check(self) -> Self {
         Self { fails_check: true, ..self }
+    }
+
+    #[must_use]
+    pub fn into_note(self) -> Self {
+        Self { is_note: true, ..self }
     }
 
     /// Returns the distinct warnings of a sink. `targets` has all of its topics, each with its target.

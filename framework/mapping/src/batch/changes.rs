@@ -68,6 +68,8 @@ pub struct Changes {
     /// of their records.
     pub(crate) order: Vec<PlacedRow>,
     pub(crate) write_order: WriteOrder,
+    /// Whether the records of a key were merged where that was possible.
+    pub(crate) is_merged: bool,
     /// Whether these are the rows of `insert-ignore` without a key.
     pub(crate) first_row_wins: bool,
     pub(crate) truncate: Option<(RecordPosition, BatchPlace)>,
@@ -128,6 +130,7 @@ impl Changes {
             is_one_each: false,
             has_multi_step_record: false,
             write_order: WriteOrder::ByKey,
+            is_merged: true,
             first_row_wins: false,
             is_statement: false,
             stage: 0,

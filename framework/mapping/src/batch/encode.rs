@@ -69,6 +69,7 @@ impl<T: Table> TopicMappings<T> {
             let is_alike = |other: &Mapping<T>| {
                 Arc::ptr_eq(&other.table, &mapping.table)
                     && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
+                    && other.needs_each_record() == mapping.needs_each_record()
             };
             let others =
                 self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);

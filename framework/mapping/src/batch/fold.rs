@@ -125,7 +125,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns whether the mapping writes by key.
-    pub(super) fn is_folded(&self) -> bool {
+    pub(crate) fn is_folded(&self) -> bool {
         self.fold_rule().is_some()
     }
 }
@@ -202,6 +202,10 @@ impl KeyFolder {
         cells: &[Option<Vec<u8>>],
         counts: &mut [Counts],
     ) -> FoldOutcome {
+        if !entry.rules.may_merge_rows && self.has(entry.key) {
+            return FoldOutcome::NeedsNextPass;
+        }
+
         let net = self.by_key.entry(entry.key);
         let has_version = entry.row.version.is_some();
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true, _))) {
@@ -211,7 +215,7 @@ impl KeyFolder {
         let is_delete_late =
             entry.rules.order == WriteOrder::RowsByRecord && !entry.is_first_pass && net.deleted.is_none();
         let put_must_stay = (net.must_stay(entry) || is_delete_late) && !net.is_directly_before(entry);
-        if net.put.is_some() && (put_must_stay || !entry.rules.may_merge_rows) {
+        if net.put.is_some() && put_must_stay {
             return FoldOutcome::NeedsNextPass;
         }
         if let Some((_, _, counted)) = net.put.take() {

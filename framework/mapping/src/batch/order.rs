@@ -6,7 +6,6 @@
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::{AcceptedValueKind, Table};
-use crate::table::mode::Mode;
 
 /// The place of a change among all changes of its batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,7 +37,7 @@ pub(crate) struct OrderRules {
     /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
     /// refer to it.
     pub(crate) first_row_can_move: bool,
-    /// Whether a row can be merged with a later change of its key. It cannot if an insert trigger needs both.
+    /// Whether a change can be merged with a later one of its key. It cannot if a trigger may need both.
     pub(crate) may_merge_rows: bool,
 }
 
@@ -49,7 +48,7 @@ impl OrderRules {
             let behaviour = mapping.table.behaviour();
             // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
             let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
-            behaviour.has_triggers || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
+            behaviour.has_row_triggers() || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
         };
         // The deletes of a table run before the other tables, and its rows after them. They can be brought
         // into one order only if the totals between them give up theirs.
@@ -68,10 +67,10 @@ impl OrderRules {
             WriteOrder::ByKey
         };
         let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
-        let triggers = mapping.table.behaviour().insert_triggers.as_ref();
-        let may_merge_rows = mapping.mode == Mode::Update
-            || has_sums(mapping)
-            || !triggers.is_some_and(|triggers| triggers.needs_each_record);
+        // The trigger of one table may read the other tables of the topic.
+        let may_merge_rows = has_sums(mapping)
+            || order != WriteOrder::AllByRecord
+            || !topic.mappings().any(Mapping::needs_each_record);
 
         Self { order, related_columns, first_row_can_move, may_merge_rows }
     }

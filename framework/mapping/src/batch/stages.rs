@@ -233,6 +233,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             for (nth, pass) in passes.into_iter().enumerate() {
                 let changes = Changes {
                     write_order: rules.order,
+                    is_merged: rules.may_merge_rows,
                     stage: self.done.len(),
                     is_first_pass: nth == 0,
                     ..pass.finish()

@@ -60,6 +60,8 @@ pub struct TableMappingSection {
     pub(crate) sql: Option<Located<String>>,
     /// Whether a custom `UPDATE` statement is allowed to match no row.
     pub(crate) ignores_missing_row: bool,
+    /// Whether `harmless_triggers` is set.
+    pub(crate) has_harmless_triggers: bool,
     /// Whether a missing table is created.
     pub(crate) creates: bool,
     /// Whether the server requires a primary key in the table that is to be created. This is not an option.
@@ -114,6 +116,12 @@ impl TableMappingSection {
     #[doc(hidden)]
     pub fn is_copy(&self) -> bool {
         self.is_debezium && self.mode().folds()
+    }
+
+    /// Returns whether the user has declared the triggers of the table harmless.
+    #[doc(hidden)]
+    pub fn has_harmless_triggers(&self) -> bool {
+        self.has_harmless_triggers
     }
 
     /// Returns whether this mapping can delete rows from its table.

@@ -21,5 +21,6 @@ pub(crate) mod source;
 #[cfg(test)]
 mod tests;
 mod time_zone;
+mod triggers;
 mod unkeyed;
 mod value_options;

@@ -32,48 +32,29 @@ impl<T: Table> Mapping<T> {
                  for it blocks its partition. Run: {fix}"
             ))),
             TableObject::WastedSequence { column, fix }
-                if matches!(self.mode, Mode::Upsert | Mode::InsertIgnore) && !self.key.is_empty() =>
+                if self.has_natural_key(column) =>
             {
                 Some(warning(format!(
                     "a record whose row exists uses up a number of the sequence of column {column}, which can run \
                      out. Run: {fix}"
                 )))
             }
+            TableObject::UnusableSequence { column, fix } if self.mode == Mode::Upsert && self.has_natural_key(column) => {
+                Some(warning(format!(
+                    "the role may not use the sequence of column {column}, so each row needs a statement of its \
+                     own. That is slower, and fires statement triggers for every row. Run: {fix}"
+                )))
+            }
             _ => None,
         });
-        objects.chain(self.bypassed_triggers().into_iter().map(warning))
+        objects.chain(self.insert_only_warnings().into_iter().map(warning))
     }
 
-    /// Returns a message for each trigger that some upserts do not fire.
-    fn bypassed_triggers(&self) -> Vec<String> {
-        let behaviour = self.table.behaviour();
-        let Some(triggers) = &behaviour.insert_triggers else { return Vec::new() };
-        // A copy has its own warning for every trigger.
-        if self.mode != Mode::Upsert || self.section.is_copy() {
-            return Vec::new();
-        }
-
-        let name = |column: &usize| self.table.columns()[*column].name.as_str();
-        let omitted = triggers.needed_columns.iter().filter(|column| !self.key.contains(column));
-        let added =
-            self.merge.accumulated_columns().filter(|column| behaviour.checked_columns.contains(column));
-        let cases =
-            [("omits", Vec::from_iter(omitted.map(name))), ("adds to", Vec::from_iter(added.map(name)))];
-        let cases = cases.iter().filter(|(_, columns)| !columns.is_empty());
-        let cases =
-            Vec::from_iter(cases.map(|(action, columns)| format!("{action} {}", columns.join(" or "))));
-        if cases.is_empty() {
-            return Vec::new();
-        }
-
-        let message = |trigger| {
-            format!(
-                "the BEFORE INSERT trigger {trigger} does not run if the row exists and the record {}. If the \
-                 trigger validates or changes values, make it run before UPDATE too",
-                cases.join(", or ")
-            )
-        };
-        triggers.insert_only.iter().map(message).collect()
+    /// Returns whether the mapping looks for existing rows by a key that does not include this generated column.
+    fn has_natural_key(&self, generated: &str) -> bool {
+        matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
+            && !self.key.is_empty()
+            && self.key.iter().all(|column| self.table.columns()[*column].name != generated)
     }
 
     /// Returns whether the policies for a command apply to the statements of this mapping.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use oncesink_engine::internal::tables::TableWarning;
 
 use crate::batch::encode::TopicMappings;
+use crate::batch::order::OrderRules;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
@@ -51,6 +52,12 @@ impl<T: Table> TopicMappings<T> {
             warnings.extend(message.map(|message| TableWarning::new(&table, message, false)));
         }
         warnings.extend(mappings.iter().flat_map(|mapping| mapping.obstacles()));
+
+        if let Ok(routes) = self.topic(topic) {
+            for mapping in mappings {
+                warnings.extend(mapping.describe_triggers(OrderRules::new(routes, mapping).may_merge_rows));
+            }
+        }
         warnings
     }
 
@@ -127,6 +134,7 @@ fn describe<T: Table>(
         ),
         // These are not specific to a copy. See `Mapping::obstacles`.
         TableObject::WastedSequence { .. }
+        | TableObject::UnusableSequence { .. }
         | TableObject::MissingPolicy { .. }
         | TableObject::UnusableType { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(

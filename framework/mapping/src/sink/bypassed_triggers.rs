@@ -11,8 +11,7 @@ use crate::table::mode::Mode;
 impl<T: Table> Step<'_, T> {
     /// Warns if this step has partial records for a table whose triggers our account cannot see.
     pub fn warn_about_hidden_triggers(&self) {
-        let triggers = self.work.table.behaviour().insert_triggers.as_ref();
-        if !triggers.is_some_and(|triggers| triggers.may_be_hidden) {
+        if !self.work.table.behaviour().has_hidden_triggers {
             return;
         }
 
@@ -41,7 +40,7 @@ impl<T: Table> TableChanges<T> {
                  only as updates of their rows. If the trigger changes values, make it run before UPDATE too"
             ));
         }
-        if triggers.may_be_hidden {
+        if self.table.behaviour().has_hidden_triggers {
             warn_once(format!(
                 "table {table}: some records omit required columns, so they update their rows without firing \
                  BEFORE INSERT triggers. The account cannot see whether the table has any. To have that checked, \

@@ -41,7 +41,8 @@ use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 use crate::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
-pub use crate::table::insert_triggers::{BeforeTrigger, InsertTriggers, NewRowRules};
+pub use crate::table::insert_triggers::{InsertTriggers, NewRowRules};
+pub use crate::table::trigger::{Trigger, TriggerForms};
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
 /// either a [`Config`], which programs build, or

@@ -1,5 +1,7 @@
 //! Splits the rows of a step into runs that one statement can write.
 
+use std::collections::HashSet;
+
 use super::changes::TableChanges;
 use super::steps::{Operation, Step, StepRow};
 use crate::table::column::Table;
@@ -46,6 +48,20 @@ impl<T: Table> TableChanges<T> {
         };
         rows.chunk_by(are_compatible).collect()
     }
+
+    /// Splits rows where their columns change, and where a key of the current run occurs again.
+    fn runs_with_distinct_keys<'r, 'p>(&self, rows: &'r [StepRow<'p>]) -> Vec<&'r [StepRow<'p>]> {
+        let mut keys = HashSet::new();
+        let continues_run = |one: &StepRow<'p>, next: &StepRow<'p>| {
+            keys.insert(one.key(self));
+            let continues = one.has_same_columns(next) && !keys.contains(&next.key(self));
+            if !continues {
+                keys.clear();
+            }
+            continues
+        };
+        rows.chunk_by(continues_run).collect()
+    }
 }
 
 impl<T: Table> Step<'_, T> {
@@ -67,6 +83,10 @@ impl<T: Table> Step<'_, T> {
             Operation::Insert if work.mode != Mode::Upsert && !work.changes.merge.has_expressions() => {
                 let runs = work.compatible_runs(&self.rows, defaults_to_null);
                 runs.into_iter().map(|rows| run(rows, work.all_columns(rows))).collect()
+            }
+            Operation::Insert if !work.changes.is_merged && work.mode == Mode::Upsert => {
+                let runs = work.runs_with_distinct_keys(&self.rows);
+                runs.into_iter().map(|rows| run(rows, rows[0].group.columns.clone())).collect()
             }
             _ => {
                 let runs = self.rows.chunk_by(|one, next| std::ptr::eq(one.group, next.group));

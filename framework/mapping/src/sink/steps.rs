@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use super::changes::{BatchChanges, TableChanges};
 use crate::batch::changes::{PlacedRow, RecordPosition, RowSet};
+use crate::batch::encode::append_key;
 use crate::batch::order::{BatchPlace, WriteOrder};
 use crate::batch::rows::RowGroup;
 use crate::table::column::{AcceptedValueKind, Table};
@@ -99,6 +100,15 @@ impl<'p> StepRow<'p> {
             Some((_, cell)) => cell,
             None => self.cell(*column),
         })
+    }
+
+    /// Returns the key of the row, in the form in which the keys of a batch are compared.
+    pub fn key<T: Table>(self, work: &TableChanges<T>) -> Vec<u8> {
+        let mut key = Vec::new();
+        for column in &work.key {
+            append_key(&*work.table, *column, self.cell(*column).unwrap_or_default(), &mut key);
+        }
+        key
     }
 
     /// Returns the columns of the table that the row sets, in ascending order.
@@ -290,32 +300,38 @@ fn write_operations<T: Table>(work: &TableChanges<T>) -> Vec<Operation> {
     let operation = |looks_up| if looks_up { Operation::UpdateOrInsert } else { Operation::Insert };
     let behaviour = work.table.behaviour();
     if let Some(triggers) = &behaviour.insert_triggers {
-        return groups
-            .iter()
-            .map(|group| operation(is_partial(work, group, &triggers.needed_columns)))
-            .collect();
+        let update_runs_triggers = work.mode == Mode::Upsert && triggers.insert_only.is_empty();
+        let needs_lookup = |group: &RowGroup| {
+            is_partial(work, group, &triggers.needed_columns, &behaviour.checked_columns)
+                || (update_runs_triggers
+                    && is_partial(work, group, &triggers.read_columns, &triggers.read_columns))
+        };
+        return groups.iter().map(|group| operation(needs_lookup(group))).collect();
     }
 
     // Without such triggers, a lookup does not change the result of a complete row, so all rows share a step.
     let needs_lookup = |group: &RowGroup| {
         let may_leave_row_alone = work.may_ignore_rows() || group.columns.len() == work.key.len();
         (behaviour.conflicts_fire_triggers && may_leave_row_alone)
-            || is_partial(work, group, &behaviour.checked_columns)
+            || is_partial(work, group, &behaviour.checked_columns, &behaviour.checked_columns)
     };
     vec![operation(work.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]
 }
 
-/// Returns whether the rows of a group omit one of the `needed` columns, or add to a checked one.
-fn is_partial<T: Table>(work: &TableChanges<T>, group: &RowGroup, needed: &[usize]) -> bool {
+/// Returns whether the rows of a group omit one of the `needed` columns, or add to an `inspected` one.
+fn is_partial<T: Table>(
+    work: &TableChanges<T>,
+    group: &RowGroup,
+    needed: &[usize],
+    inspected: &[usize],
+) -> bool {
     let merge = &work.changes.merge;
     let stored = merge.stored_columns(&group.columns);
     let is_omitted = |column: &usize| {
         work.table.columns()[*column].takes != AcceptedValueKind::Generated && !stored.contains(column)
     };
     needed.iter().any(is_omitted)
-        || merge
-            .accumulated_columns()
-            .any(|column| stored.contains(column) && work.table.behaviour().checked_columns.contains(column))
+        || merge.accumulated_columns().any(|column| stored.contains(column) && inspected.contains(column))
 }
 
 #[inline]

@@ -4,46 +4,33 @@
 //! be rejected or dropped as a new row, so it updates its row without them. The analysis reads only tokens.
 //! If it misses a column and the server rejects a row for that, the [search](crate::sink::Search) still
 //! updates the row.
+//!
+//! A trigger would also take a default or an amount in the proposed row for the row's value. So a record is
+//! partial if it omits or adds to any column that unknown code reads, provided that an UPDATE runs all of that
+//! code too. Otherwise the update could bypass a trigger that masks values, and `check` reports the conflict.
 
+use super::behaviour::TableBehaviour;
 use super::column::{AcceptedValueKind, Column};
+use super::trigger::{Trigger, is_assigned};
 use crate::dialect::SqlDialect;
 
 /// What the BEFORE INSERT row triggers of a table mean for upserts.
 #[derive(Clone, Debug)]
 pub struct InsertTriggers {
-    /// The known triggers whose code an UPDATE does not run.
+    /// The visible triggers with unknown code that an UPDATE may not run.
     pub(crate) insert_only: Vec<String>,
     /// The columns that a complete record has.
     pub(crate) needed_columns: Vec<usize>,
-    /// Whether a known trigger can drop or reject a row, or write other rows. Merging records would then change
-    /// the result.
-    pub(crate) needs_each_record: bool,
-    /// Whether there may be triggers that our account cannot see.
-    pub(crate) may_be_hidden: bool,
-}
-
-/// A BEFORE row trigger.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct BeforeTrigger {
-    /// The name for messages.
-    pub name: String,
-    /// The code, in which the new row is called NEW.
-    pub body: String,
-    /// Whether an INSERT fires it.
-    pub on_insert: bool,
-    /// Whether an UPDATE fires it.
-    pub on_update: bool,
+    /// The columns of the new row that unknown code may read.
+    pub(crate) read_columns: Vec<usize>,
+    /// The same columns, except for those that default to NULL and that the code fills or masks.
+    pub(crate) misleading_omissions: Vec<usize>,
 }
 
 /// What the catalog says about the new rows of a table.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct NewRowRules {
-    /// The triggers that our account can see.
-    pub triggers: Vec<BeforeTrigger>,
-    /// Whether there may be triggers that our account cannot see.
-    pub has_hidden_triggers: bool,
     /// The expressions of the check constraints.
     pub checks: Vec<String>,
     /// The columns that must not be NULL, because of a constraint or a policy.
@@ -64,14 +51,56 @@ enum ColumnUse {
 
 impl NewRowRules {
     /// Returns `None` if the table certainly has no BEFORE INSERT trigger.
-    pub fn insert_triggers(&self, dialect: &SqlDialect, columns: &[Column]) -> Option<InsertTriggers> {
-        let triggers = Vec::from_iter(self.triggers.iter().filter(|trigger| trigger.on_insert));
-        if triggers.is_empty() && !self.has_hidden_triggers {
+    pub fn insert_triggers(
+        &self,
+        dialect: &SqlDialect,
+        columns: &[Column],
+        behaviour: &TableBehaviour,
+    ) -> Option<InsertTriggers> {
+        let before = behaviour.triggers.iter().filter(|trigger| trigger.is_before && trigger.is_for_each_row);
+        let triggers = Vec::from_iter(before.clone().filter(|trigger| trigger.on_insert));
+        if triggers.is_empty() && !behaviour.has_hidden_triggers {
             return None;
         }
 
-        let code = Vec::from_iter(triggers.iter().flat_map(|trigger| words(dialect, &trigger.body)));
-        let code = Vec::from_iter(code.iter().map(String::as_str));
+        let unknown = triggers.iter().filter(|trigger| !trigger.is_timestamp);
+        let insert_only =
+            unknown.clone().filter(|trigger| !before.clone().any(|other| other.repeats_on_update(trigger)));
+        let mut found = InsertTriggers {
+            insert_only: insert_only.map(|trigger| trigger.name.clone()).collect(),
+            needed_columns: self.needed_columns(dialect, columns, &triggers),
+            read_columns: Vec::new(),
+            misleading_omissions: Vec::new(),
+        };
+
+        for (index, column) in columns.iter().enumerate() {
+            let name = column.name.to_lowercase();
+            if !unknown
+                .clone()
+                .any(|trigger| trigger.reads_whole_row || trigger.named_columns(false).contains(&&name))
+            {
+                continue;
+            }
+            if column.takes == AcceptedValueKind::Generated {
+                found.read_columns.extend(&behaviour.checked_columns);
+                continue;
+            }
+
+            found.read_columns.push(index);
+            let is_filled = triggers.iter().any(|trigger| trigger.named_columns(true).contains(&&name));
+            if self.with_default.contains(&index) || !is_filled {
+                found.misleading_omissions.push(index);
+            }
+        }
+        Some(found)
+    }
+
+    /// Returns the columns without which a new row is likely to be rejected or dropped.
+    fn needed_columns(&self, dialect: &SqlDialect, columns: &[Column], triggers: &[&Trigger]) -> Vec<usize> {
+        let code = triggers
+            .iter()
+            .flat_map(|trigger| [";"].into_iter().chain(trigger.code.iter().map(String::as_str)));
+        let code = Vec::from_iter(code);
         let checked = Vec::from_iter(
             self.checks.iter().flat_map(|check| self.needed_by_check(dialect, check, columns)),
         );
@@ -83,26 +112,16 @@ impl NewRowRules {
                 && (checked.contains(column) || (needs_value && !self.with_default.contains(column)))
         };
 
-        let insert_only = triggers.iter().filter(|trigger| !self.update_runs(&trigger.body));
-        Some(InsertTriggers {
-            insert_only: insert_only.map(|trigger| trigger.name.clone()).collect(),
-            needed_columns: (0..columns.len()).filter(is_needed).collect(),
-            needs_each_record: does_more_than_assign(&code),
-            may_be_hidden: self.has_hidden_triggers,
-        })
-    }
-
-    /// Returns whether an UPDATE runs the same code in the same way.
-    fn update_runs(&self, body: &str) -> bool {
-        let asks_for_event = ["tg_op", "inserting"].iter().any(|word| body.to_lowercase().contains(word));
-        !asks_for_event && self.triggers.iter().any(|trigger| trigger.on_update && trigger.body == body)
+        (0..columns.len()).filter(is_needed).collect()
     }
 
     /// Returns the columns whose omission is likely to violate a check. NULL passes unless the check demands a
     /// value, and a default passes unless it is compared with another column.
     fn needed_by_check(&self, dialect: &SqlDialect, check: &str, columns: &[Column]) -> Vec<usize> {
-        let demands_value =
-            words(dialect, check).windows(2).any(|pair| pair == ["not", "null"] || pair[0] == "num_nonnulls");
+        let demands_value = dialect
+            .trigger_words(check)
+            .windows(2)
+            .any(|pair| pair == ["not", "null"] || pair[0] == "num_nonnulls");
 
         let mut named = dialect.columns_named_in(check, columns);
         let has_several = named.len() > 1;
@@ -111,23 +130,34 @@ impl NewRowRules {
     }
 }
 
-/// Splits SQL into tokens in lower case, without the quotes of names. The list begins with a semicolon.
-fn words(dialect: &SqlDialect, sql: &str) -> Vec<String> {
-    let tokens = dialect.tokens(sql).filter(|token| !token.is_space_or_comment());
-    let words = tokens.map(|token| token.text.trim_matches(['"', '`', '[', ']']).to_lowercase());
-    std::iter::once(";".to_owned()).chain(words).collect()
-}
+impl Trigger {
+    /// Returns whether this trigger does for an UPDATE what `on_insert` does for an INSERT.
+    fn repeats_on_update(&self, on_insert: &Self) -> bool {
+        self.on_update
+            && !self.may_single_out_inserts
+            && self.code == on_insert.code
+            && self.arguments == on_insert.arguments
+            && (self.condition.is_empty() || self.condition == on_insert.condition)
+            && (self.update_columns.is_empty() || self.watches_its_inputs())
+    }
 
-fn does_more_than_assign(code: &[&str]) -> bool {
-    code.windows(3).any(|words| match words {
-        [".", ..] => false,
-        [_, "return", value] => *value != "new",
-        [_, "raise", level] => !["debug", "log", "info", "notice", "warning"].contains(level),
-        [_, "signal" | "resignal" | "assert" | "perform" | "execute" | "call", _] => true,
-        // Some of these are also the names of functions.
-        [_, "insert" | "replace" | "update" | "delete" | "merge", next] => *next != "(",
-        _ => false,
-    })
+    /// Returns whether `UPDATE OF` lists the columns that the code reads, or else those that it overwrites.
+    fn watches_its_inputs(&self) -> bool {
+        let read = self.named_columns(false);
+        let inputs = if read.is_empty() { self.named_columns(true) } else { read };
+        !self.reads_whole_row && inputs.iter().all(|column| self.update_columns.contains(column))
+    }
+
+    /// Returns the columns of the new row that the code assigns, or those that it reads.
+    fn named_columns(&self, are_assigned: bool) -> Vec<&String> {
+        let mut columns = Vec::new();
+        for words in [&self.condition, &self.code] {
+            let positions = (2..words.len()).filter(|at| words[at - 2] == "new" && words[at - 1] == ".");
+            columns
+                .extend(positions.filter(|at| is_assigned(words, *at) == are_assigned).map(|at| &words[at]));
+        }
+        columns
+    }
 }
 
 fn column_use(code: &[&str], column: &str) -> ColumnUse {
@@ -188,28 +218,8 @@ mod tests {
             (&MYSQL, "SET NEW.b = 1, NEW.a = ifnull(NEW.a, 1)", Filled),
         ];
         for (dialect, body, expected) in cases {
-            let code = words(dialect, body);
+            let code = dialect.trigger_words(body);
             assert_eq!(column_use(&Vec::from_iter(code.iter().map(String::as_str)), "a"), expected, "{body}");
-        }
-    }
-
-    #[test]
-    fn assignments_are_told_apart_from_other_effects() {
-        let cases = [
-            (&POSTGRES, "BEGIN NEW.a := 'raise'; RAISE NOTICE 'a'; RETURN NEW; END", false),
-            (&POSTGRES, "BEGIN IF NEW.a THEN RETURN NULL; END IF; RETURN NEW; END", true),
-            (&POSTGRES, "BEGIN IF NEW.a THEN RAISE 'invalid'; END IF; RETURN NEW; END", true),
-            (&POSTGRES, "BEGIN INSERT INTO parents VALUES (NEW.a); RETURN NEW; END", true),
-            (&MYSQL, "SET NEW.`signal` = replace(NEW.signal, 'a', 'b')", false),
-            (&MYSQL, "IF NEW.a THEN SIGNAL SQLSTATE '45000'; END IF", true),
-        ];
-        for (dialect, body, expected) in cases {
-            let code = words(dialect, body);
-            assert_eq!(
-                does_more_than_assign(&Vec::from_iter(code.iter().map(String::as_str))),
-                expected,
-                "{body}"
-            );
         }
     }
 }

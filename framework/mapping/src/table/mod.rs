@@ -8,4 +8,5 @@ pub(crate) mod insert_triggers;
 pub(crate) mod mode;
 pub(crate) mod object;
 pub mod quote;
+pub(crate) mod trigger;
 pub(crate) mod typed;

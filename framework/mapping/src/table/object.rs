@@ -18,6 +18,8 @@ pub enum TableObject {
     PersistentTrigger { name: String, fix: String },
     /// For lack of a privilege, the upsert of an existing row draws a number from a small sequence.
     WastedSequence { column: String, fix: String },
+    /// For lack of a privilege, upserts can spare a small sequence only by writing their rows singly.
+    UnusableSequence { column: String, fix: String },
     /// Row-level security applies to the role, and no policy allows it this command.
     MissingPolicy { command: SqlCommand, role: String, fix: String },
     /// The role may not use the schema of a column's type, which our statements name.

@@ -472,7 +472,11 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
 
 fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[(Arc<str>, String)]) {
     for warning in sink.into_iter().flat_map(|sink| TableWarning::all(sink, targets)) {
-        tracing::warn!("table {}: {}", warning.table, warning.message);
+        if warning.is_note {
+            tracing::info!("table {}: {}", warning.table, warning.message);
+        } else {
+            tracing::warn!("table {}: {}", warning.table, warning.message);
+        }
     }
 }
 

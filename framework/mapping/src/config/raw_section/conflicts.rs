@@ -122,6 +122,11 @@ impl RawSection {
                 "sql cannot be combined with table, mode, key, newer or add; delete can only be \"none\", \
                  and truncate only \"skip\"",
             ),
+            (
+                sql && self.harmless_triggers,
+                "harmless_triggers has no effect with sql, which runs for each record in a session of its own; \
+                 remove it",
+            ),
             (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
             (
                 write_mode == WriteMode::Skip

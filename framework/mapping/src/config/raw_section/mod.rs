@@ -102,6 +102,8 @@ pub(super) struct RawSection {
     key: Vec<String>,
     #[serde(default)]
     accept_unique_indexes: Vec<String>,
+    #[serde(default)]
+    harmless_triggers: bool,
     key_from: Option<KeyFrom>,
     #[serde(default)]
     ignore_key_fields: Vec<String>,
@@ -293,6 +295,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             newer,
             sql,
             ignores_missing_row,
+            has_harmless_triggers: written.harmless_triggers,
             creates: written.create,
             requires_primary_key: false,
             adds_columns,

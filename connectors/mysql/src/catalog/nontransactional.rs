@@ -1,0 +1,249 @@
+//! Detects triggers that write to non-transactional tables. A MyISAM, Aria or MEMORY table keeps the writes
+//! of a rolled-back transaction, so a retry would duplicate them.
+//!
+//! Invariant: a table is rejected only if the text of a trigger names a written table whose engine has no
+//! transactions. The store detects the remaining cases at the first rollback. These are writes in a function,
+//! in a prepared statement, or in an object that our account cannot see.
+
+use std::collections::HashSet;
+
+use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind};
+use oncesink_sql::plan;
+use sqlx::Row;
+
+use super::Table;
+use crate::quote;
+use crate::store::Tx;
+
+/// MariaDB hides the body of a trigger from an account without the TRIGGER privilege.
+const TRIGGERS: &str = "
+    SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, ''), EVENT_MANIPULATION
+      FROM information_schema.TRIGGERS
+     WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
+
+const PROCEDURE: &str = "
+    SELECT ROUTINE_DEFINITION
+      FROM information_schema.ROUTINES
+     WHERE ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ? AND ROUTINE_TYPE = 'PROCEDURE'";
+
+const ENGINE: &str = "
+    SELECT t.ENGINE
+      FROM information_schema.TABLES AS t
+      JOIN information_schema.ENGINES AS e ON e.ENGINE = t.ENGINE
+     WHERE t.TABLE_SCHEMA = ? AND t.TABLE_NAME = ? AND t.TABLE_TYPE = 'BASE TABLE' AND e.TRANSACTIONS = 'NO'";
+
+/// The operation that a statement performs on a table or procedure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum SqlOperation {
+    Insert,
+    /// An INSERT in the body of a trigger or procedure, which may also update an existing row.
+    Upsert,
+    Replace,
+    Update,
+    Delete,
+    Call,
+}
+
+impl SqlOperation {
+    fn from_keyword(word: &str) -> Option<Self> {
+        Some(match word.to_ascii_uppercase().as_str() {
+            "INSERT" => Self::Upsert,
+            "REPLACE" => Self::Replace,
+            "UPDATE" => Self::Update,
+            "DELETE" => Self::Delete,
+            "CALL" => Self::Call,
+            _ => return None,
+        })
+    }
+
+    /// Returns whether this operation can fire a trigger for the given event.
+    fn fires(self, event: &str) -> bool {
+        match self {
+            Self::Insert => event == "INSERT",
+            Self::Upsert => event != "DELETE",
+            Self::Replace => true,
+            Self::Update => event == "UPDATE",
+            Self::Delete => event == "DELETE",
+            Self::Call => false,
+        }
+    }
+}
+
+/// A statement in a trigger or procedure, reduced to its operation and its target.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct TriggerAction {
+    operation: SqlOperation,
+    schema: Option<String>,
+    name: String,
+}
+
+/// Follows the triggers that these operations fire from table to table, and fails if one writes to a
+/// non-transactional table.
+///
+/// # Errors
+/// Returns a `Fatal` failure that names the first trigger, the table that it reaches, and the fix.
+pub(super) async fn refuse_nontransactional_writes(
+    tx: &mut Tx,
+    table: &Table,
+    operations: &[SqlOperation],
+) -> Result<(), SinkError> {
+    let mut seen: HashSet<(SqlOperation, String, String)> = HashSet::new();
+    // Each entry also has the trigger on the target table through which it was reached.
+    let start = |operation: &SqlOperation| (*operation, table.schema.clone(), table.name.clone(), None);
+    let mut next: Vec<(SqlOperation, String, String, Option<String>)> =
+        operations.iter().map(start).collect();
+    while let Some((operation, schema, name, by)) = next.pop() {
+        if !seen.insert((operation, schema.clone(), name.clone())) {
+            continue;
+        }
+        if let (Some(by), true) = (&by, operation != SqlOperation::Call)
+            && let Some(engine) = nontransactional_engine(tx, &schema, &name).await?
+        {
+            return Err(refusal(table, by, &schema, &name, &engine));
+        }
+        for (trigger, body) in bodies(tx, operation, &schema, &name).await? {
+            let by = by.clone().or(trigger);
+            next.extend(actions(&body).into_iter().map(|action| {
+                (action.operation, action.schema.unwrap_or_else(|| schema.clone()), action.name, by.clone())
+            }));
+        }
+    }
+    Ok(())
+}
+
+fn refusal(table: &Table, trigger: &str, schema: &str, name: &str, engine: &str) -> SinkError {
+    Failure::fatal(format!(
+        "table {} has a trigger, {trigger}, that writes to {schema}.{name}, which uses {engine}: those \
+         writes are not rolled back with the transaction, and are repeated on the next attempt. Run: ALTER \
+         TABLE {}.{} ENGINE = InnoDB",
+        plan::Table::display(table),
+        quote::identifier(schema),
+        quote::identifier(name),
+    ))
+    .into()
+}
+
+/// Returns the engine of a table if that engine has no transactions.
+async fn nontransactional_engine(
+    tx: &mut Tx,
+    schema: &str,
+    name: &str,
+) -> Result<Option<String>, sqlx::Error> {
+    let row = sqlx::query(ENGINE).bind(schema).bind(name).fetch_optional(tx.sql()).await?;
+    row.map(|row| row.try_get_unchecked(0)).transpose()
+}
+
+/// Returns the bodies of the triggers or the procedure that this operation runs, as far as our account can
+/// see them. A trigger comes with its name.
+async fn bodies(
+    tx: &mut Tx,
+    operation: SqlOperation,
+    schema: &str,
+    name: &str,
+) -> Result<Vec<(Option<String>, String)>, sqlx::Error> {
+    let mut bodies = Vec::new();
+    if operation == SqlOperation::Call {
+        for row in sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await? {
+            bodies.push((None, row.try_get_unchecked::<Option<String>, _>(0)?.unwrap_or_default()));
+        }
+        return Ok(bodies);
+    }
+    for row in sqlx::query(TRIGGERS).bind(schema).bind(name).fetch_all(tx.sql()).await? {
+        if operation.fires(&row.try_get_unchecked::<String, _>(2)?) {
+            bodies.push((Some(row.try_get_unchecked(0)?), row.try_get_unchecked(1)?));
+        }
+    }
+    Ok(bodies)
+}
+
+/// The keywords that can appear between a statement's first keyword and its table.
+const BETWEEN: [&str; 7] = ["INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
+
+/// Returns the writes and calls in a body. For a multi-table statement, only the first table counts.
+fn actions(body: &str) -> Vec<TriggerAction> {
+    let tokens = tokens(body);
+    let plain =
+        |at: usize| tokens.get(at).filter(|token| token.kind == SqlTokenKind::Word).map(|token| token.text);
+    let word = |at: usize| tokens.get(at).and_then(name_of);
+    let found = (0..tokens.len()).filter_map(|at| {
+        let operation = SqlOperation::from_keyword(plain(at)?)?;
+        // ON DUPLICATE KEY UPDATE is followed by a column, not a table.
+        if at > 0 && plain(at - 1).is_some_and(|before| before.eq_ignore_ascii_case("KEY")) {
+            return None;
+        }
+        let between = |at: &usize| {
+            plain(*at).is_some_and(|word| BETWEEN.iter().any(|other| word.eq_ignore_ascii_case(other)))
+        };
+        let at = (at + 1..).find(|at| !between(at))?;
+        let first = word(at)?;
+        let second = word(at + 2).filter(|_| tokens.get(at + 1).is_some_and(|token| token.text == "."));
+        Some(match second {
+            Some(name) => TriggerAction { operation, schema: Some(first), name },
+            None => TriggerAction { operation, schema: None, name: first },
+        })
+    });
+    found.collect()
+}
+
+/// Splits a body into tokens, and drops comments, whitespace and single-quoted strings.
+fn tokens(body: &str) -> Vec<SqlToken<'_>> {
+    let (mut tokens, mut rest) = (Vec::new(), body);
+    while let Some(token) = MYSQL.first_token(rest) {
+        if !token.is_space_or_comment() && !token.text.starts_with('\'') {
+            tokens.push(token);
+        }
+        rest = match token.kind {
+            // The server executes a versioned comment, so continue with its content.
+            SqlTokenKind::ExecutableComment => {
+                rest["/*!".len()..].trim_start_matches(|c: char| c == 'M' || c.is_ascii_digit())
+            }
+            // A body has no parameters. This colon ends a label, and a keyword follows it.
+            SqlTokenKind::Parameter => &rest[1..],
+            _ => &rest[token.text.len()..],
+        };
+    }
+    tokens
+}
+
+/// Returns the name that a quoted or unquoted word stands for. A doubled quote stands for one. A backslash
+/// escapes the next character, except within backticks.
+fn name_of(token: &SqlToken<'_>) -> Option<String> {
+    if token.kind != SqlTokenKind::Quoted {
+        return (token.kind == SqlTokenKind::Word).then(|| token.text.to_owned());
+    }
+    let (mut name, mut characters) = (String::new(), token.text.chars());
+    let quote = characters.next()?;
+    while let Some(next) = characters.next() {
+        let is_escape = next == quote || (next == '\\' && quote != '`');
+        name.extend(if is_escape { characters.next() } else { Some(next) });
+    }
+    Some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_trigger_writes_is_read_from_its_text() {
+        for (body, expected) in [
+            ("INSERT INTO log VALUES (NEW.id)", "Upsert log"),
+            ("BEGIN insert ignore `my``log` SET n = 1; END", "Upsert my`log"),
+            ("INSERT INTO a.log VALUES (1) ON DUPLICATE KEY UPDATE n = 2", "Upsert a.log"),
+            ("REPLACE INTO `a`.`b c` VALUES (REPLACE('UPDATE x', 'a', 'b'))", "Replace a.b c"),
+            ("UPDATE LOW_PRIORITY t JOIN u SET t.n = 1; DELETE FROM v", "Update t, Delete v"),
+            ("-- DELETE FROM a\n/* UPDATE b */ # CALL c()\nCALL d.e(1)", "Call d.e"),
+            ("/*!50003 DELETE FROM a */", "Delete a"),
+            ("SET @x = 'it''s \\' INSERT INTO a', @y = (SELECT n FROM log FOR UPDATE)", ""),
+            ("SET NEW.n = INSERT(NEW.s, 1, 2, 'x')", ""),
+        ] {
+            let told = |action: &TriggerAction| {
+                let schema = action.schema.as_ref().map(|schema| format!("{schema}.")).unwrap_or_default();
+                format!("{:?} {schema}{}", action.operation, action.name)
+            };
+            let found: Vec<String> = actions(body).iter().map(told).collect();
+            assert_eq!(found.join(", "), expected, "{body}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Decides whether a mapping's records must reach the triggers of its table singly, and explains that to users.
+
+use oncesink_engine::internal::tables::TableWarning;
+
+use super::mapping::Mapping;
+use crate::table::column::Table;
+use crate::table::insert_triggers::InsertTriggers;
+use crate::table::mode::Mode;
+use crate::table::trigger::Trigger;
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether a row trigger with unknown code must see each record.
+    pub(crate) fn needs_each_record(&self) -> bool {
+        self.merge.sums.is_empty() && self.unknown_row_triggers().next().is_some()
+    }
+
+    fn unknown_row_triggers(&self) -> impl Iterator<Item = &Trigger> {
+        self.table.behaviour().unknown_triggers(&self.section).filter(|trigger| trigger.is_for_each_row)
+    }
+
+    /// Returns the line that says how a table with triggers is written.
+    pub(crate) fn describe_triggers(&self, may_merge_rows: bool) -> Option<TableWarning> {
+        let behaviour = self.table.behaviour();
+        let fired = names(behaviour.fired_triggers(&self.section));
+        let unknown = names(self.unknown_row_triggers());
+        let is_harmless = self.section.has_harmless_triggers();
+        let is_merged = may_merge_rows && self.is_folded();
+
+        let cause = if behaviour.has_hidden_triggers && is_merged && !is_harmless {
+            "the account needs the TRIGGER privilege to see whether there are triggers".to_owned()
+        } else if fired.is_empty() {
+            return None;
+        } else if is_harmless {
+            format!("triggers declared harmless ({fired})")
+        } else if !unknown.is_empty() {
+            format!("row triggers with unknown code ({unknown})")
+        } else if behaviour.unknown_triggers(&self.section).next().is_some() {
+            format!("only statement or timestamp triggers ({fired})")
+        } else {
+            format!("only timestamp triggers ({fired})")
+        };
+
+        let may_miss_records = is_merged && !unknown.is_empty();
+        let effect = if may_miss_records {
+            "running totals are merged, so the triggers see one change for several records. Set batch.rows = 1 \
+             if they need each record, and otherwise harmless_triggers = true"
+        } else if is_merged {
+            "records with the same key are merged"
+        } else {
+            "each record is written, in order"
+        };
+
+        let mut message = format!("{cause}; {effect}");
+        let sees_proposed_rows =
+            self.unknown_row_triggers().any(|trigger| trigger.is_before && trigger.on_insert);
+        if sees_proposed_rows && matches!(self.mode, Mode::Upsert | Mode::InsertIgnore) {
+            message += "; BEFORE INSERT triggers also run for complete records whose rows exist";
+        }
+
+        let warning = TableWarning::new(&self.table.display(), message, false);
+        Some(if may_miss_records { warning } else { warning.into_note() })
+    }
+
+    /// Returns the warnings about each trigger whose code an UPDATE does not run.
+    pub(super) fn insert_only_warnings(&self) -> Vec<String> {
+        let Some(triggers) = &self.table.behaviour().insert_triggers else { return Vec::new() };
+        // A copy has its own warning for every trigger.
+        if self.mode != Mode::Upsert || self.section.is_copy() {
+            return Vec::new();
+        }
+
+        let checked = &self.table.behaviour().checked_columns;
+        let bypassing = self.describe_records(&triggers.needed_columns, checked);
+        let misjudged = self.describe_misjudged_records(triggers);
+
+        let mut warnings = Vec::new();
+        for trigger in &triggers.insert_only {
+            warnings.extend(bypassing.iter().map(|records| {
+                format!(
+                    "the BEFORE INSERT trigger {trigger} does not run if the row exists and the record {records}. \
+                     If the trigger validates or changes values, make it run before UPDATE too"
+                )
+            }));
+            warnings.extend(misjudged.iter().map(|records| {
+                format!(
+                    "an UPDATE may not run the code of the BEFORE INSERT trigger {trigger}, so a record that \
+                     {records} is proposed as a new row even if its row exists. Insert triggers then see a default \
+                     or an amount instead of the row's value. To avoid that, run the same code before every UPDATE"
+                )
+            }));
+        }
+        warnings
+    }
+
+    /// Describes the records that count as complete only because an update would bypass a trigger.
+    fn describe_misjudged_records(&self, triggers: &InsertTriggers) -> Option<String> {
+        let mut omitted = triggers.misleading_omissions.clone();
+        omitted.retain(|column| !triggers.needed_columns.contains(column));
+
+        let mut added = triggers.read_columns.clone();
+        added.retain(|column| !self.table.behaviour().checked_columns.contains(column));
+        self.describe_records(&omitted, &added)
+    }
+
+    /// Returns a phrase such as "omits a or b, or adds to c", unless no record can do either.
+    fn describe_records(&self, omitted: &[usize], added: &[usize]) -> Option<String> {
+        let name = |column: &usize| self.table.columns()[*column].name.as_str();
+        let omitted =
+            omitted.iter().filter(|column| !self.key.contains(column) && !self.merge.sums.contains(column));
+        let added = self.merge.accumulated_columns().filter(|column| added.contains(column));
+
+        let cases =
+            [("omits", Vec::from_iter(omitted.map(name))), ("adds to", Vec::from_iter(added.map(name)))];
+        let cases = cases.iter().filter(|(_, columns)| !columns.is_empty());
+        let cases =
+            Vec::from_iter(cases.map(|(action, columns)| format!("{action} {}", columns.join(" or "))));
+        (!cases.is_empty()).then(|| cases.join(", or "))
+    }
+}
+
+fn names<'t>(triggers: impl Iterator<Item = &'t Trigger>) -> String {
+    let mut names = Vec::from_iter(triggers.map(|trigger| trigger.name.as_str()));
+    names.sort_unstable();
+    names.dedup();
+    names.join(", ")
+}
