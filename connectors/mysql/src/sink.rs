@@ -48,6 +48,7 @@ impl Database for Mysql {
             tx.sql().keep_private();
         }
 
+        table.objects.extend(catalog::wasted_ids(tx, &table));
         catalog::with_time_zone(tx, table).await
     }
 

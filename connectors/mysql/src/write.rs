@@ -5,17 +5,20 @@
 //! batches.
 
 mod by_key;
+mod forecast;
 mod insert;
 mod preflight;
 mod replies;
 mod script;
 mod search;
 mod sql_builder;
+mod upsert;
 
 use oncesink_engine::{Batch, Class, SinkError, Written};
 use oncesink_sql::internal::sink::Search;
 use oncesink_sql::plan::TopicMappings;
 
+use self::forecast::Lookup;
 use self::script::Script;
 use crate::catalog::Table;
 use crate::sink::{BatchChanges, Step};
@@ -33,11 +36,13 @@ pub(crate) async fn write(
     plan: &BatchChanges,
 ) -> Result<Written, SinkError> {
     let steps = plan.steps();
-    let indexed = preflight::check(tx, &steps).await?;
+    // An error makes a single record bad, so it must not come from an outdated forecast.
+    let lookup =
+        if batch.len() == 1 && batch.has_failed_before() { Lookup::default() } else { Lookup::new(&steps) };
+    let (indexed, forecast) = preflight::check(tx, &steps, lookup).await?;
+
     let mut script = Script::new(tx.server(), indexed);
-    for step in &steps {
-        script.add_step(step)?;
-    }
+    script.add_batch(&steps, forecast)?;
 
     let may_search = batch.has_failed_before() && search::is_possible(plan);
     if may_search {
@@ -45,7 +50,7 @@ pub(crate) async fn write(
     }
 
     let mut missing = Vec::new();
-    let sent = script.run(tx, &mut missing).await;
+    let sent = script.run_batch(tx, &steps, &mut missing).await;
     if sent.is_ok() && missing.is_empty() {
         steps.iter().for_each(Step::warn_about_hidden_triggers);
     }

@@ -32,7 +32,7 @@ pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
-pub(crate) use objects::{hidden_triggers, read_objects};
+pub(crate) use objects::{hidden_triggers, read_objects, wasted_ids};
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
@@ -69,6 +69,8 @@ pub struct Table {
     pub(crate) wires: Vec<WireType>,
     /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
     pub(crate) auto_increment: Option<usize>,
+    /// The same column, if our account may read, lock and insert its values.
+    pub(crate) copyable_id: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
     pub(crate) omissions: omissions::Omissions,
@@ -76,6 +78,8 @@ pub struct Table {
     pub(crate) readable: bool,
     /// The unique indexes, including the primary key.
     pub(crate) unique: Vec<UniqueIndex>,
+    /// The names of the unique indexes that a query cannot use.
+    pub(crate) unsearchable_indexes: Vec<String>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
     /// This is `None` if our account cannot see the table's triggers.

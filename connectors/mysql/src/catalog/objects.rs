@@ -1,4 +1,4 @@
-//! Reads the objects of a table that can make it a wrong copy of its source.
+//! Reads the objects of a table that can make it a wrong copy of its source, and the missing privileges.
 
 use oncesink_sql::internal::replica::TableObject;
 use sqlx::{Executor, Row};
@@ -58,6 +58,18 @@ fn unique_index(table: &Table, index: &UniqueIndex) -> TableObject {
     });
     let columns = index.columns.iter().flatten().filter(|_| !index.has_prefix).cloned().collect();
     TableObject::UniqueIndex { name: index.name.clone(), columns, fix }
+}
+
+/// Returns an object if our account cannot spare the numbers of an AUTO_INCREMENT column that can run out.
+pub(crate) fn wasted_ids(tx: &Tx, table: &Table) -> Option<TableObject> {
+    let column = &table.columns[table.auto_increment?];
+    if table.copyable_id.is_some() || column.type_name.starts_with("bigint") {
+        return None;
+    }
+
+    let fix =
+        format!("GRANT SELECT, INSERT, UPDATE ON {} TO {};", table.sql(), grantee(&tx.server().account));
+    Some(TableObject::WastedSequence { column: column.name.clone(), fix })
 }
 
 /// Returns the object that stands for the table's triggers if our account cannot list them.

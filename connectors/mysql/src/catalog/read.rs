@@ -157,6 +157,7 @@ pub(crate) async fn read(
     table.omissions = Omissions::of(&table);
     table.behaviour = behaviour::of(&table, rules, tx.is_replica());
     read_unique(tx, &mut table).await?;
+    table.unsearchable_indexes = super::unique::unsearchable(&table);
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
 
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
@@ -507,6 +508,10 @@ fn add_column(
     let has_insert_trigger = before_triggers.iter().any(|trigger| trigger.fires_on("INSERT"));
     let is_filled = generated || auto_increment || flag("filled")? || has_insert_trigger;
     let may = |word: &str| granted.split(',').any(|granted| granted == word);
+    if auto_increment && ["select", "insert", "update"].into_iter().all(may) {
+        table.copyable_id = table.auto_increment;
+    }
+
     table.columns.push(Column {
         name,
         type_name: if json { "json".to_owned() } else { declared },

@@ -50,6 +50,21 @@ pub(crate) fn of_key<'t>(table: &'t Table, key: &[usize]) -> Option<&'t UniqueIn
     table.unique.iter().find(|index| index.is_on(&names))
 }
 
+/// Returns whether a query can use the index of a key.
+pub(crate) fn is_searchable(table: &Table, key: &[usize]) -> bool {
+    of_key(table, key).is_some_and(|index| !table.unsearchable_indexes.contains(&index.name))
+}
+
+/// Returns the unique indexes that are hidden from the optimizer, and MariaDB's indexes on hashes of long values.
+pub(super) fn unsearchable(table: &Table) -> Vec<String> {
+    let is_unsearchable = |index: &&UniqueIndex| {
+        let start = format!("  UNIQUE KEY {} ", quote::identifier(&index.name));
+        let line = table.definition.lines().find_map(|line| line.strip_prefix(&start)).unwrap_or_default();
+        [" INVISIBLE */", " IGNORED", ") USING HASH"].iter().any(|option| line.contains(option))
+    };
+    table.unique.iter().filter(is_unsearchable).map(|index| index.name.clone()).collect()
+}
+
 pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
     let display = plan::Table::display(table);
     for index in key {

@@ -36,6 +36,25 @@ impl<'p> SqlBuilder<'p> {
         self.push(" FOR UPDATE");
     }
 
+    /// Appends a query for the position and the generated ID of each row that exists. It takes no locks.
+    pub(super) fn look_up(&mut self, rows: &[StepRow<'p>]) {
+        let table = &*self.work.table;
+        let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
+
+        self.push("SELECT ");
+        self.position(rows);
+        write!(self, ", {id} FROM {}", table.sql());
+        self.filter(rows, None);
+    }
+
+    /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores NULL.
+    pub(super) fn read_into(&mut self, variable: &str, column: usize, row: &[StepRow<'p>]) {
+        let table = &*self.work.table;
+        write!(self, "SET {variable} = (SELECT {} FROM {}", name(table, column), table.sql());
+        self.filter(row, None);
+        self.push(" FOR UPDATE)");
+    }
+
     /// Appends a statement that locks rows, and stores in `@oncesink_count` how many of them exist.
     pub(super) fn count(&mut self, rows: &[StepRow<'p>]) {
         let table = self.work.table.sql();

@@ -6,6 +6,8 @@
 //! REPLACE is not used, because it deletes the existing row. The syntax must work on both MySQL 8 and
 //! MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
+use std::collections::HashMap;
+
 use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
@@ -18,6 +20,15 @@ use crate::sink::TableChanges;
 /// SQL has no function that raises an error, so an upsert that meets another key's row overflows a number that
 /// begins with these digits. Two more digits say which index has matched, and the server's message quotes them.
 const OTHER_ROW_MARK: &str = "184467440737095510";
+
+/// The values that rows propose for an AUTO_INCREMENT column, which their records omit.
+pub(super) struct ProposedIds {
+    pub(super) column: usize,
+    /// A number or a variable for the key of each row.
+    pub(super) by_key: HashMap<Vec<u8>, String>,
+    /// Whether each row that meets an existing one adds 1 to `@oncesink_conflicts`.
+    pub(super) counts_conflicts: bool,
+}
 
 /// Returns whether a statement can name a column that some of its rows omit.
 pub(super) fn may_omit(work: &TableChanges, column: usize) -> bool {
@@ -48,7 +59,12 @@ pub(super) fn describe_conflict(work: &TableChanges, message: &str) -> Option<St
 impl<'p> SqlBuilder<'p> {
     /// Appends an INSERT. The mode decides what happens if a key already exists.
     pub(super) fn insert(&mut self, rows: &[StepRow<'p>]) {
-        self.insert_from(rows, |sql, columns| sql.values(rows, columns));
+        self.insert_from(rows, None, |sql, columns| sql.values(rows, columns, None));
+    }
+
+    /// Like [`Self::insert`], but also proposes an ID for each row.
+    pub(super) fn insert_with_ids(&mut self, rows: &[StepRow<'p>], ids: &ProposedIds) {
+        self.insert_from(rows, Some(ids), |sql, columns| sql.values(rows, columns, Some(ids)));
     }
 
     /// Like [`Self::insert`], but proposes the row only if [`SqlBuilder::count`] has found none.
@@ -59,7 +75,7 @@ impl<'p> SqlBuilder<'p> {
             self.insert(&[row]);
             return self.push("; END IF");
         }
-        self.insert_from(&[row], |sql, columns| {
+        self.insert_from(&[row], None, |sql, columns| {
             sql.push("SELECT ");
             sql.list(",", columns, |sql, column| sql.value(row, *column));
             sql.push(" FROM DUAL WHERE @oncesink_count = 0");
@@ -87,20 +103,31 @@ impl<'p> SqlBuilder<'p> {
         write!(self, " ON DUPLICATE KEY UPDATE {key} = VALUES({key})");
     }
 
-    fn insert_from(&mut self, rows: &[StepRow<'p>], source: impl FnOnce(&mut Self, &[usize])) {
+    fn insert_from(
+        &mut self,
+        rows: &[StepRow<'p>],
+        ids: Option<&ProposedIds>,
+        source: impl FnOnce(&mut Self, &[usize]),
+    ) {
         let work = self.work;
         let columns = work.all_columns(rows);
-        write!(self, "INSERT INTO {} ({}) ", work.table.sql(), quote::list(work.table.names(&columns)));
+        let named = Vec::from_iter(columns.iter().copied().chain(ids.map(|ids| ids.column)));
+        write!(self, "INSERT INTO {} ({}) ", work.table.sql(), quote::list(work.table.names(&named)));
         source(self, &columns);
+
         if work.mode != Mode::Insert {
-            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns));
+            let mut guards = Vec::from_iter(own_row_guard(work));
+            if ids.is_some_and(|ids| ids.counts_conflicts) {
+                guards.push("(@oncesink_conflicts := @oncesink_conflicts + 1)".to_owned());
+            }
+            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns, guards));
         }
     }
 
     /// Appends the list of rows. The server evaluates a row and then writes it, before it turns to the next.
     /// If the rows of an upsert differ in their columns, each one therefore stores its number in a variable,
     /// which tells the assignments what it sets.
-    fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize]) {
+    fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize], ids: Option<&ProposedIds>) {
         let work = self.work;
         let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
         let numbered = work.key.first().filter(|_| is_mixed && work.mode == Mode::Upsert);
@@ -118,13 +145,21 @@ impl<'p> SqlBuilder<'p> {
                 None if row.sets(work, *column) => sql.value(*row, *column),
                 None => sql.push("DEFAULT"),
             });
+            if let Some(ids) = ids {
+                write!(sql, ",{}", ids.by_key[&row.key(work)]);
+            }
             sql.push(")");
         });
     }
 }
 
-/// Returns the assignments of ON DUPLICATE KEY UPDATE.
-fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> String {
+/// Returns the assignments of ON DUPLICATE KEY UPDATE. The first one also evaluates the `guards`.
+fn assignments(
+    work: &TableChanges,
+    rows: &[StepRow<'_>],
+    columns: &[usize],
+    mut guards: Vec<String>,
+) -> String {
     let (table, merge) = (&*work.table, work.changes.merge());
     let assign = |column: usize, new: &str, conditions: Vec<String>| {
         let name = name(table, column);
@@ -135,7 +170,6 @@ fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> 
         format!("{name} = IF({}, {new}, {old})", conditions.join(" AND "))
     };
 
-    let guard = own_row_guard(work);
     let is_changed = |column: &usize| work.mode == Mode::Upsert && !work.key.contains(column);
     let mut changed: Vec<usize> = columns.iter().copied().filter(is_changed).collect();
     if changed.is_empty() {
@@ -143,14 +177,14 @@ fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> 
         // the new row.
         let stored = || table.columns.iter().position(|column| column.takes != AcceptedValueKind::Generated);
         let any = work.key.first().copied().or_else(stored).unwrap_or_default();
-        return assign(any, &format!("{}.{}", table.sql(), name(table, any)), Vec::from_iter(guard));
+        return assign(any, &format!("{}.{}", table.sql(), name(table, any)), guards);
     }
 
     let version = merge.version_among(columns);
     changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
     let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
-    let all = changed.iter().enumerate().map(|(nth, column)| {
-        let mut conditions = Vec::from_iter(guard.clone().filter(|_| nth == 0));
+    let all = changed.iter().map(|column| {
+        let mut conditions = std::mem::take(&mut guards);
         if is_mixed && !rows.iter().all(|row| row.sets(work, *column)) {
             let flags: String =
                 rows.iter().map(|row| if row.sets(work, *column) { '1' } else { '0' }).collect();

@@ -1,5 +1,5 @@
-//! Asks the server in one round trip whether the tables are unaltered, and how it would look up lists of
-//! keys.
+//! Asks the server in one round trip whether the tables are unaltered, how it would look up lists of keys, and
+//! which rows exist.
 //!
 //! Invariant: this runs before any row is written, because a non-transactional engine would keep the row. The
 //! metadata locks that it takes block ALTER, so the server reads our values by the expected definitions.
@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::sink::Operation;
-use oncesink_sql::plan::Table as _;
+use oncesink_sql::plan::{Mode, Table as _};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row as _};
 
 use super::by_key;
+use super::forecast::{Forecast, Lookup};
 use super::sql_builder::{SqlBuilder, name};
 use crate::catalog::{self, CatalogTrigger, Table};
 use crate::sink::Step;
@@ -27,14 +28,20 @@ const EXPLAINED_KEYS_MIN: usize = 4;
 /// statement of its own.
 pub(super) type IndexedOperations = BTreeSet<(usize, Operation)>;
 
-/// Fails if a table was altered. Otherwise returns the operations that can take lists of keys.
-pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOperations, Failure> {
+/// Fails if a table was altered. Otherwise returns the operations that can take lists of keys, and the result of
+/// the lookup.
+pub(super) async fn check<'p>(
+    tx: &mut Tx,
+    steps: &[Step<'p>],
+    mut lookup: Lookup<'p>,
+) -> Result<(IndexedOperations, Forecast), Failure> {
     let targets: BTreeMap<usize, &Table> =
         steps.iter().map(|step| (step.work.target, &*step.work.table)).collect();
     let mut tables: Vec<&Table> = targets.into_values().filter(|table| table.statement.is_none()).collect();
     tables.sort_by_key(|table| (&table.schema, &table.name));
     tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
     let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
+
     // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts, but
     // replacing one can end the sharing of sessions.
     let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.work.key.is_empty());
@@ -42,6 +49,7 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
     watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));
     let first_triggers = commands.len();
     commands.extend(watched.iter().map(|table| Command::query(CatalogTrigger::query(table))));
+
     let first_plan = commands.len();
     let mut explained = Vec::new();
     for ((target, operation), step) in longest_key_lists(steps) {
@@ -50,6 +58,9 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
             explained.push((target, operation));
         }
     }
+
+    let first_lookup = commands.len();
+    commands.extend(lookup.commands(tx.server().max_allowed_packet));
 
     let replies = tx.run(&commands).await;
     for (table, replies) in tables.iter().zip(replies.succeeded.chunks_exact(2)) {
@@ -62,13 +73,15 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
             return Err(altered(table));
         }
     }
+
+    let replies = replies.all()?;
     let mut indexed = IndexedOperations::new();
-    for (operation, plan) in explained.into_iter().zip(replies.all()?.into_iter().skip(first_plan)) {
+    for (operation, plan) in explained.into_iter().zip(&replies[first_plan..]) {
         if uses_index(plan.rows.first().ok_or(sqlx::Error::RowNotFound)?)? {
             indexed.insert(operation);
         }
     }
-    Ok(indexed)
+    Ok((indexed, lookup.into_forecast(steps, &replies[first_lookup..])?))
 }
 
 fn altered(table: &Table) -> Failure {
@@ -80,8 +93,12 @@ fn altered(table: &Table) -> Failure {
 fn longest_key_lists<'s, 'p>(steps: &'s [Step<'p>]) -> BTreeMap<(usize, Operation), &'s Step<'p>> {
     let mut longest = BTreeMap::new();
     for step in steps.iter().filter(|step| step.rows.len() >= EXPLAINED_KEYS_MIN) {
-        let preceding = (step.operation == Operation::Update).then_some(Operation::Find);
-        for operation in preceding.into_iter().chain([step.operation]) {
+        let operations: &[Operation] = match step.operation {
+            Operation::UpdateOrInsert if step.work.mode != Mode::Upsert => &[Operation::Find],
+            Operation::UpdateOrInsert | Operation::Update => &[Operation::Find, Operation::Update],
+            _ => std::slice::from_ref(&step.operation),
+        };
+        for &operation in operations {
             let known = longest.entry((step.work.target, operation)).or_insert(step);
             if step.rows.len() > known.rows.len() {
                 *known = step;

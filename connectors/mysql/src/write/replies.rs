@@ -21,6 +21,19 @@ pub(super) enum Check<'p> {
     Found(Vec<&'p [RecordPosition]>),
     /// The rows are the warnings of a custom statement with IGNORE. The previous reply has their number.
     NothingHidden,
+    /// The statement matched this many rows, unless the forecast was wrong.
+    ForecastMatches(usize),
+    /// The query returned this many rows, unless the forecast was wrong.
+    ForecastRows(usize),
+}
+
+/// Returns whether a reply shows that the script has relied on a wrong forecast.
+pub(super) fn refute_forecast(checks: &[(&Step<'_>, Check<'_>)], replies: &Replies) -> bool {
+    checks.iter().zip(&replies.succeeded).any(|((_, check), reply)| match check {
+        Check::ForecastMatches(rows) => reply.matched != *rows as u64,
+        Check::ForecastRows(rows) => reply.rows.len() != *rows,
+        _ => false,
+    })
 }
 
 /// Collects the missing rows up to the first error, and returns that error.
@@ -37,7 +50,7 @@ pub(super) fn check(
         };
         match check {
             Check::Matched(records) if reply.matched == 0 => report(records),
-            Check::Nothing | Check::Matched(_) => {}
+            Check::Nothing | Check::Matched(_) | Check::ForecastMatches(_) | Check::ForecastRows(_) => {}
             Check::Found(needed) => {
                 let found = reply.rows.iter().map(|row| row.try_get_unchecked::<u64, _>(0));
                 let found = found.collect::<Result<Vec<_>, _>>()?;

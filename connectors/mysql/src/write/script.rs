@@ -4,27 +4,27 @@
 //!
 //! The statements for all tables are sent together, up to 1,000 statements or 1 MB in one round trip. Values
 //! appear in them only as numbers and hexadecimal literals. Inserts of 1,000 rows with the same columns, and
-//! statements with large values, use bound parameters instead. A row that must be looked up first gets a
-//! `SELECT ... FOR UPDATE`, an UPDATE and an INSERT.
+//! statements with large values, use bound parameters instead.
 
 use std::ops::Range;
 
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use oncesink_sql::internal::sink::{MissingRow, Operation, StepRow};
-use oncesink_sql::plan::{Mode, Table as _};
+use oncesink_sql::plan::Table as _;
 use oncesink_sql::statement::Statement;
 
+use super::by_key;
+use super::forecast::{Expected, Forecast};
 use super::preflight::IndexedOperations;
 use super::replies::{self, Check};
 use super::sql_builder::SqlBuilder;
-use super::{by_key, insert};
 use crate::custom_sql;
 use crate::sink::{Step, TableChanges};
 use crate::store::script::Command;
 use crate::store::{ServerInfo, Tx, ignored};
 
 /// The maximum number of rows in one INSERT.
-const INSERT_ROWS: usize = 1000;
+pub(super) const INSERT_ROWS: usize = 1000;
 /// The numbers of alike rows for which an INSERT stays prepared. Parsing them takes longer than a round trip.
 const PREPARED_ROWS: [usize; 4] = [INSERT_ROWS, INSERT_ROWS / 2, INSERT_ROWS / 4, INSERT_ROWS / 8];
 /// The maximum number of rows whose parameters for a custom statement are in session variables at once.
@@ -40,8 +40,11 @@ pub(super) struct Script<'p> {
     checks: Vec<(&'p Step<'p>, Check<'p>)>,
     /// The server's `max_allowed_packet`.
     limit: usize,
-    is_mariadb: bool,
+    pub(super) is_mariadb: bool,
     indexed: IndexedOperations,
+    pub(super) forecast: Forecast,
+    /// The number of proposed rows that must meet an existing one. The server counts them in a variable.
+    pub(super) expected_conflicts: usize,
     /// The custom statements that the script has prepared. Their names contain their positions.
     prepared: Vec<String>,
 }
@@ -55,8 +58,55 @@ impl<'p> Script<'p> {
             limit,
             is_mariadb: server.is_mariadb,
             indexed,
+            forecast: Forecast::default(),
+            expected_conflicts: 0,
             prepared: Vec::new(),
         }
+    }
+
+    /// Adds the statements for all steps of a batch.
+    pub(super) fn add_batch(&mut self, steps: &'p [Step<'p>], forecast: Forecast) -> Result<(), Failure> {
+        let Some(first) = steps.first() else { return Ok(()) };
+        if !forecast.is_empty() {
+            self.add(first, Command::new("SAVEPOINT oncesink_forecast"), Check::Nothing);
+            self.add(first, Command::new("SET @oncesink_conflicts = 0"), Check::Nothing);
+        }
+
+        self.forecast = forecast;
+        steps.iter().try_for_each(|step| self.add_step(step))?;
+
+        if self.expected_conflicts > 0 {
+            let query = format!("SELECT 1 FROM DUAL WHERE @oncesink_conflicts = {}", self.expected_conflicts);
+            self.add(first, Command::query(query), Check::ForecastRows(1));
+        }
+        Ok(())
+    }
+
+    /// Runs the script of [`Self::add_batch`]. If its forecast was wrong, the steps run again without one.
+    pub(super) async fn run_batch(
+        self,
+        tx: &mut Tx,
+        steps: &'p [Step<'p>],
+        missing: &mut Vec<MissingRow>,
+    ) -> Result<(), Failure> {
+        if self.checks.iter().any(|(_, check)| matches!(check, Check::NothingHidden)) {
+            tx.sql().keep_warnings().await?;
+        }
+
+        let replies = tx.run(&self.commands).await;
+        if !replies::refute_forecast(&self.checks, &replies) {
+            return replies::check(tx, &self.checks, replies, missing);
+        }
+        // An error ends the attempt anyway, but a row may be missing only because of the forecast.
+        if replies.error.is_some() {
+            return replies::check(tx, &self.checks, replies, &mut Vec::new());
+        }
+
+        tracing::debug!("rows have changed since they were looked up, so the batch is written again");
+        let mut again = Self::new(tx.server(), self.indexed);
+        again.add(&steps[0], Command::new("ROLLBACK TO SAVEPOINT oncesink_forecast"), Check::Nothing);
+        again.add_batch(steps, Forecast::default())?;
+        again.run(tx, missing).await
     }
 
     /// Adds the statements for a step. It fails if a row does not fit into a packet.
@@ -74,10 +124,7 @@ impl<'p> Script<'p> {
             (Operation::Delete, _) => self.write(step, rows, most, &in_order(step, SqlBuilder::delete)),
             (Operation::Update, _) => self.update(step, most.min(rows.len())),
             (Operation::UpdateOrInsert, _) => self.update_or_insert(step),
-            (Operation::Insert | Operation::Custom, _) => {
-                let runs = work.compatible_runs(rows, |column| insert::may_omit(work, column));
-                runs.into_iter().try_for_each(|run| self.write(step, run, INSERT_ROWS, &SqlBuilder::insert))
-            }
+            (Operation::Insert | Operation::Custom, _) => self.insert(step),
         }
     }
 
@@ -98,9 +145,6 @@ impl<'p> Script<'p> {
 
     /// Runs the script until a statement fails, and collects the rows that are missing.
     pub(super) async fn run(self, tx: &mut Tx, missing: &mut Vec<MissingRow>) -> Result<(), Failure> {
-        if self.checks.iter().any(|(_, check)| matches!(check, Check::NothingHidden)) {
-            tx.sql().keep_warnings().await?;
-        }
         self.run_part(tx, 0..self.len(), missing).await.1
     }
 
@@ -136,22 +180,6 @@ impl<'p> Script<'p> {
                 let check = if is_count_enough { Check::Matched(rows[0].sources) } else { Check::Nothing };
                 self.add(step, command, check);
             }
-        }
-        Ok(())
-    }
-
-    /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.
-    fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
-        let is_mariadb = self.is_mariadb;
-        for row in step.rows.chunks(1) {
-            self.write(step, row, 1, &SqlBuilder::count)?;
-            if step.work.mode == Mode::Upsert && row[0].has_changes(step.work) {
-                self.write(step, row, 1, &|sql, row| {
-                    sql.update(row);
-                    sql.push(" AND @oncesink_count > 0");
-                })?;
-            }
-            self.write(step, row, 1, &|sql, row| sql.insert_if_absent(row[0], is_mariadb))?;
         }
         Ok(())
     }
@@ -209,12 +237,12 @@ impl<'p> Script<'p> {
         name
     }
 
-    fn keys_max(&self, work: &TableChanges, operation: Operation) -> usize {
+    pub(super) fn keys_max(&self, work: &TableChanges, operation: Operation) -> usize {
         if self.indexed.contains(&(work.target, operation)) { by_key::keys_max(work, operation) } else { 1 }
     }
 
     /// Adds statements that may match any number of rows.
-    fn write(
+    pub(super) fn write(
         &mut self,
         step: &'p Step<'p>,
         rows: &[StepRow<'p>],
@@ -228,7 +256,7 @@ impl<'p> Script<'p> {
     }
 
     /// Builds statements for up to `most` rows each, and halves those that exceed a limit.
-    fn build<'r>(
+    pub(super) fn build<'r>(
         &self,
         step: &'p Step<'p>,
         rows: &'r [StepRow<'p>],
@@ -238,9 +266,11 @@ impl<'p> Script<'p> {
         let mut built = Vec::new();
         for rows in rows.chunks(most) {
             let bytes: usize = rows.iter().map(|row| row.group.row(row.index).len()).sum();
+            // The text of a statement for existing rows contains their IDs.
             let is_reusable = step.operation == Operation::Insert
                 && PREPARED_ROWS.contains(&rows.len())
                 && rows.len() == most
+                && !matches!(self.forecast.of(&rows[0]), Expected::Row(_))
                 && !step.work.changes.merge().has_expressions()
                 && rows.iter().all(|row| row.has_same_columns(&rows[0]));
             let attempt = |binds| {
@@ -262,7 +292,7 @@ impl<'p> Script<'p> {
         Ok(built)
     }
 
-    fn add(&mut self, step: &'p Step<'p>, command: Command<'p>, check: Check<'p>) {
+    pub(super) fn add(&mut self, step: &'p Step<'p>, command: Command<'p>, check: Check<'p>) {
         self.commands.push(command);
         self.checks.push((step, check));
     }
@@ -284,7 +314,7 @@ impl<'p> Script<'p> {
 }
 
 /// Extends an UPDATE or DELETE, so that it keeps the order of its rows if the step needs that.
-fn in_order<'p>(
+pub(super) fn in_order<'p>(
     step: &'p Step<'p>,
     append: fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),
 ) -> impl Fn(&mut SqlBuilder<'p>, &[StepRow<'p>]) {

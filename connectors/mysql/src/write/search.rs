@@ -48,9 +48,26 @@ pub(super) async fn run(tx: &mut Tx, mut steps: Vec<Step<'_>>) -> Result<Finding
     }
     tx.sql().execute(START_AGAIN).await?;
     let mut script = Script::new(tx.server(), IndexedOperations::new());
-    steps.iter().try_for_each(|step| script.add_step(step))?;
+    steps.iter().try_for_each(|step| add_step(&mut script, step))?;
     script.run(tx, &mut findings.missing).await?;
     Ok(findings)
+}
+
+/// A trigger may reject a stored ID, or change the key to that of another row. The verdict on a record must then
+/// come from the server's own upsert, although that uses up an ID.
+fn add_step<'p>(script: &mut Script<'p>, step: &'p Step<'p>) -> Result<(), Failure> {
+    let behaviour = &step.work.table.behaviour;
+    let may_object = behaviour.has_hidden_triggers
+        || behaviour
+            .triggers
+            .iter()
+            .any(|trigger| trigger.is_before && trigger.on_insert && !trigger.is_timestamp);
+
+    if may_object && step.operation == Operation::Insert {
+        script.plain_insert(step, &step.rows)
+    } else {
+        script.add_step(step)
+    }
 }
 
 /// Returns the positions of the steps that only their fallback could write.
@@ -58,7 +75,7 @@ async fn try_each(tx: &mut Tx, steps: &[Step<'_>], findings: &mut Findings) -> R
     let mut script = Script::new(tx.server(), IndexedOperations::new());
     let mut step_ends = Vec::new();
     for step in steps {
-        script.add_step(step)?;
+        add_step(&mut script, step)?;
         step_ends.push(script.len());
     }
 

@@ -1,0 +1,200 @@
+//! Adds the statements for rows that may exist already.
+//!
+//! The server's upsert first inserts a row under a new AUTO_INCREMENT number, and only then notices a conflict on
+//! a natural key. That uses the number up, and locks the gap at the end of the table. An existing row therefore
+//! proposes its stored ID. It cannot share a statement with a new row, for which the server would reserve as many
+//! numbers as the statement has rows.
+//!
+//! Invariant: whenever a statement is right only if the [forecast](super::forecast) is, a reply confirms that.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::mem::discriminant;
+
+use oncesink_engine::Failure;
+use oncesink_sql::internal::sink::{Operation, StepRow};
+use oncesink_sql::plan::{AcceptedValueKind, Mode};
+
+use super::forecast::Expected;
+use super::insert::{self, ProposedIds};
+use super::replies::Check;
+use super::script::{INSERT_ROWS, Script, in_order};
+use super::sql_builder::SqlBuilder;
+use crate::catalog::{ColumnType, unique};
+use crate::sink::{Step, TableChanges};
+
+/// Returns the AUTO_INCREMENT column if a row omits it, and our account may propose its stored value.
+pub(super) fn id_to_spare(work: &TableChanges, row: &StepRow<'_>) -> Option<usize> {
+    work.table.copyable_id.filter(|id| !row.sets(work, *id))
+}
+
+/// Returns whether some rows of an `Insert` should propose their stored IDs.
+pub(super) fn spares_ids(step: &Step<'_>) -> bool {
+    let work = step.work;
+    if !work.may_meet_own_row() {
+        return false;
+    }
+    let Some(id) = step.rows.iter().find_map(|row| id_to_spare(work, row)) else { return false };
+
+    // The stored ID would take precedence over a match with another row that the user has accepted.
+    let name = work.table.columns[id].name.as_str();
+    let accepted = unique::accepted_columns(&work.table, &work.changes.merge().accepted_indexes);
+    accepted.iter().all(|columns| columns.contains(&name)) && unique::is_searchable(&work.table, &work.key)
+}
+
+/// Returns whether the table can observe only the order in which the new rows of a step get their IDs.
+fn may_update_first(step: &Step<'_>) -> bool {
+    let TableChanges { table, key, .. } = step.work;
+    let behaviour = &table.behaviour;
+    let written = step.work.all_columns(&step.rows);
+    let may_change = |column: &usize| {
+        !key.contains(column)
+            && (written.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
+    };
+
+    !behaviour.has_hidden_triggers
+        && behaviour.triggers.iter().all(|trigger| trigger.is_timestamp)
+        && !behaviour.related_columns.iter().any(may_change)
+}
+
+impl<'p> Script<'p> {
+    /// Adds the server's own insert or upsert.
+    pub(super) fn plain_insert(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
+        let runs = step.work.compatible_runs(rows, |column| insert::may_omit(step.work, column));
+        runs.into_iter().try_for_each(|run| self.write(step, run, INSERT_ROWS, &SqlBuilder::insert))
+    }
+
+    /// Has the effect of [`Self::plain_insert`], but an existing row uses up no ID.
+    pub(super) fn insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        let work = step.work;
+        if !spares_ids(step) {
+            return self.plain_insert(step, &step.rows);
+        }
+
+        // The rows of an unordered step are sorted by key, which prevents deadlocks.
+        let mut rows = step.rows.clone();
+        if step.is_ordered && may_update_first(step) {
+            rows.sort_by_cached_key(|row| match self.forecast.of(row) {
+                Expected::Row(Some(_)) => 0,
+                Expected::NoRow | Expected::Unknown => 1,
+                Expected::Row(None) => 2,
+            });
+        }
+
+        for (expected, alike) in self.split_by_forecast(&rows) {
+            for run in work.compatible_runs(alike, |column| insert::may_omit(work, column)) {
+                let Some(id) = id_to_spare(work, &run[0]).filter(|_| expected != Expected::NoRow) else {
+                    self.write(step, run, INSERT_ROWS, &SqlBuilder::insert)?;
+                    continue;
+                };
+
+                let must_exist = expected != Expected::Unknown;
+                for rows in run.chunks(if must_exist { INSERT_ROWS } else { 1 }) {
+                    self.insert_with_ids(step, rows, id, must_exist)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Proposes the IDs that the forecast has, and lets the server look up the others.
+    fn insert_with_ids(
+        &mut self,
+        step: &'p Step<'p>,
+        rows: &[StepRow<'p>],
+        column: usize,
+        must_exist: bool,
+    ) -> Result<(), Failure> {
+        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: must_exist };
+        for (nth, row) in rows.iter().enumerate() {
+            let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) else { continue };
+            if let Expected::Row(Some(id)) = self.forecast.of(row) {
+                entry.insert(id.to_string());
+            } else {
+                let variable = entry.insert(format!("@oncesink_id_{nth}"));
+                self.write(step, &[*row], 1, &|sql, row| sql.read_into(variable, column, row))?;
+            }
+        }
+
+        if must_exist {
+            self.expected_conflicts += rows.len();
+        }
+        self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
+    }
+
+    /// Updates the rows that exist, or leaves them alone, and inserts the others.
+    pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        for (expected, rows) in self.split_by_forecast(&step.rows) {
+            match expected {
+                Expected::Row(_) => self.update_existing(step, rows)?,
+                Expected::NoRow => {
+                    self.confirm(step, rows, false)?;
+                    self.plain_insert(step, rows)?;
+                }
+                Expected::Unknown => rows.iter().try_for_each(|row| self.update_or_insert_one(step, *row))?,
+            }
+        }
+        Ok(())
+    }
+
+    fn update_existing(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
+        let work = step.work;
+        let mut changing = rows.to_vec();
+        changing.retain(|row| work.mode == Mode::Upsert && row.has_changes(work));
+
+        let matches_all = changing.len() == rows.len() && work.changes.merge().version.is_none();
+        if !matches_all {
+            self.confirm(step, rows, true)?;
+        }
+
+        let most = self.locked_keys_max(step, Operation::Update);
+        for run in work.compatible_runs(&changing, |column| work.table.omissions.can_keep(column)) {
+            for (rows, command) in self.build(step, run, most, &in_order(step, SqlBuilder::update))? {
+                let check = if matches_all { Check::ForecastMatches(rows.len()) } else { Check::Nothing };
+                self.add(step, command, check);
+            }
+        }
+        Ok(())
+    }
+
+    /// Locks the rows, and confirms that all of them exist, or that none does.
+    fn confirm(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>], exist: bool) -> Result<(), Failure> {
+        let most = self.locked_keys_max(step, Operation::Find);
+        for (rows, command) in self.build(step, rows, most, &SqlBuilder::find)? {
+            self.add(step, command, Check::ForecastRows(if exist { rows.len() } else { 0 }));
+        }
+        Ok(())
+    }
+
+    /// A statement locks its rows in the order of the index. An unordered step must lock them in our order of the
+    /// keys, which is the same only for integers.
+    fn locked_keys_max(&self, step: &Step<'_>, operation: Operation) -> usize {
+        let work = step.work;
+        let is_integer =
+            |column| matches!(work.table.kind(column), Some(ColumnType::Signed(_) | ColumnType::Unsigned(_)));
+        let has_same_order = matches!(work.key[..], [column] if is_integer(column));
+        if step.is_ordered || has_same_order { self.keys_max(work, operation) } else { 1 }
+    }
+
+    /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.
+    fn update_or_insert_one(&mut self, step: &'p Step<'p>, row: StepRow<'p>) -> Result<(), Failure> {
+        self.write(step, &[row], 1, &SqlBuilder::count)?;
+        if step.work.mode == Mode::Upsert && row.has_changes(step.work) {
+            self.write(step, &[row], 1, &|sql, row| {
+                sql.update(row);
+                sql.push(" AND @oncesink_count > 0");
+            })?;
+        }
+
+        let is_mariadb = self.is_mariadb;
+        self.write(step, &[row], 1, &|sql, row| sql.insert_if_absent(row[0], is_mariadb))
+    }
+
+    /// Splits rows into runs with the same kind of forecast. Each comes with the forecast for its first row.
+    fn split_by_forecast<'r>(&self, rows: &'r [StepRow<'p>]) -> Vec<(Expected, &'r [StepRow<'p>])> {
+        let kind = |row: &StepRow<'p>| discriminant(&self.forecast.of(row));
+        rows.chunk_by(|one, next| kind(one) == kind(next))
+            .map(|run| (self.forecast.of(&run[0]), run))
+            .collect()
+    }
+}
