@@ -3,12 +3,17 @@
 use oncesink_test_support::Servers;
 use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::postgres::Schema;
 
-use crate::harness::{Account, Mysql, TestDatabase, TestPipeline, on_both, schema_in_new_database};
+use crate::harness::{
+    Account, Mysql, TestDatabase, TestPipeline, before_trigger, on_both, schema_in_new_database,
+};
 
 on_both!(
     #[slow_on(mysql)]
-    check_warns_about_a_trigger_that_partial_upserts_do_not_fire
+    check_warns_about_a_trigger_that_partial_upserts_do_not_fire,
+    #[slow_on(mysql)]
+    check_says_how_a_table_with_triggers_is_written,
 );
 
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
@@ -126,15 +131,8 @@ async fn check_finds_a_type_in_a_schema_that_the_role_may_not_use() {
 async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDatabase>() {
     const WARNING: &str =
         "BEFORE INSERT trigger on_insert does not run if the row exists and the record omits name.";
-    let trigger = |name: &str, event: &str, n: i32| {
-        match P::KIND {
-        "postgres" => format!(
-            "CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = {n}; RETURN NEW; END';
-             CREATE TRIGGER {name} BEFORE {event} ON t FOR EACH ROW EXECUTE FUNCTION {name}()"
-        ),
-        _ => format!("CREATE TRIGGER {name} BEFORE {event} ON t FOR EACH ROW SET NEW.n = {n}"),
-    }
-    };
+    let trigger =
+        |name: &str, event: &str, n: i32| before_trigger::<P>(name, event, "t", &format!("NEW.n = {n}"));
     let mut pipeline = TestPipeline::<P>::create("insert_trigger", 1).await;
     pipeline
         .schema
@@ -151,6 +149,45 @@ async fn check_warns_about_a_trigger_that_partial_upserts_do_not_fire<P: TestDat
     assert!(!pipeline.cli("check").await.assert_success().contains(WARNING));
 }
 
+async fn check_says_how_a_table_with_triggers_is_written<P: TestDatabase>() {
+    const TOTALS: &str = "table = { table = 't', columns.n.add = true }";
+    let mut pipeline = TestPipeline::<P>::create("described", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer, at timestamp NULL)").await;
+    pipeline.schema.execute(&before_trigger::<P>("touch", "UPDATE", "t", "NEW.at = now()")).await;
+    pipeline.sink_lines = UPSERT.into();
+    let merged = "only timestamp triggers (touch); records with the same key are merged";
+    pipeline.cli("check").await.assert_failure(0, merged);
+
+    pipeline.schema.execute(&before_trigger::<P>("clamp", "INSERT", "t", "NEW.n = greatest(NEW.n, 0)")).await;
+    for (mapping, expected) in [
+        (UPSERT, "unknown code (clamp); each record is written, in order; BEFORE INSERT triggers also run"),
+        (
+            &UPSERT.replace('}', ", harmless_triggers = true }"),
+            "harmless (clamp, touch); records with the same key",
+        ),
+        (TOTALS, "unknown code (clamp); running totals are merged"),
+        (TOTALS, "trigger clamp, so a record that adds to n is proposed as a new row"),
+    ] {
+        pipeline.sink_lines = mapping.into();
+        pipeline.cli("check").await.assert_failure(0, expected);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_prints_the_grant_that_lets_upserts_share_a_statement() {
+    const GRANT: &str = "Run: GRANT USAGE ON SEQUENCE";
+    let (pipeline, _) = without_policies().await;
+    pipeline
+        .schema
+        .execute("ALTER TABLE t DISABLE ROW LEVEL SECURITY, ADD nr int GENERATED ALWAYS AS IDENTITY")
+        .await;
+    pipeline.schema.execute(&before_trigger::<Schema>("touch", "UPDATE", "t", "NEW.n = 1")).await;
+
+    pipeline.cli("check").await.assert_failure(0, GRANT);
+    run_printed_fixes(&pipeline).await;
+    assert!(!pipeline.cli("check").await.assert_success().contains(GRANT));
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
     const WARNING: &str = "without firing BEFORE INSERT triggers";
@@ -161,6 +198,11 @@ async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
     pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer, name text NOT NULL)").await;
     let mut root = Session::open(&pipeline.schema.database.root_url()).await.unwrap();
     root.execute(&format!("GRANT SELECT, INSERT, UPDATE, DELETE ON t TO {name}")).await.unwrap();
+
+    pipeline
+        .cli("check")
+        .await
+        .assert_failure(0, "whether there are triggers; records with the same key are merged");
 
     for (value, warnings) in [(r#"{"name":"a"}"#, 0), (r#"{"n":1}"#, 1)] {
         pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(value)]).await;

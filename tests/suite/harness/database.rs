@@ -45,6 +45,24 @@ pub(crate) trait TestDatabase: Sized + Send + Sync + 'static {
     async fn silent_rewinds(&self) -> i64;
 }
 
+/// Returns the statements that create a BEFORE row trigger with one assignment, on Postgres or MySQL.
+pub(crate) fn before_trigger<P: TestDatabase>(
+    name: &str,
+    event: &str,
+    table: &str,
+    assignment: &str,
+) -> String {
+    let head = format!("CREATE TRIGGER {name} BEFORE {event} ON {table} FOR EACH ROW");
+    if P::KIND == "mysql" {
+        return format!("{head} SET {assignment}");
+    }
+
+    format!(
+        "CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {assignment}; RETURN NEW; END';
+         {head} EXECUTE FUNCTION {name}()"
+    )
+}
+
 /// A test database on a server, which has sessions and accounts.
 pub(crate) trait TestDatabaseServer: TestDatabase {
     /// The name of the database product in messages.

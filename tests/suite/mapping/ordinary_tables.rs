@@ -1,14 +1,11 @@
 //! Tables with generated IDs, triggers, policies and arrays get the right values with few statements.
 
-use oncesink::{Part, TopicPartition};
 use oncesink_test_support::Servers;
-use oncesink_test_support::database::Session;
 use oncesink_test_support::sqlite::File;
 
-use crate::harness::writer::{Message, Settings, Writer, migrate};
-use crate::harness::{Account, schema_in_new_database};
-
-const UPSERT: &str = "table = { mode = 'upsert', key = ['ext'], delete = 'tombstone' }";
+use super::fixture::{Fixture, UPSERT, row_trigger};
+use crate::harness::Account;
+use crate::harness::writer::migrate;
 
 const COUNT_STATEMENTS: &str = "
     CREATE TABLE calls (n integer);
@@ -16,62 +13,6 @@ const COUNT_STATEMENTS: &str = "
         AS 'BEGIN INSERT INTO calls SELECT count(*) FROM changed; RETURN NULL; END';
     CREATE TRIGGER inserts AFTER INSERT ON t REFERENCING NEW TABLE changed EXECUTE FUNCTION count_call();
     CREATE TRIGGER updates AFTER UPDATE ON t REFERENCING NEW TABLE changed EXECUTE FUNCTION count_call();";
-
-/// Returns the statements that create a Postgres row trigger on the table `t`.
-fn row_trigger(event: &str, body: &str) -> String {
-    format!(
-        "CREATE FUNCTION on_row() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body} RETURN NEW; END $$;
-         CREATE TRIGGER on_row {event} ON t FOR EACH ROW EXECUTE FUNCTION on_row();"
-    )
-}
-
-/// A sink for the table `t`, and a session with all privileges.
-struct Fixture {
-    writer: Writer,
-    session: Session,
-}
-
-impl Fixture {
-    async fn new(url: &str, sink_url: &str, setup: &str, mappings: &str) -> Self {
-        let mut session = Session::open(url).await.unwrap();
-        session.execute(setup).await.unwrap();
-
-        let topics = ["t".to_owned()].into();
-        let settings = Settings { url: sink_url, is_pooled: false, mappings, topics, partitions: 1 };
-        Self { writer: Writer::connect(&settings).await.unwrap(), session }
-    }
-
-    /// The sink has an ordinary role, which `@role` stands for.
-    async fn on_postgres(setup: &str, mappings: &str) -> Self {
-        let schema = if setup.contains("REVOKE") {
-            schema_in_new_database("ordinary").await
-        } else {
-            Servers::shared().await.postgres().schema("ordinary").await
-        };
-        let account = Account::on_postgres(&schema).await;
-        let setup = format!("{setup}; GRANT SELECT, INSERT, UPDATE, DELETE ON t TO @role");
-        Self::new(schema.url(), &account.url, &setup.replace("@role", &account.name), mappings).await
-    }
-
-    /// Writes a batch of keys with their other JSON members, and returns the offsets of the bad records. A key
-    /// without members is a tombstone.
-    async fn write(&mut self, records: impl IntoIterator<Item = (i32, &str)>) -> Vec<i64> {
-        let messages = records.into_iter().map(|(ext, members)| Message {
-            place: TopicPartition::new("t", 0),
-            key: ext.to_string(),
-            value: (!members.is_empty()).then(|| format!(r#"{{"ext":{ext},{members}}}"#)),
-            header: None,
-        });
-        let parts = self.writer.write(&Vec::from_iter(messages)).await.unwrap().concat();
-        parts.iter().flat_map(Part::bad_records).map(|(_, bad)| bad.offset).collect()
-    }
-
-    /// Returns all values of a result, separated by spaces.
-    async fn query(&mut self, sql: &str) -> String {
-        let values = self.session.texts(sql).await.concat();
-        Vec::from_iter(values.iter().map(|value| value.as_deref().unwrap_or("NULL"))).join(" ")
-    }
-}
 
 #[tokio::test]
 async fn uniform_upserts_are_one_statement_and_draw_ids_only_for_new_rows() {

@@ -169,6 +169,18 @@ tests! {
     partial_upserts_with_check,
     #[slow_on(postgres_pooled)]
     partial_upserts_with_newer,
+    #[ignore = "slow"]
+    timestamp_trigger,
+    #[ignore = "slow"]
+    audit_trigger,
+    #[slow_on(postgres_pooled)]
+    audit_trigger_with_ten_keys,
+    #[ignore = "slow"]
+    natural_key_with_new_rows,
+    #[slow_on(postgres, postgres_pooled)]
+    natural_key_with_mixed_rows,
+    #[ignore = "slow"]
+    natural_key_with_existing_rows,
     statement,
     #[slow_on(postgres_pooled)]
     upsert_or_statement,

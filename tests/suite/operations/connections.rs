@@ -5,7 +5,9 @@ use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::{Servers, eventually};
 
-use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, command_output, on_both, on_pooler};
+use crate::harness::{
+    Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, before_trigger, command_output, on_both, on_pooler,
+};
 
 on_both!(
     #[slow_on(mysql)]
@@ -32,7 +34,17 @@ async fn more_sinks_than_connections_all_finish<P: TestDatabase>() {
     let server = ObservedServer::start(P::KIND).await;
     let mut fleet = server.fleet(Servers::shared().await.kafka()).await;
     let topics = fleet.topics(6, 2).await;
-    topics.chunks(1).for_each(|topic| fleet.add_sink(topic, "connections = 4"));
+    topics[..2].chunks(1).for_each(|topic| fleet.add_sink(topic, "connections = 4"));
+
+    // Neither timestamp triggers nor those that are declared harmless need sessions of their own.
+    let triggers = [("NEW.stamp = now()", ""), ("NEW.stamp = NULL", "table.harmless_triggers = true")];
+    for (topic, (assignment, option)) in topics[2..].chunks(1).zip(triggers.into_iter().cycle()) {
+        let table = &topic[0];
+        fleet.database.execute(&format!("ALTER TABLE {table} ADD stamp timestamp NULL")).await;
+        fleet.database.execute(&before_trigger::<P>(table, "INSERT", table, assignment)).await;
+        fleet.add_sink(topic, option);
+    }
+
     let _process = fleet.run().await;
     fleet.stream(&topics, 2, 2).await;
     let seen = fleet.observe(fleet.stream(&topics, 2, 40)).await;

@@ -52,7 +52,16 @@ fn may_update_first(step: &Step<'_>) -> bool {
             && (written.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
     };
 
+    // Two spellings of one key could get different forecasts, and would then change places.
+    let is_compared_exactly = |column: &usize| {
+        let kind = table.kind(*column).filter(|kind| kind.has_inexact_equality());
+        kind.is_none_or(|kind| {
+            step.rows.iter().filter_map(|row| row.cell(*column)).all(|cell| kind.is_certain(cell))
+        })
+    };
+
     !behaviour.has_hidden_triggers
+        && key.iter().all(is_compared_exactly)
         && behaviour.triggers.iter().all(|trigger| trigger.is_timestamp)
         && !behaviour.related_columns.iter().any(may_change)
 }

@@ -1,7 +1,7 @@
 //! Random tables, mappings and batches give the same rows and dead letters as a reference that applies one
 //! record at a time. [`reference::Force`] describes the only difference that is allowed, and [`order`] the
 //! order that the writes must have. For complete records, [`server_upsert`] uses the server's own statement
-//! as the reference.
+//! as the reference. [`triggers`] also compares the tables that triggers write.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7`, `0..500` or `7,20..30`.
 
@@ -14,6 +14,7 @@ mod render;
 pub(crate) mod scenario;
 mod server_upsert;
 mod shrink;
+mod triggers;
 pub(crate) mod values;
 
 use oncesink::plan::capability::Target;

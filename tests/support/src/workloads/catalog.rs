@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use super::observed::{self, Keys};
 use super::{Backlog, PARTITIONS, Row, Workload};
 
 /// The workload with which the others are compared.
 pub const PLAIN_UPSERTS: Workload = workload("upserts", |backlog| upserts(backlog, None));
 
 /// All workloads.
-pub const ALL: [Workload; 27] = [
+pub const ALL: [Workload; 33] = [
     workload("inserts", |backlog| inserts(backlog, None)),
     PLAIN_UPSERTS,
     workload("changes", |backlog| changes(backlog, Stream::Plain)),
@@ -32,6 +33,12 @@ pub const ALL: [Workload; 27] = [
     workload("partial_upserts_with_newer", |backlog| {
         partial_upserts(backlog, "NOT NULL", r#"newer = "amount""#)
     }),
+    workload("timestamp_trigger", |backlog| observed::with_timestamps(backlog, Keys::Among(KEYS))),
+    workload("audit_trigger", |backlog| observed::with_audit(backlog, Keys::Repeating(5))),
+    workload("audit_trigger_with_ten_keys", |backlog| observed::with_audit(backlog, Keys::Among(10))),
+    workload("natural_key_with_new_rows", |backlog| observed::by_natural_key(backlog, 0)),
+    workload("natural_key_with_mixed_rows", |backlog| observed::by_natural_key(backlog, 50)),
+    workload("natural_key_with_existing_rows", |backlog| observed::by_natural_key(backlog, 100)),
     workload("statement", |backlog| statements(backlog, false)),
     workload("upsert_or_statement", |backlog| statements(backlog, true)),
     workload("orders_with_lines", orders),
@@ -45,8 +52,8 @@ pub const ALL: [Workload; 27] = [
 /// The number of keys in a workload that writes by key. They occur in random order.
 const KEYS: u64 = 5000;
 const OPTIONAL_FIELDS: usize = 12;
-const ACCOUNT: &str = "id bigint PRIMARY KEY, amount bigint, email varchar(60)";
-const UPSERT: &str = r#"mode = "upsert", delete = "tombstone""#;
+pub(super) const ACCOUNT: &str = "id bigint PRIMARY KEY, amount bigint, email varchar(60)";
+pub(super) const UPSERT: &str = r#"mode = "upsert", delete = "tombstone""#;
 const UPDATE: &str = r#"mode = "update", delete = "tombstone""#;
 
 const fn workload(name: &'static str, fill: fn(&mut Backlog)) -> Workload {
@@ -62,12 +69,12 @@ fn number(cell: &Option<String>) -> u64 {
 }
 
 /// Returns the JSON members and the row of an account.
-fn account(id: u64, amount: u64) -> (String, Row) {
+pub(super) fn account(id: u64, amount: u64) -> (String, Row) {
     let email = format!("user{id}.{amount}@example.com");
     (format!(r#""id":{id},"amount":{amount},"email":"{email}""#), vec![cell(id), cell(amount), Some(email)])
 }
 
-fn write_account(backlog: &mut Backlog, id: u64, amount: u64, more_members: &str) {
+pub(super) fn write_account(backlog: &mut Backlog, id: u64, amount: u64, more_members: &str) {
     let (members, row) = account(id, amount);
     backlog.push(0, id, Some(format!("{{{members}{more_members}}}")));
     backlog.tables[0].insert(id, row);

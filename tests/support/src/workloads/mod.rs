@@ -4,6 +4,7 @@
 //! depend neither on the batch boundaries nor on the order in which the partitions are read.
 
 mod catalog;
+mod observed;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,9 @@ impl Workload {
             size,
             random: SeededRandom::new(1),
             setup: Vec::new(),
+            postgres_setup: Vec::new(),
+            mysql_setup: Vec::new(),
+            compared_columns: "*",
             tables: Vec::new(),
         };
         (self.fill)(&mut backlog);
@@ -72,6 +76,11 @@ pub struct Backlog {
     size: usize,
     random: SeededRandom,
     setup: Vec<String>,
+    /// The statements that follow `setup` on only one kind of server.
+    postgres_setup: Vec<String>,
+    mysql_setup: Vec<String>,
+    /// The select list for the columns whose values are predictable.
+    compared_columns: &'static str,
     /// The expected rows of the tables `t0`, `t1` and so on, in the order of their primary keys.
     tables: Vec<BTreeMap<u64, Row>>,
 }
@@ -79,7 +88,8 @@ pub struct Backlog {
 impl Backlog {
     /// Creates the tables and their earlier rows.
     pub async fn create_tables(&self, session: &mut Session) {
-        session.execute(&self.setup.join(";")).await.expect("creating the tables");
+        let own = if matches!(session, Session::Mysql(_)) { &self.mysql_setup } else { &self.postgres_setup };
+        session.execute(&[&self.setup[..], own].concat().join(";")).await.expect("creating the tables");
     }
 
     /// Creates the topics and moves the records there. Returns the topics, whose names begin with `prefix`.
@@ -101,7 +111,8 @@ impl Backlog {
     /// Panics unless the database has exactly the expected rows and the expected number of dead letters.
     pub async fn assert_written(&self, session: &mut Session) {
         for (table, expected) in self.tables.iter().enumerate() {
-            let found = session.texts(&format!("SELECT * FROM t{table} ORDER BY 1, 2")).await;
+            let found =
+                session.texts(&format!("SELECT {} FROM t{table} ORDER BY 1, 2", self.compared_columns)).await;
             for (found, expected) in found.iter().zip(expected.values()) {
                 assert_eq!(found, expected, "a row of t{table}");
             }
@@ -115,7 +126,10 @@ impl Backlog {
     /// Drops the tables, so that they cause no background work during a later measurement.
     pub async fn drop_tables(&self, session: &mut Session) {
         let names = Vec::from_iter((0..self.tables.len()).rev().map(|table| format!("t{table}")));
-        session.execute(&format!("DROP TABLE {}", names.join(", "))).await.expect("dropping the tables");
+        session
+            .execute(&format!("DROP TABLE IF EXISTS audit, {}", names.join(", ")))
+            .await
+            .expect("dropping the tables");
     }
 
     fn add_table(&mut self, columns: &str) {

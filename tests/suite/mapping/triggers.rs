@@ -1,0 +1,140 @@
+//! Which triggers let records be merged, and which values they see. `random::triggers` tries their combinations.
+
+use super::fixture::{Fixture, UPSERT, row_trigger};
+use crate::harness::schema_in_new_database;
+use crate::harness::writer::migrate;
+
+/// The check rejects the middle record of [`is_merged`], unless a later one hides it.
+const TABLE: &str = "CREATE TABLE t (ext int PRIMARY KEY, n int CHECK (n <> 2), at timestamp NULL)";
+const HARMLESS: &str = "table = { mode = 'upsert', delete = 'tombstone', harmless_triggers = true }";
+const THREE_CHANGES: [(i32, &str); 3] = [(1, r#""n":1"#), (1, r#""n":2"#), (1, r#""n":3"#)];
+
+async fn is_merged(fixture: &mut Fixture) -> bool {
+    fixture.write(THREE_CHANGES).await.is_empty()
+}
+
+#[tokio::test]
+async fn only_unknown_code_that_fires_prevents_merging_on_postgres() {
+    let stamp = row_trigger("BEFORE UPDATE", "NEW.at := now();");
+    let unknown = row_trigger("AFTER UPDATE", "PERFORM 1;");
+    let with_condition = |condition: &str| stamp.replace("EXECUTE", &format!("WHEN ({condition}) EXECUTE"));
+    let without_deletes = "table = { mode = 'upsert', delete = 'none' }";
+
+    for (trigger, mapping, expected) in [
+        (stamp.clone(), UPSERT, true),
+        (with_condition("OLD.* IS DISTINCT FROM NEW.*"), UPSERT, true),
+        (with_condition("NEW.n = 1"), UPSERT, false),
+        (unknown.clone(), UPSERT, false),
+        (unknown.clone(), HARMLESS, true),
+        (unknown.replace("EACH ROW", "EACH STATEMENT"), UPSERT, true),
+        (unknown.replace("UPDATE", "DELETE"), without_deletes, true),
+        (unknown.clone() + "ALTER TABLE t DISABLE TRIGGER on_row", UPSERT, true),
+        (unknown.clone() + "ALTER TABLE t ENABLE REPLICA TRIGGER on_row", UPSERT, true),
+    ] {
+        let mut fixture = Fixture::on_postgres(&format!("{TABLE}; {trigger}"), mapping).await;
+        assert_eq!(is_merged(&mut fixture).await, expected, "{trigger} {mapping}");
+    }
+}
+
+#[tokio::test]
+async fn moddatetime_is_a_timestamp_trigger() {
+    let schema = schema_in_new_database("moddatetime").await;
+    migrate(schema.url()).await;
+    let setup = format!(
+        "{TABLE}; CREATE EXTENSION moddatetime;
+         CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION moddatetime(at)"
+    );
+
+    assert!(is_merged(&mut Fixture::new(schema.url(), schema.url(), &setup, UPSERT).await).await);
+}
+
+#[tokio::test]
+async fn a_trigger_that_the_session_turns_off_does_not_prevent_merging() {
+    let setup = format!(
+        "{TABLE}; {} ALTER ROLE @role SET session_replication_role = replica",
+        row_trigger("AFTER UPDATE", "PERFORM 1;")
+    );
+
+    assert!(is_merged(&mut Fixture::on_postgres(&setup, UPSERT).await).await);
+}
+
+async fn assert_change_is_noticed(mut fixture: Fixture, change: &str) {
+    assert!(is_merged(&mut fixture).await);
+    fixture.session.execute(change).await.unwrap();
+
+    let error = fixture.try_write(THREE_CHANGES).await.unwrap_err();
+    assert!(error.contains("StaleCatalog"), "{error}");
+}
+
+#[tokio::test]
+async fn a_replaced_function_is_noticed_on_postgres() {
+    let stamp = row_trigger("BEFORE UPDATE", "NEW.at := now();");
+    let on_partition = format!(
+        "{TABLE} PARTITION BY RANGE (ext); CREATE TABLE part PARTITION OF t DEFAULT; {}",
+        stamp.replace("ON t", "ON part")
+    );
+    let replacement = "CREATE OR REPLACE FUNCTION on_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM 1; RETURN NEW; END'";
+
+    for setup in [format!("{TABLE}; {stamp}"), on_partition] {
+        assert_change_is_noticed(Fixture::on_postgres(&setup, UPSERT).await, replacement).await;
+    }
+}
+
+#[tokio::test]
+async fn a_replaced_trigger_is_noticed_on_mysql() {
+    const TRIGGER: &str = "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW SET NEW.at = NOW()";
+    let fixture = Fixture::on_mysql(&format!("{TABLE}; {TRIGGER}"), UPSERT).await;
+
+    assert_change_is_noticed(fixture, &format!("DROP TRIGGER g; {TRIGGER}, @n = NEW.n")).await;
+}
+
+#[tokio::test]
+async fn a_trigger_sees_each_change_of_the_other_tables_of_its_topic() {
+    let setup = format!(
+        "CREATE TABLE latest (ext int PRIMARY KEY, n int); GRANT ALL ON latest TO @role;
+         CREATE TABLE t (ext int, n int, seen int); {}",
+        row_trigger("BEFORE INSERT", "NEW.seen := (SELECT n FROM latest);")
+    );
+    let mappings = "table = [{ table = 'latest', mode = 'upsert', delete = 'none' }, { table = 't' }]";
+    let mut fixture = Fixture::on_postgres(&setup, mappings).await;
+
+    fixture.write(THREE_CHANGES).await;
+    assert_eq!(fixture.query("SELECT seen FROM t ORDER BY n").await, "1 2 3");
+}
+
+const ACCOUNT: &str =
+    "CREATE TABLE t (ext int PRIMARY KEY, n int DEFAULT 0, card text); INSERT INTO t VALUES (1, 50, '');";
+
+#[tokio::test]
+async fn a_trigger_sees_the_total_and_not_the_amount() {
+    let clamp = "CREATE FUNCTION clamp(t) RETURNS int LANGUAGE sql AS 'SELECT greatest($1.n, 0)';";
+    let both = "BEFORE INSERT OR UPDATE";
+    for trigger in [
+        row_trigger(both, "IF NEW.n < 0 THEN RAISE 'overdrawn'; END IF;"),
+        row_trigger(both, "NEW.n := clamp(NEW);"),
+        row_trigger(both, "NEW.n := 0;").replace("EXECUTE", "WHEN (NEW.n < 0) EXECUTE"),
+        row_trigger("BEFORE INSERT OR UPDATE OF n", "NEW.n := greatest(NEW.n, 0);"),
+    ] {
+        let setup = format!("{ACCOUNT} {clamp} {trigger}");
+        let mut fixture = Fixture::on_postgres(&setup, "table.columns.n.add = true").await;
+
+        fixture.write([(1, r#""n":-5"#)]).await;
+        assert_eq!(fixture.query("SELECT n FROM t").await, "45", "{trigger}");
+    }
+}
+
+#[tokio::test]
+async fn an_omitted_default_does_not_bypass_a_trigger_that_masks_only_inserts() {
+    const MASK: &str = "NEW.card := right(NEW.card, 2); NEW.n := abs(NEW.n);";
+    for trigger in [
+        row_trigger("BEFORE INSERT", MASK),
+        row_trigger("BEFORE INSERT OR UPDATE OF n", MASK),
+        row_trigger("BEFORE INSERT OR UPDATE", &format!("IF TG_OP = 'INSERT' THEN {MASK} END IF;")),
+        row_trigger("BEFORE INSERT OR UPDATE", &format!("IF OLD IS NULL THEN {MASK} END IF;")),
+    ] {
+        let mut fixture = Fixture::on_postgres(&format!("{ACCOUNT} {trigger}"), UPSERT).await;
+
+        fixture.write([(1, r#""card":"123456""#)]).await;
+        assert_eq!(fixture.query("SELECT n, card FROM t").await, "50 56", "{trigger}");
+    }
+}
