@@ -165,8 +165,8 @@ async fn check_says_how_a_table_with_triggers_is_written<P: TestDatabase>() {
             &UPSERT.replace('}', ", harmless_triggers = true }"),
             "harmless (clamp, touch); records with the same key",
         ),
-        (TOTALS, "unknown code (clamp); running totals are merged"),
-        (TOTALS, "trigger clamp, so a record that adds to n is proposed as a new row"),
+        (TOTALS, "With running totals, triggers see each record only if batch.rows is 1"),
+        (TOTALS, "trigger clamp has code that not every UPDATE runs. If a record adds to n,"),
     ] {
         pipeline.sink_lines = mapping.into();
         pipeline.cli("check").await.assert_failure(0, expected);

@@ -4,8 +4,8 @@ use oncesink_test_support::database::Session;
 use oncesink_test_support::{Servers, eventually};
 
 use super::fixture::{Fixture, UPSERT};
-use crate::harness::TIMEOUT;
 use crate::harness::writer::migrate;
+use crate::harness::{Account, TIMEOUT};
 
 const TABLE: &str = "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, ext int NOT NULL UNIQUE, n int CHECK (n >= 0), v text)";
 const ONE: &str = r#""n":1"#;
@@ -56,15 +56,50 @@ async fn a_row_that_a_cascade_deletes_after_the_lookup_is_created_with_a_new_id(
 }
 
 #[tokio::test]
-async fn a_trigger_that_rejects_explicit_ids_still_accepts_upserts() {
+async fn a_hidden_trigger_that_rejects_explicit_ids_still_accepts_upserts() {
+    let database = Servers::shared().await.mysql().await.database("hidden").await;
+    let account = Account::on_mysql(&database).await;
     let setup = format!(
-        "{TABLE}; CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW IF NEW.id <> 0 THEN SIGNAL SQLSTATE '45000'; END IF"
+        "{TABLE}; GRANT SELECT, INSERT, UPDATE, DELETE ON t TO {};
+         CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW IF NEW.id <> 0 THEN SIGNAL SQLSTATE '45000'; END IF",
+        account.name
     );
-    let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
+    let mut fixture = Fixture::new(&database.root_url(), &account.url, &setup, UPSERT).await;
 
     fixture.write([(1, ONE), (2, ONE)]).await;
     assert!(fixture.write([(1, TWO), (2, TWO)]).await.is_empty());
     assert_eq!(fixture.query("SELECT id, n FROM t ORDER BY id").await, "1 2 2 2");
+}
+
+#[tokio::test]
+async fn a_trigger_that_reads_the_id_still_masks_updates() {
+    let trigger = "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW IF NEW.id = 0 THEN SET NEW.n = 7; END IF";
+    let mut fixture = Fixture::on_mysql(&format!("{TABLE}; {trigger}"), UPSERT).await;
+
+    fixture.write([(1, ONE)]).await;
+    fixture.write([(1, TWO)]).await;
+    assert_eq!(fixture.query("SELECT id, n FROM t").await, "1 7");
+}
+
+#[tokio::test]
+async fn new_and_existing_rows_that_alternate_keep_their_order_and_their_ids() {
+    let log = "CREATE TABLE log (nr serial, ext int);
+        CREATE TRIGGER i AFTER INSERT ON t FOR EACH ROW INSERT INTO log (ext) VALUES (NEW.ext);
+        CREATE TRIGGER u AFTER UPDATE ON t FOR EACH ROW INSERT INTO log (ext) VALUES (NEW.ext)";
+    for (id, key) in [("id int", "ext varchar(9)"), ("id bigint", "ext bigint unsigned")] {
+        let table = TABLE.replace("id int", id).replace("ext int", key);
+        let mut fixture = Fixture::on_mysql(&format!("{table}; {log}"), UPSERT).await;
+        fixture.write((1..=200).map(|ext| (2 * ext, ONE))).await;
+        fixture.session.execute("TRUNCATE log").await.unwrap();
+
+        fixture.write((1..=400).map(|ext| (ext, TWO))).await;
+        assert_eq!(fixture.query("SELECT count(*), sum(nr = ext) FROM log").await, "400 400", "{id}");
+        assert_eq!(
+            fixture.query("SELECT sum(ext = 2 * id), max(id), min(n) FROM t").await,
+            "200 400 2",
+            "{id}"
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -77,10 +112,15 @@ async fn updating_a_row_does_not_block_the_inserts_of_others() {
 
     // The sink updates the first row, and then waits for the second.
     let mut other = Session::open(&url).await.unwrap();
-    let lock = "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; BEGIN; UPDATE t SET v = 'a' WHERE ext = 2";
+    let lock = "BEGIN; UPDATE t SET v = 'a' WHERE ext = 2";
     other.execute(lock).await.unwrap();
+    let first_row_is_updated = async || {
+        let mut reader = Session::open(&url).await.unwrap();
+        reader.execute("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED").await.unwrap();
+        reader.texts("SELECT ext FROM t WHERE n = 2").await.pop()
+    };
     let insert_meanwhile = async {
-        eventually(TIMEOUT, async || other.texts("SELECT ext FROM t WHERE n = 2").await.pop()).await;
+        eventually(TIMEOUT, first_row_is_updated).await;
         other.execute("INSERT INTO t (ext) VALUES (3); COMMIT").await.unwrap();
     };
     tokio::join!(fixture.write([(1, TWO), (2, TWO)]), insert_meanwhile);

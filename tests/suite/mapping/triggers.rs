@@ -124,11 +124,27 @@ async fn a_trigger_sees_the_total_and_not_the_amount() {
 }
 
 #[tokio::test]
+async fn triggers_that_differ_only_in_their_messages_see_the_total() {
+    let triggers = ["INSERT", "UPDATE"].map(|event| {
+        format!(
+            "CREATE TRIGGER on_{event} BEFORE {event} ON t FOR EACH ROW
+             IF NEW.n < 0 THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'invalid {event}'; END IF"
+        )
+    });
+    let mut fixture =
+        Fixture::on_mysql(&format!("{ACCOUNT} {}", triggers.join(";")), "table.columns.n.add = true").await;
+
+    fixture.write([(1, r#""n":-5"#)]).await;
+    assert_eq!(fixture.query("SELECT n FROM t").await, "45");
+}
+
+#[tokio::test]
 async fn an_omitted_default_does_not_bypass_a_trigger_that_masks_only_inserts() {
     const MASK: &str = "NEW.card := right(NEW.card, 2); NEW.n := abs(NEW.n);";
     for trigger in [
         row_trigger("BEFORE INSERT", MASK),
         row_trigger("BEFORE INSERT OR UPDATE OF n", MASK),
+        row_trigger("BEFORE INSERT OR UPDATE OF n", "IF NEW.n >= 0 THEN NEW.card := '56'; END IF;"),
         row_trigger("BEFORE INSERT OR UPDATE", &format!("IF TG_OP = 'INSERT' THEN {MASK} END IF;")),
         row_trigger("BEFORE INSERT OR UPDATE", &format!("IF OLD IS NULL THEN {MASK} END IF;")),
     ] {

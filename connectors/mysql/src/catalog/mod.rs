@@ -108,6 +108,11 @@ impl Table {
         self.definition.starts_with("CREATE TEMPORARY")
     }
 
+    /// Returns whether frequent upserts could use up all AUTO_INCREMENT numbers.
+    pub(crate) fn ids_can_run_out(&self) -> bool {
+        self.auto_increment.is_some_and(|id| !self.columns[id].type_name.starts_with("bigint"))
+    }
+
     /// Returns the type of a column, if the sink can write it.
     pub(crate) fn kind(&self, column: usize) -> Option<&ColumnType> {
         self.kinds.get(column).and_then(Option::as_ref)

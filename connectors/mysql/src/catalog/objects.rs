@@ -63,7 +63,7 @@ fn unique_index(table: &Table, index: &UniqueIndex) -> TableObject {
 /// Returns an object if our account cannot spare the numbers of an AUTO_INCREMENT column that can run out.
 pub(crate) fn wasted_ids(tx: &Tx, table: &Table) -> Option<TableObject> {
     let column = &table.columns[table.auto_increment?];
-    if table.copyable_id.is_some() || column.type_name.starts_with("bigint") {
+    if table.copyable_id.is_some() || !table.ids_can_run_out() {
         return None;
     }
 

@@ -12,9 +12,13 @@ use super::objects::sees_triggers;
 use crate::store::Tx;
 
 const FORMS: TriggerForms<'static> = TriggerForms::new(&[
-    ("TIMESTAMP", &["set ASSIGNMENT FURTHER_ASSIGNMENT*"]),
-    ("FURTHER_ASSIGNMENT", &[", ASSIGNMENT", "; set ASSIGNMENT"]),
-    ("ASSIGNMENT", &["new . STAMP :? = TIME"]),
+    ("TIMESTAMP", &["STATEMENT FURTHER_STATEMENT*"]),
+    ("FURTHER_STATEMENT", &["; STATEMENT"]),
+    ("STATEMENT", &["set ASSIGNMENT FURTHER_ASSIGNMENT*", "if (? TEST )? then TIMESTAMP ; end if"]),
+    ("TEST", &["new . STAMP is null", "new . STAMP = old . STAMP", "new . STAMP < = > old . STAMP"]),
+    ("FURTHER_ASSIGNMENT", &[", ASSIGNMENT"]),
+    ("ASSIGNMENT", &["new . STAMP :? = VALUE"]),
+    ("VALUE", &["TIME", "ifnull ( new . STAMP , TIME )", "coalesce ( new . STAMP , TIME )"]),
     (
         "TIME",
         &["KEYWORD", "KEYWORD ( NUMBER? )", "FUNCTION ( NUMBER? )", "unix_timestamp ( TIME? )", "( TIME )"],
@@ -116,6 +120,7 @@ mod tests {
     fn only_assignments_of_the_current_time_make_a_timestamp_trigger() {
         for (body, is_timestamp) in [
             ("SET NEW.at = NOW()", true),
+            ("IF NEW.at <=> OLD.at THEN SET NEW.at = NOW(); END IF", true),
             (
                 "BEGIN SET NEW.`a` := CURRENT_TIMESTAMP(6), NEW.b = UTC_TIMESTAMP; SET NEW.c = UNIX_TIMESTAMP(); END",
                 true,

@@ -10,6 +10,7 @@ use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
+use crate::catalog::ColumnType;
 use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
@@ -22,6 +23,21 @@ pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
         Operation::Update if merge.has_expressions() => 1,
         // The server goes through the whole list for each row.
         _ => 64,
+    }
+}
+
+/// Returns the maximum number of keys for [`SqlBuilder::look_up`].
+pub(super) fn looked_up_keys_max(work: &TableChanges) -> usize {
+    if integer_key_type(work).is_some() { 1000 } else { keys_max(work, Operation::Find) }
+}
+
+/// If the key is one integer column, returns a type that holds all of its values.
+pub(super) fn integer_key_type(work: &TableChanges) -> Option<&'static str> {
+    let [column] = work.key[..] else { return None };
+    match work.table.kind(column)? {
+        ColumnType::Signed(_) => Some("BIGINT"),
+        ColumnType::Unsigned(_) => Some("BIGINT UNSIGNED"),
+        _ => None,
     }
 }
 
@@ -40,6 +56,20 @@ impl<'p> SqlBuilder<'p> {
     pub(super) fn look_up(&mut self, rows: &[StepRow<'p>]) {
         let table = &*self.work.table;
         let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
+
+        // A join costs the server half as much as a list, but only integers pass through JSON unchanged.
+        if let Some(key_type) = integer_key_type(self.work) {
+            let key = self.work.key[0];
+            write!(self, "SELECT oncesink_number - 1, {id} FROM JSON_TABLE('[");
+            self.list(",", rows, |sql, row| sql.operand(*row, key));
+            return write!(
+                self,
+                "]', '$[*]' COLUMNS (oncesink_number FOR ORDINALITY, oncesink_key {key_type} PATH '$')) AS oncesink_keys \
+                 STRAIGHT_JOIN {} ON {} = oncesink_key",
+                table.sql(),
+                name(table, key)
+            );
+        }
 
         self.push("SELECT ");
         self.position(rows);

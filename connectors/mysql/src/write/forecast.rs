@@ -18,8 +18,10 @@ use crate::store::script::{Command, Reply};
 /// What a write is expected to find under its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Expected {
-    /// A row, with its generated ID if that is known.
-    Row(Option<i128>),
+    /// A row with this generated ID.
+    RowWithId(i128),
+    /// A row that has no generated ID, or that an earlier step creates.
+    Row,
     NoRow,
     Unknown,
 }
@@ -96,7 +98,7 @@ impl<'p> Lookup<'p> {
     pub(super) fn commands(&mut self, limit: usize) -> Vec<Command<'p>> {
         let mut commands = Vec::new();
         for (index, keys) in self.tables.iter_mut().enumerate() {
-            for rows in keys.rows.chunks(by_key::keys_max(keys.work, Operation::Find)) {
+            for rows in keys.rows.chunks(by_key::looked_up_keys_max(keys.work)) {
                 let mut sql = SqlBuilder::new(keys.work, false);
                 sql.look_up(rows);
 
@@ -123,7 +125,10 @@ impl<'p> Lookup<'p> {
             for row in &reply.rows {
                 let position: u16 = row.try_get_unchecked(0)?;
                 let id = row.try_get_unchecked::<Option<&str>, _>(1)?.and_then(|id| id.parse().ok());
-                self.tables[*index].expected[first + usize::from(position)] = Expected::Row(id);
+                // The server would replace a proposed 0.
+                let id = id.filter(|id| *id != 0);
+                self.tables[*index].expected[first + usize::from(position)] =
+                    id.map_or(Expected::Row, Expected::RowWithId);
             }
         }
 
@@ -155,8 +160,8 @@ impl TableKeys<'_> {
                 // A row with a newer version survives the delete.
                 (Operation::Delete, _) if has_version => Expected::Unknown,
                 (Operation::Delete, _) => Expected::NoRow,
-                (_, Expected::Row(id)) if upsert::id_to_spare(step.work, row).is_some() => Expected::Row(id),
-                _ => Expected::Row(None),
+                (_, same @ Expected::RowWithId(_)) if upsert::id_to_spare(step.work, row).is_some() => same,
+                _ => Expected::Row,
             };
         }
     }

@@ -24,9 +24,9 @@ const OTHER_ROW_MARK: &str = "184467440737095510";
 /// The values that rows propose for an AUTO_INCREMENT column, which their records omit.
 pub(super) struct ProposedIds {
     pub(super) column: usize,
-    /// A number or a variable for the key of each row.
+    /// A number or a variable for each key. A row without an entry gets a new ID.
     pub(super) by_key: HashMap<Vec<u8>, String>,
-    /// Whether each row that meets an existing one adds 1 to `@oncesink_conflicts`.
+    /// Whether each row that meets an existing one with its ID adds 1 to `@oncesink_conflicts`.
     pub(super) counts_conflicts: bool,
 }
 
@@ -117,8 +117,11 @@ impl<'p> SqlBuilder<'p> {
 
         if work.mode != Mode::Insert {
             let mut guards = Vec::from_iter(own_row_guard(work));
-            if ids.is_some_and(|ids| ids.counts_conflicts) {
-                guards.push("(@oncesink_conflicts := @oncesink_conflicts + 1)".to_owned());
+            if let Some(ids) = ids.filter(|ids| ids.counts_conflicts) {
+                let id = name(&work.table, ids.column);
+                guards.push(format!(
+                    "(@oncesink_conflicts := @oncesink_conflicts + ({id} = VALUES({id}))) >= 0"
+                ));
             }
             write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns, guards));
         }
@@ -146,7 +149,7 @@ impl<'p> SqlBuilder<'p> {
                 None => sql.push("DEFAULT"),
             });
             if let Some(ids) = ids {
-                write!(sql, ",{}", ids.by_key[&row.key(work)]);
+                write!(sql, ",{}", ids.by_key.get(&row.key(work)).map_or("NULL", String::as_str));
             }
             sql.push(")");
         });

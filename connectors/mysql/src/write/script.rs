@@ -270,7 +270,9 @@ impl<'p> Script<'p> {
             let is_reusable = step.operation == Operation::Insert
                 && PREPARED_ROWS.contains(&rows.len())
                 && rows.len() == most
-                && !matches!(self.forecast.of(&rows[0]), Expected::Row(_))
+                && rows
+                    .iter()
+                    .all(|row| matches!(self.forecast.of(row), Expected::NoRow | Expected::Unknown))
                 && !step.work.changes.merge().has_expressions()
                 && rows.iter().all(|row| row.has_same_columns(&rows[0]));
             let attempt = |binds| {

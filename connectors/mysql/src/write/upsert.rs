@@ -2,7 +2,7 @@
 //!
 //! The server's upsert first inserts a row under a new AUTO_INCREMENT number, and only then notices a conflict on
 //! a natural key. That uses the number up, and locks the gap at the end of the table. An existing row therefore
-//! proposes its stored ID. It cannot share a statement with a new row, for which the server would reserve as many
+//! proposes its stored ID. It should not share a statement with a new row, for which the server would reserve as many
 //! numbers as the statement has rows.
 //!
 //! Invariant: whenever a statement is right only if the [forecast](super::forecast) is, a reply confirms that.
@@ -15,17 +15,25 @@ use oncesink_engine::Failure;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 
+use super::by_key;
 use super::forecast::Expected;
 use super::insert::{self, ProposedIds};
 use super::replies::Check;
 use super::script::{INSERT_ROWS, Script, in_order};
 use super::sql_builder::SqlBuilder;
-use crate::catalog::{ColumnType, unique};
+use crate::catalog::unique;
 use crate::sink::{Step, TableChanges};
 
-/// Returns the AUTO_INCREMENT column if a row omits it, and our account may propose its stored value.
+/// If new and existing rows alternate more often than this, gaps in a 64-bit ID are cheaper than the statements.
+const ALTERNATIONS_MAX: usize = 200;
+
+/// Returns the AUTO_INCREMENT column if a row omits it, and may propose its stored value. A trigger that reads the
+/// column expects 0 there.
 pub(super) fn id_to_spare(work: &TableChanges, row: &StepRow<'_>) -> Option<usize> {
-    work.table.copyable_id.filter(|id| !row.sets(work, *id))
+    let triggers = work.table.behaviour.insert_triggers.as_ref();
+    work.table
+        .copyable_id
+        .filter(|id| !row.sets(work, *id) && !triggers.is_some_and(|triggers| triggers.reads(*id)))
 }
 
 /// Returns whether some rows of an `Insert` should propose their stored IDs.
@@ -60,9 +68,10 @@ fn may_update_first(step: &Step<'_>) -> bool {
         })
     };
 
-    !behaviour.has_hidden_triggers
+    let has_unknown_code =
+        behaviour.has_hidden_triggers || behaviour.triggers.iter().any(|trigger| !trigger.is_timestamp);
+    (!has_unknown_code || step.work.has_harmless_triggers())
         && key.iter().all(is_compared_exactly)
-        && behaviour.triggers.iter().all(|trigger| trigger.is_timestamp)
         && !behaviour.related_columns.iter().any(may_change)
 }
 
@@ -84,63 +93,94 @@ impl<'p> Script<'p> {
         let mut rows = step.rows.clone();
         if step.is_ordered && may_update_first(step) {
             rows.sort_by_cached_key(|row| match self.forecast.of(row) {
-                Expected::Row(Some(_)) => 0,
+                Expected::RowWithId(_) => 0,
                 Expected::NoRow | Expected::Unknown => 1,
-                Expected::Row(None) => 2,
+                Expected::Row => 2,
             });
         }
 
-        for (expected, alike) in self.split_by_forecast(&rows) {
-            for run in work.compatible_runs(alike, |column| insert::may_omit(work, column)) {
-                let Some(id) = id_to_spare(work, &run[0]).filter(|_| expected != Expected::NoRow) else {
-                    self.write(step, run, INSERT_ROWS, &SqlBuilder::insert)?;
-                    continue;
-                };
-
-                let must_exist = expected != Expected::Unknown;
-                for rows in run.chunks(if must_exist { INSERT_ROWS } else { 1 }) {
-                    self.insert_with_ids(step, rows, id, must_exist)?;
-                }
+        for run in work.compatible_runs(&rows, |column| insert::may_omit(work, column)) {
+            match id_to_spare(work, &run[0]) {
+                Some(id) => self.insert_without_ids(step, run, id)?,
+                None => self.plain_insert(step, run)?,
             }
         }
         Ok(())
     }
 
-    /// Proposes the IDs that the forecast has, and lets the server look up the others.
-    fn insert_with_ids(
+    /// Writes rows whose records omit the column `id`.
+    fn insert_without_ids(
+        &mut self,
+        step: &'p Step<'p>,
+        rows: &[StepRow<'p>],
+        id: usize,
+    ) -> Result<(), Failure> {
+        let runs = self.split_by_forecast(rows);
+        if runs.len() > ALTERNATIONS_MAX && !step.work.table.ids_can_run_out() {
+            return self.propose_expected_ids(step, rows, id);
+        }
+
+        runs.into_iter().try_for_each(|(expected, rows)| match expected {
+            Expected::NoRow => self.plain_insert(step, rows),
+            Expected::RowWithId(_) => self.propose_expected_ids(step, rows, id),
+            Expected::Row => {
+                rows.chunks(INSERT_ROWS).try_for_each(|rows| self.propose_current_ids(step, rows, id))
+            }
+            Expected::Unknown => rows.chunks(1).try_for_each(|row| self.propose_current_ids(step, row, id)),
+        })
+    }
+
+    /// Proposes the IDs that the forecast has. Each of them must meet its row.
+    fn propose_expected_ids(
         &mut self,
         step: &'p Step<'p>,
         rows: &[StepRow<'p>],
         column: usize,
-        must_exist: bool,
     ) -> Result<(), Failure> {
-        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: must_exist };
+        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: true };
+        for row in rows {
+            if let Expected::RowWithId(id) = self.forecast.of(row) {
+                ids.by_key.insert(row.key(step.work), id.to_string());
+                self.expected_conflicts += 1;
+            }
+        }
+
+        self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
+    }
+
+    /// Lets the server lock each row, and propose the ID that it finds.
+    fn propose_current_ids(
+        &mut self,
+        step: &'p Step<'p>,
+        rows: &[StepRow<'p>],
+        column: usize,
+    ) -> Result<(), Failure> {
+        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: false };
         for (nth, row) in rows.iter().enumerate() {
-            let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) else { continue };
-            if let Expected::Row(Some(id)) = self.forecast.of(row) {
-                entry.insert(id.to_string());
-            } else {
+            if let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) {
                 let variable = entry.insert(format!("@oncesink_id_{nth}"));
                 self.write(step, &[*row], 1, &|sql, row| sql.read_into(variable, column, row))?;
             }
         }
 
-        if must_exist {
-            self.expected_conflicts += rows.len();
-        }
         self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
     }
 
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
     pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        // Writers may share the keys of an unordered step or of totals, and would often refute each other's forecast.
+        let expects_other_writers = !step.is_ordered || !step.work.changes.merge().sums.is_empty();
+
         for (expected, rows) in self.split_by_forecast(&step.rows) {
             match expected {
-                Expected::Row(_) => self.update_existing(step, rows)?,
-                Expected::NoRow => {
+                Expected::RowWithId(_) | Expected::Row => self.update_existing(step, rows)?,
+                Expected::NoRow if !expects_other_writers => {
                     self.confirm(step, rows, false)?;
                     self.plain_insert(step, rows)?;
                 }
-                Expected::Unknown => rows.iter().try_for_each(|row| self.update_or_insert_one(step, *row))?,
+                Expected::NoRow | Expected::Unknown => {
+                    rows.iter().try_for_each(|row| self.update_or_insert_one(step, *row))?
+                }
             }
         }
         Ok(())
@@ -179,9 +219,7 @@ impl<'p> Script<'p> {
     /// keys, which is the same only for integers.
     fn locked_keys_max(&self, step: &Step<'_>, operation: Operation) -> usize {
         let work = step.work;
-        let is_integer =
-            |column| matches!(work.table.kind(column), Some(ColumnType::Signed(_) | ColumnType::Unsigned(_)));
-        let has_same_order = matches!(work.key[..], [column] if is_integer(column));
+        let has_same_order = by_key::integer_key_type(work).is_some();
         if step.is_ordered || has_same_order { self.keys_max(work, operation) } else { 1 }
     }
 

@@ -104,19 +104,15 @@ pub(crate) const FINGERPRINTS: &str = "
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
-               || CASE WHEN c.relhastriggers OR c.relkind = 'p' THEN array_to_string(ARRAY(
-                      SELECT DISTINCT format(' %s%s %s %s %s', g.tgtype, g.tgenabled, g.tgqual IS NULL,
-                                             g.tgfoid, (SELECT p.xmin FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid))
-                             || CASE WHEN g.tgrelid = c.oid THEN ' ' || g.xmin::text ELSE '' END
-                        FROM pg_catalog.pg_trigger g
-                       WHERE g.tgrelid = ANY (c.oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p WHERE c.relkind = 'p'))
-                         AND NOT g.tgisinternal
-                       ORDER BY 1), '')
-                  ELSE '' END
-               || CASE WHEN c.relkind = 'p' THEN
-                      (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
-                        WHERE l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
-                          AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
+               || CASE WHEN c.relhastriggers OR c.relkind = 'p' THEN
+                      (SELECT array_to_string(ARRAY(
+                                  SELECT format(' %s %s', g, (SELECT p.xmin FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid))
+                                    FROM (SELECT DISTINCT tgtype, tgenabled, tgfoid, tgqual IS NULL, CASE WHEN tgrelid = c.oid THEN xmin::text END
+                                            FROM pg_catalog.pg_trigger WHERE tgrelid = ANY (c.oid || tree.oids) AND NOT tgisinternal) g
+                                   ORDER BY 1), '')
+                              || (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
+                                   WHERE l.oid = ANY (tree.oids) AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
+                         FROM (SELECT ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p WHERE c.relkind = 'p') AS oids OFFSET 0) tree)
                   ELSE '' END
                || string_agg(format(' %s %I %s %s %s %s%s %s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
                                             a.attidentity, CASE WHEN a.atthasdef THEN a.xmin END), '' ORDER BY a.attnum) AS fingerprint

@@ -40,14 +40,22 @@ const FORMS: TriggerForms<'static> = TriggerForms::new(&[
         "TIMESTAMP",
         &[
             "declare? begin STATEMENT* return new ; end ;?",
-            "begin if CHANGED then SET* return new ; else return ROW ; end if ; end ;?",
+            "begin if CHANGED then SET* return new ; else return ROW ; end if ; RETURN? end ;?",
             "declare _new record ; begin _new :? = new ; _new . STAMP :? = TIME ; return _new ; end ;?",
         ],
     ),
+    ("RETURN", &["return new ;"]),
     ("STATEMENT", &["SET", "if CONDITION then SET* OTHERWISE* end if ;"]),
     ("OTHERWISE", &["else SET*", "elsif CONDITION then SET*"]),
     ("SET", &["new . STAMP :? = VALUE ;"]),
-    ("VALUE", &["TIME", "(? case when CONDITION then TIME_OR_OLD else TIME_OR_OLD end )?"]),
+    (
+        "VALUE",
+        &[
+            "TIME",
+            "coalesce ( new . STAMP , TIME )",
+            "(? case when CONDITION then TIME_OR_OLD else TIME_OR_OLD end )?",
+        ],
+    ),
     ("TIME_OR_OLD", &["TIME", "old . STAMP", "old . STAMP + interval TEXT"]),
     ("CONDITION", &["TEST FURTHER_TEST*"]),
     ("FURTHER_TEST", &["and TEST", "or TEST"]),
@@ -59,6 +67,7 @@ const FORMS: TriggerForms<'static> = TriggerForms::new(&[
             "tg_op = TEXT",
             "ROW . STAMP is not distinct from ROW . STAMP",
             "ROW . STAMP = ROW . STAMP",
+            "new . STAMP is null",
             "old . STAMP > = TIME",
         ],
     ),
@@ -180,9 +189,12 @@ impl CatalogTrigger {
     }
 }
 
-/// The old row of an INSERT is NULL, so testing it also reveals the event.
+/// The old row of an INSERT is NULL, so any test of it also reveals the event.
 fn asks_for_event(words: &[&str]) -> bool {
     match words {
+        ["if" | "elsif" | "elseif" | "when", rest @ ..] => {
+            rest.iter().take_while(|word| !["then", ";"].contains(word)).any(|word| *word == "old")
+        }
         ["old", "is", test @ ..] | ["old", ".", _, "is", test @ ..] => {
             matches!(test, ["null", ..] | ["not", "null", ..])
         }
@@ -282,6 +294,7 @@ mod tests {
             ("IF TG_OP = 'DELETE' THEN RETURN OLD; END IF;", false, false),
             ("IF TG_OP = 'INSERT' THEN NEW.at := now(); END IF; NEW.n := abs(NEW.n);", false, false),
             ("IF TG_OP = 'INSERT' THEN NEW.a := mask(NEW.a); END IF;", false, true),
+            ("IF NEW.b IS DISTINCT FROM OLD.b THEN NEW.a := NULL; END IF;", false, true),
             ("IF OLD.id IS NULL THEN NEW.a := mask(NEW.a); END IF;", false, true),
         ] {
             let trigger = with_statements(statements);

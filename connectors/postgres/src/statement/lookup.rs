@@ -106,8 +106,8 @@ fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
         !key.contains(column)
             && (stored.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
     };
-    let is_observed =
-        table.behaviour.has_row_triggers() || table.behaviour.related_columns.iter().any(may_change);
+    let is_observed = (table.behaviour.has_row_triggers() && !run.step.work.has_harmless_triggers())
+        || table.behaviour.related_columns.iter().any(may_change);
     let may_repeat_key = !key.iter().all(|column| table.knows_equal_keys(*column));
     is_observed || may_repeat_key
 }

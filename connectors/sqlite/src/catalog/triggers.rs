@@ -17,8 +17,9 @@ const RULES: &[(&str, &[&str])] = &[
     ("TEST", &["( TEST FURTHER_TEST* )", "ROW . STAMP is null", "ROW . STAMP COMPARISON ROW . STAMP"]),
     ("COMPARISON", &["= =?", "is", "< =?"]),
     ("ROW", &["new", "old"]),
+    ("TIME", &["CLOCK", "CLOCK * NUMBER"]),
     (
-        "TIME",
+        "CLOCK",
         &[
             "current_timestamp",
             "current_date",

@@ -70,6 +70,8 @@ pub struct Changes {
     pub(crate) write_order: WriteOrder,
     /// Whether the records of a key were merged where that was possible.
     pub(crate) is_merged: bool,
+    /// Whether the mapping declares the triggers of its table harmless.
+    pub(crate) has_harmless_triggers: bool,
     /// Whether these are the rows of `insert-ignore` without a key.
     pub(crate) first_row_wins: bool,
     pub(crate) truncate: Option<(RecordPosition, BatchPlace)>,
@@ -131,6 +133,7 @@ impl Changes {
             has_multi_step_record: false,
             write_order: WriteOrder::ByKey,
             is_merged: true,
+            has_harmless_triggers: false,
             first_row_wins: false,
             is_statement: false,
             stage: 0,

@@ -70,6 +70,7 @@ impl<T: Table> TopicMappings<T> {
                 Arc::ptr_eq(&other.table, &mapping.table)
                     && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
                     && other.needs_each_record() == mapping.needs_each_record()
+                    && other.section.has_harmless_triggers == mapping.section.has_harmless_triggers
             };
             let others =
                 self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);

@@ -83,7 +83,15 @@ impl<'m, T: Table> Pass<'m, T> {
         let mut merge = self.mapping.merge.clone();
         merge.version = merge.version.filter(|_| !self.clears_versions);
         let is_statement = self.mapping.is_statement();
-        Changes { truncate: self.truncate, merge, first_row_wins, is_statement, ..changes }
+        let has_harmless_triggers = self.mapping.section.has_harmless_triggers;
+        Changes {
+            truncate: self.truncate,
+            merge,
+            first_row_wins,
+            is_statement,
+            has_harmless_triggers,
+            ..changes
+        }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.

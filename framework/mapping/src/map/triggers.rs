@@ -26,8 +26,8 @@ impl<T: Table> Mapping<T> {
         let is_harmless = self.section.has_harmless_triggers();
         let is_merged = may_merge_rows && self.is_folded();
 
-        let cause = if behaviour.has_hidden_triggers && is_merged && !is_harmless {
-            "the account needs the TRIGGER privilege to see whether there are triggers".to_owned()
+        let cause = if behaviour.has_hidden_triggers && is_merged {
+            "without the TRIGGER privilege, the account cannot see whether there are triggers".to_owned()
         } else if fired.is_empty() {
             return None;
         } else if is_harmless {
@@ -40,25 +40,37 @@ impl<T: Table> Mapping<T> {
             format!("only timestamp triggers ({fired})")
         };
 
-        let may_miss_records = is_merged && !unknown.is_empty();
-        let effect = if may_miss_records {
-            "running totals are merged, so the triggers see one change for several records. Set batch.rows = 1 \
-             if they need each record, and otherwise harmless_triggers = true"
-        } else if is_merged {
+        let effect = if is_merged {
             "records with the same key are merged"
         } else {
             "each record is written, in order"
         };
-
         let mut message = format!("{cause}; {effect}");
+
         let sees_proposed_rows =
             self.unknown_row_triggers().any(|trigger| trigger.is_before && trigger.on_insert);
         if sees_proposed_rows && matches!(self.mode, Mode::Upsert | Mode::InsertIgnore) {
             message += "; BEFORE INSERT triggers also run for complete records whose rows exist";
         }
 
-        let warning = TableWarning::new(&self.table.display(), message, false);
-        Some(if may_miss_records { warning } else { warning.into_note() })
+        let statement_triggers =
+            behaviour.fired_triggers(&self.section).filter(|trigger| !trigger.is_for_each_row);
+        let statement_triggers = names(statement_triggers);
+        let warning = |message| TableWarning::new(&self.table.display(), message, false);
+        Some(if unknown.is_empty() || !self.is_folded() {
+            warning(message).into_note()
+        } else if is_merged {
+            warning(format!(
+                "{message}. With running totals, triggers see each record only if batch.rows is 1"
+            ))
+        } else if statement_triggers.is_empty() {
+            warning(message).into_note()
+        } else {
+            warning(format!(
+                "{message}. Statement triggers ({statement_triggers}) can therefore fire for every row. If the \
+                 triggers need only the latest values, set harmless_triggers = true in the table mapping"
+            ))
+        })
     }
 
     /// Returns the warnings about each trigger whose code an UPDATE does not run.
@@ -83,9 +95,9 @@ impl<T: Table> Mapping<T> {
             }));
             warnings.extend(misjudged.iter().map(|records| {
                 format!(
-                    "an UPDATE may not run the code of the BEFORE INSERT trigger {trigger}, so a record that \
-                     {records} is proposed as a new row even if its row exists. Insert triggers then see a default \
-                     or an amount instead of the row's value. To avoid that, run the same code before every UPDATE"
+                    "the BEFORE INSERT trigger {trigger} has code that not every UPDATE runs. If a record {records}, \
+                     insert triggers see the default or the added amount instead of the row's value, and can wrongly \
+                     change or reject the record. To avoid that, run identical code before every INSERT and UPDATE"
                 )
             }));
         }

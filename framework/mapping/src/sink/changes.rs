@@ -79,6 +79,11 @@ impl<T: Table> TableChanges<T> {
             && !self.changes.is_statement
     }
 
+    /// Returns whether the user has declared that the triggers need neither each record nor their order.
+    pub fn has_harmless_triggers(&self) -> bool {
+        self.changes.has_harmless_triggers
+    }
+
     /// Returns whether a row can be ignored as a duplicate or as outdated.
     pub(super) fn may_ignore_rows(&self) -> bool {
         self.mode == Mode::InsertIgnore || self.changes.merge.version.is_some()

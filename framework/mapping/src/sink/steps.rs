@@ -302,8 +302,11 @@ fn write_operations<T: Table>(work: &TableChanges<T>) -> Vec<Operation> {
     if let Some(triggers) = &behaviour.insert_triggers {
         let update_runs_triggers = work.mode == Mode::Upsert && triggers.insert_only.is_empty();
         let needs_lookup = |group: &RowGroup| {
+            // A record that has only its key causes no UPDATE, so it would reach no trigger at all.
+            let has_changes = group.columns.len() > work.key.len();
             is_partial(work, group, &triggers.needed_columns, &behaviour.checked_columns)
                 || (update_runs_triggers
+                    && has_changes
                     && is_partial(work, group, &triggers.read_columns, &triggers.read_columns))
         };
         return groups.iter().map(|group| operation(needs_lookup(group))).collect();

@@ -27,6 +27,13 @@ pub struct InsertTriggers {
     pub(crate) misleading_omissions: Vec<usize>,
 }
 
+impl InsertTriggers {
+    /// Returns whether unknown code may read this column of a proposed row.
+    pub fn reads(&self, column: usize) -> bool {
+        self.read_columns.contains(&column)
+    }
+}
+
 /// What the catalog says about the new rows of a table.
 #[derive(Debug, Default)]
 #[non_exhaustive]
@@ -135,17 +142,26 @@ impl Trigger {
     fn repeats_on_update(&self, on_insert: &Self) -> bool {
         self.on_update
             && !self.may_single_out_inserts
-            && self.code == on_insert.code
+            && self.code_without_messages().eq(on_insert.code_without_messages())
             && self.arguments == on_insert.arguments
             && (self.condition.is_empty() || self.condition == on_insert.condition)
-            && (self.update_columns.is_empty() || self.watches_its_inputs())
+            && (self.update_columns.is_empty() || self.watches_all_its_columns())
     }
 
-    /// Returns whether `UPDATE OF` lists the columns that the code reads, or else those that it overwrites.
-    fn watches_its_inputs(&self) -> bool {
-        let read = self.named_columns(false);
-        let inputs = if read.is_empty() { self.named_columns(true) } else { read };
-        !self.reads_whole_row && inputs.iter().all(|column| self.update_columns.contains(column))
+    /// Returns the code without the texts of the errors that it raises.
+    fn code_without_messages(&self) -> impl Iterator<Item = &String> {
+        let is_message = |at: usize| {
+            let mut introduction = self.code[..at].iter().rev().take(2).map(String::as_str);
+            self.code[at].starts_with('\'')
+                && introduction.any(|word| ["message_text", "raise", "abort", "fail"].contains(&word))
+        };
+        (0..self.code.len()).filter(move |at| !is_message(*at)).map(|at| &self.code[at])
+    }
+
+    /// Returns whether `UPDATE OF` lists every column that the code reads or assigns.
+    fn watches_all_its_columns(&self) -> bool {
+        let named = [self.named_columns(false), self.named_columns(true)].concat();
+        !self.reads_whole_row && named.iter().all(|column| self.update_columns.contains(column))
     }
 
     /// Returns the columns of the new row that the code assigns, or those that it reads.

@@ -24,10 +24,15 @@ pub struct Trigger {
     pub condition: Vec<String>,
     /// The arguments of its function, in any encoding.
     pub arguments: String,
+    /// Whether it runs before its event.
     pub is_before: bool,
+    /// Whether it runs for each row, and not for each statement.
     pub is_for_each_row: bool,
+    /// Whether an INSERT fires it.
     pub on_insert: bool,
+    /// Whether an UPDATE fires it.
     pub on_update: bool,
+    /// Whether a DELETE fires it.
     pub on_delete: bool,
     /// The columns of `UPDATE OF`, in lower case.
     pub update_columns: Vec<String>,
@@ -78,6 +83,7 @@ pub struct TriggerForms<'f> {
 }
 
 impl<'f> TriggerForms<'f> {
+    /// No rule may begin with itself.
     pub const fn new(rules: &'f [(&'f str, &'f [&'f str])]) -> Self {
         Self { rules }
     }

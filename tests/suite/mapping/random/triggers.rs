@@ -247,7 +247,9 @@ impl Scenario {
         let Some(statement) = self.statement(record, exists) else { return true };
         let Err(error) = session.execute(&format!("BEGIN; {statement}; COMMIT")).await else { return false };
 
-        assert!(error.to_string().contains("invalid"), "{statement}: {error}");
+        // A row that replaces another is a duplicate if a trigger has suppressed the delete.
+        let is_duplicate = self.mode == Mode::Replace && error.to_string().to_lowercase().contains("unique");
+        assert!(is_duplicate || error.to_string().contains("invalid"), "{statement}: {error}");
         session.execute("ROLLBACK").await.unwrap();
         // A duplicate is ignored even if it would not be a valid row.
         !(self.mode == Mode::InsertIgnore && exists)
