@@ -1,7 +1,8 @@
-//! Programs that name everything public, each of one version.
+//! Generated programs that together name every public item of the released versions.
 
 pub mod at_05516f1;
 pub mod at_0ee6aefd;
+pub mod at_1a4bc4f8;
 pub mod at_70e146e;
 pub mod at_a2aa064e;
 pub mod at_fdbba103;
