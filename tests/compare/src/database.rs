@@ -65,7 +65,13 @@ impl<'d> Database<'d> {
         let mut database = Self { deployment, name, url, session };
         for role in database.roles() {
             let password = deployment.kind.choose("PASSWORD", "IDENTIFIED BY");
-            let sql = format!("CREATE USER {role} {password} '{PASSWORD}'");
+            let mut sql = format!("CREATE USER {role} {password} '{PASSWORD}'");
+            if let Some(limit) = deployment.settings.connection_limit {
+                sql += &format!(
+                    " {} {limit}",
+                    deployment.kind.choose("CONNECTION LIMIT", "WITH MAX_USER_CONNECTIONS")
+                );
+            }
             database.session.execute(&sql).await.expect("creating a role");
         }
 
@@ -191,7 +197,7 @@ impl<'d> Database<'d> {
     /// Of a volatile column, only whether it has a value is selected.
     fn selection(&self, table: &str, column: &str) -> String {
         let name = quoted(self.deployment.kind, column);
-        if self.deployment.settings.volatile_columns.contains(&format!("{table}.{column}")) {
+        if self.deployment.is_volatile(&format!("{table}.{column}")) {
             format!("CASE WHEN {name} IS NOT NULL THEN 'set' END")
         } else {
             name

@@ -42,7 +42,12 @@ pub(crate) struct Settings {
     copies: Option<NonZeroUsize>,
     partitions: Option<NonZeroU16>,
     pub(crate) role_for_each_copy: bool,
-    pub(crate) pooler: bool,
+    replicas: Option<NonZeroUsize>,
+    pub(crate) static_members: bool,
+    pub(crate) rolling_restart: bool,
+    pub(crate) pooler: Option<PoolerSettings>,
+    pub(crate) connection_limit: Option<NonZeroU16>,
+    pub(crate) stall_seconds: Option<u64>,
     pub(crate) database_delay_ms: u64,
     pub(crate) broker_delay_ms: u64,
     pub(crate) broker_request_ms: u64,
@@ -50,10 +55,25 @@ pub(crate) struct Settings {
     pub(crate) upgrade: bool,
     workload: Option<WorkloadChoice>,
     pub(crate) records: Vec<Records>,
-    pub(crate) volatile_columns: Vec<String>,
+    volatile_columns: Vec<String>,
     pub(crate) counted_tables: Vec<String>,
     pub(crate) stopped_partitions: usize,
     intended: Vec<Intended>,
+}
+
+/// The PgBouncer in front of Postgres.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PoolerSettings {
+    pub(crate) mode: PoolMode,
+    pub(crate) sessions: NonZeroU16,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum PoolMode {
+    Session,
+    Transaction,
 }
 
 #[derive(Clone, Deserialize)]
@@ -97,7 +117,7 @@ impl Deployment {
         if settings.records.iter().any(|records| records.values.is_empty()) {
             return Err("deployment.toml: each [[records]] needs at least one entry in values".into());
         }
-        if settings.pooler && settings.databases.contains(&Kind::Mysql) {
+        if settings.pooler.is_some() && settings.databases.contains(&Kind::Mysql) {
             return Err(r#"deployment.toml: pooler needs databases = ["postgres"]"#.into());
         }
 
@@ -139,8 +159,19 @@ impl Deployment {
         self.configs.len()
     }
 
+    pub(crate) fn replicas(&self) -> usize {
+        self.settings.replicas.map_or(1, NonZeroUsize::get)
+    }
+
     pub(crate) fn partitions(&self) -> i32 {
         self.settings.partitions.map_or(2, |count| count.get().into())
+    }
+
+    /// Returns whether `table.column` is among the volatile columns of any copy.
+    pub(crate) fn is_volatile(&self, column: &str) -> bool {
+        let matches =
+            |name: &String| (0..self.copies()).any(|copy| name.replace(COPY, &copy.to_string()) == column);
+        self.settings.volatile_columns.iter().any(matches)
     }
 
     /// Returns the topics that have records or that a sink lists, with their numbers of partitions.

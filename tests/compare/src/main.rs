@@ -1,7 +1,7 @@
 //! The program behind `scripts/compare`. It runs each deployment with an earlier release and with the current
 //! build, and prints the differences.
 //!
-//! Only one process runs at a time, on servers that have no other clients, so every counted cost is its own.
+//! Only one binary runs at a time, on servers that have no other clients, so every counted cost is its own.
 
 mod database;
 mod deployment;

@@ -14,7 +14,7 @@ use oncesink_test_support::{unique, workloads};
 use toml::Value;
 
 use crate::database::{Database, Position, Table};
-use crate::deployment::Deployment;
+use crate::deployment::{Deployment, PoolMode, PoolerSettings};
 use crate::records::Phase;
 use crate::servers::Servers;
 
@@ -241,16 +241,37 @@ impl Run<'_> {
         code
     }
 
-    async fn start_pooler(&self) -> Pooler {
+    async fn start_pooler(&self) -> Option<Pooler> {
+        let PoolerSettings { mode, sessions } = self.deployment.settings.pooler?;
+        let mode = match mode {
+            PoolMode::Session => "pool_mode = session",
+            PoolMode::Transaction => "pool_mode = transaction",
+        };
+
         let users = String::from_iter(self.database.roles().iter().map(|role| format!("\"{role}\" \"\"\n")));
         let users = users + "\"postgres\" \"\"\n";
-        Pooler::start_with(&Postgres::connect(&self.database.url), 10, "", &[("users", &users)]).await
+        let server = Postgres::connect(&self.database.url);
+        Some(Pooler::start_with(&server, sessions.get().into(), mode, &[("users", &users)]).await)
+    }
+
+    fn start_replica(&self, binary: &Path, config: &str, replica: usize) -> Process {
+        let mut config: toml::Table = config.parse().expect("the generated configuration");
+        if self.deployment.settings.static_members {
+            section(&mut config, "kafka")
+                .insert("group.instance.id".into(), format!("replica-{replica}").into());
+        }
+        command(binary, &config.to_string()).arg("run").start()
+    }
+
+    /// Returns the name under which a replica's exit code and output are recorded.
+    fn replica_name(&self, replica: usize) -> String {
+        if self.deployment.replicas() == 1 { "run".to_owned() } else { format!("run {replica}") }
     }
 
     /// Runs the sinks behind the counting relays until they have written all records.
     async fn measure(&mut self, binary: &Path) {
         let settings = &self.deployment.settings;
-        let pooler = if settings.pooler { Some(self.start_pooler().await) } else { None };
+        let pooler = self.start_pooler().await;
         let url = pooler.as_ref().map_or(self.database.url.clone(), |pooler| pooler.url(&self.database.url));
         let proxy = DelayProxy::start(&url, Duration::from_millis(settings.database_delay_ms));
         let broker = DistantBroker::in_front_of(
@@ -262,14 +283,23 @@ impl Run<'_> {
         let config = self.config(&broker.bootstrap(), |copy| self.database.with_role(proxy.url(), copy));
         let ends = self.kafka.end_offsets(&self.topics).await;
         let transactions_before = self.database.transactions().await;
-        let process = command(binary, &config).arg("run").start();
-        self.outcome.writing_time = self.wait_until_written(&process, &ends).await;
+        let start = |replica| self.start_replica(binary, &config, replica);
+        let mut processes = Vec::from_iter((0..self.deployment.replicas()).map(start));
+        self.outcome.writing_time = self.wait_until_written(&processes, &ends).await;
+
+        if self.outcome.stall.is_none() && settings.rolling_restart {
+            for (replica, process) in processes.iter_mut().enumerate() {
+                process.terminate();
+                self.finish(&format!("{} before its restart", self.replica_name(replica)), process).await;
+                *process = self.start_replica(binary, &config, replica);
+            }
+        }
 
         if self.outcome.stall.is_none() && settings.records.iter().any(|records| records.phase == Phase::Live)
         {
             let logins_before = proxy.logins();
             self.produce(Phase::Live).await;
-            self.wait_until_written(&process, &self.kafka.end_offsets(&self.topics).await).await;
+            self.wait_until_written(&processes, &self.kafka.end_offsets(&self.topics).await).await;
             self.outcome.add_cost("logins for live records", proxy.logins() - logins_before, 20);
         }
 
@@ -279,20 +309,30 @@ impl Run<'_> {
         self.outcome.add_cost("logins", proxy.logins(), 20);
         self.outcome.add_cost("connections", proxy.peak_connections(), 5);
         self.outcome.add_cost("Kafka requests", broker.requests(), 300);
-        if let Some(peak) = process.peak_mb() {
-            self.outcome.add_cost("memory in MiB", peak as u64, 32);
+        if let Some(peak) = processes.iter().filter_map(|process| Some(process.peak_mb()? as u64)).max() {
+            self.outcome.add_cost("memory in MiB", peak, 32);
+        }
+
+        for process in processes.iter().filter(|process| process.is_running()) {
             if self.outcome.stall.is_some() { process.kill9() } else { process.terminate() }
         }
-        self.finish("run", &process).await;
+        for (replica, process) in processes.iter().enumerate() {
+            self.finish(&self.replica_name(replica), process).await;
+        }
     }
 
     /// Waits until every sink has reached these offsets, or records a stall. Returns the time since the first
     /// commit.
-    async fn wait_until_written(&mut self, process: &Process, ends: &BTreeMap<String, Vec<i64>>) -> Duration {
+    async fn wait_until_written(
+        &mut self,
+        processes: &[Process],
+        ends: &BTreeMap<String, Vec<i64>>,
+    ) -> Duration {
         let topics = self.sinks.values().filter_map(|(_, sink)| sink.get("topics")?.as_array()).flatten();
         let partitions: usize = topics.filter_map(|topic| Some(ends.get(topic.as_str()?)?.len())).sum();
         let total = |positions: &[Position]| positions.iter().map(|position| position.offset).sum::<i64>();
 
+        let stall_limit = self.deployment.settings.stall_seconds.map_or(STALL_LIMIT, Duration::from_secs);
         let began = Instant::now();
         let mut last_progress = began;
         let mut first_commit = None;
@@ -312,9 +352,9 @@ impl Run<'_> {
 
             if stopped > self.deployment.settings.stopped_partitions {
                 self.outcome.stall = Some("a partition stopped".into());
-            } else if !process.is_running() {
+            } else if !processes.iter().all(Process::is_running) {
                 self.outcome.stall = Some("the process ended".into());
-            } else if last_progress.elapsed() > STALL_LIMIT || began.elapsed() > TIME_LIMIT {
+            } else if last_progress.elapsed() > stall_limit || began.elapsed() > TIME_LIMIT {
                 self.outcome.stall = Some(format!("{waiting} of {partitions} partitions behind"));
             } else if waiting > 0 {
                 tokio::time::sleep(POLL_EVERY).await;
