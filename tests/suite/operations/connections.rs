@@ -1,13 +1,23 @@
 //! The sinks of a process share a budget of connections, without sharing the state of their sessions.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use oncesink_test_support::database::Session;
 use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
-use oncesink_test_support::postgres::Schema;
-use oncesink_test_support::{Servers, eventually};
+use oncesink_test_support::postgres::{Pooler, Schema};
+use oncesink_test_support::proxy::DelayProxy;
+use oncesink_test_support::relay::{self, Relay};
+use oncesink_test_support::{Servers, eventually, free_port, url};
+use tokio::sync::Semaphore;
 
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, command_output, on_both, on_pooler};
 
 on_both!(
+    #[ignore = "slow"]
+    sinks_with_triggers_advance_behind_a_proxy_that_queues_connections,
+    #[ignore = "slow"]
+    replicas_that_start_together_do_not_fill_the_server,
     #[slow_on(mysql)]
     sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full,
     #[slow_on(mysql)]
@@ -26,6 +36,78 @@ on_pooler!(tables_of_the_same_name_in_different_schemas_get_their_own_rows);
 
 async fn fleet_in(database: &impl TestDatabase) -> Fleet<'static> {
     Fleet::new(Servers::shared().await.kafka(), database.url(), database.url()).await
+}
+
+/// Adds sinks whose tables have an audit trigger, so that their sessions are private. Returns their topics.
+async fn add_audited_sinks<P: TestDatabaseServer>(fleet: &mut Fleet<'_>, sinks: usize) -> Vec<String> {
+    fleet.database.execute("CREATE TABLE audit (id bigint)").await;
+    let topics = fleet.topics(sinks, 2).await;
+    for topic in topics.chunks(1) {
+        let trigger = P::after_insert(&topic[0], &topic[0], "true", "INSERT INTO audit VALUES (NEW.id);");
+        fleet.database.execute(&trigger.replace('"', "")).await;
+        fleet.add_sink(topic, "");
+    }
+    topics
+}
+
+/// Runs eight writers behind something that has fewer sessions, until the process has found the queue.
+async fn assert_writers_take_turns_in_a_queue<P: TestDatabaseServer>(mut fleet: Fleet<'_>) {
+    let topics = add_audited_sinks::<P>(&mut fleet, 4).await;
+    let process = fleet.run().await;
+
+    eventually(TIMEOUT, async || {
+        fleet.stream(&topics, 2, 2).await;
+        process.text().contains("queues new connections").then_some(())
+    })
+    .await;
+    fleet.stream(&topics, 2, 20).await;
+
+    let rows: i64 = fleet.counts(&topics).await.iter().sum();
+    assert_eq!(fleet.database.integers("SELECT count(*) FROM audit").await, [rows]);
+    assert_eq!(process.text().matches("harmless_triggers = true").count(), 1, "{}", process.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sinks_with_triggers_advance_behind_a_small_session_pool() {
+    let schema = Schema::make("queued").await;
+    let pooler = Pooler::start_with(Servers::shared().await.postgres(), 5, "pool_mode = session", &[]).await;
+    let mut fleet = fleet_in(&schema).await;
+    fleet.url = pooler.url(&fleet.url);
+
+    assert_writers_take_turns_in_a_queue::<Schema>(fleet).await;
+}
+
+async fn sinks_with_triggers_advance_behind_a_proxy_that_queues_connections<P: TestDatabaseServer>() {
+    let database = P::make("queued").await;
+    let mut fleet = fleet_in(&database).await;
+
+    let server = url::address(&fleet.url).to_owned();
+    let places = Arc::new(Semaphore::new(5));
+    let proxy = Relay::start(free_port(), async move |mut client| {
+        let _place = places.acquire().await;
+        tokio::io::copy_bidirectional(&mut client, &mut relay::connect(server).await?).await.map(drop)
+    });
+    fleet.url = url::with_address(&fleet.url, &proxy.address());
+
+    assert_writers_take_turns_in_a_queue::<P>(fleet).await;
+}
+
+async fn replicas_that_start_together_do_not_fill_the_server<P: TestDatabaseServer>() {
+    let server = ObservedServer::start(P::KIND).await;
+    let mut fleet = server.fleet(Servers::shared().await.kafka()).await;
+    if P::KIND == "mysql" {
+        fleet.database.execute("SET GLOBAL max_connections = 100").await;
+    }
+
+    // The delay makes the logins of the replicas overlap.
+    let proxy = DelayProxy::start(&fleet.url, Duration::from_millis(20));
+    proxy.url().clone_into(&mut fleet.url);
+    let topics = add_audited_sinks::<P>(&mut fleet, 40).await;
+
+    let _replicas = [fleet.run().await, fleet.command("run").start(), fleet.command("run").start()];
+    fleet.stream(&topics, 2, 20).await;
+
+    assert!(proxy.peak_connections() <= 90, "{} of 100 connections", proxy.peak_connections());
 }
 
 async fn more_sinks_than_connections_all_finish<P: TestDatabase>() {

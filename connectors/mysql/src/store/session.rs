@@ -87,7 +87,7 @@ pub(super) async fn connect(
             Err(Failure::new(
                 Class::Transient,
                 format!(
-                    "connecting to MySQL at {place}: no answer in {waited:?}. Is this a server of MySQL or MariaDB? {CHECK_ADDRESS}, or add a longer connect-timeout to it"
+                    "connecting to MySQL at {place}: no answer in {waited:?}. Is this a server of MySQL or MariaDB? {CHECK_ADDRESS}, or add a longer connect-timeout to it. If it is a proxy, it may have no free connection"
                 ),
             ))
         }

@@ -65,25 +65,28 @@ impl Mysql {
             None => None,
         };
 
-        let is_new = adopted.is_none();
-        let connect = |server, options| self.log_in(server, options);
         let (connection, (id, server)) = match adopted {
             Some(adopted) => adopted,
-            None => {
-                let opened = self.primary.find(url::servers(&self.config)?, connect).await;
-                opened.inspect_err(|failure| self.note_refusal(failure))?
-            }
+            None => self.open_for(&mut lease).await?,
         };
         lease.fill(connection, (id.clone(), Arc::clone(&server)));
-        if is_new && self.pool.needs_limits() {
+        Ok(Session::from_parts(lease, id, server))
+    }
+
+    /// Opens the connection of a lease, and tells the pool how much room the server has.
+    async fn open_for(&self, lease: &mut LeasedConnection) -> Result<OpenConnection, Failure> {
+        let connect = |server, options| self.log_in(server, options);
+        let opened = lease.log_in(Box::pin(self.primary.find(url::servers(&self.config)?, connect))).await;
+        let (mut connection, facts) = opened.inspect_err(|failure| self.note_refusal(failure))?;
+
+        if self.pool.needs_limits() {
             let reading = async {
                 // Without autocommit, the query may have begun a transaction.
-                Ok(limits(&lease.fetch_all(&*format!("{LIMITS}; ROLLBACK")).await?))
+                Ok(limits(&connection.fetch_all(&*format!("{LIMITS}; ROLLBACK")).await?))
             };
             self.pool.set_limits(reading, self.timeouts.connect).await?;
         }
-
-        Ok(Session::from_parts(lease, id, server))
+        Ok((connection, facts))
     }
 
     /// Opens a connection to one server, with a new IAM token as its password if the URL asks for one.

@@ -172,7 +172,7 @@ impl Postgres {
                 Class::Transient,
                 format!(
                     "no answer in {timeout:?}. Is this a Postgres server? {CHECK_ADDRESS}, or add a longer \
-                     connect_timeout to it"
+                     connect_timeout to it. If it is a pooler, its pool may have no free session"
                 ),
             )),
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use oncesink_engine::config::Secret;
 use oncesink_engine::internal::store::{ConnectionLimit, ServerCapacity};
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::internal::pool::{Driver, Purpose};
+use oncesink_sql::internal::pool::{Driver, Lease, Purpose};
 use sqlx::postgres::{PgConnectOptions, PgRow};
 use sqlx::{Connection, Executor, PgConnection, Row};
 
@@ -80,15 +80,11 @@ impl Postgres {
             None => None,
         };
 
-        let is_new = adopted.is_none();
         let (connection, facts) = match adopted {
             Some(adopted) => adopted,
-            None => self.open_connection().await.inspect_err(|failure| self.note_refusal(failure))?,
+            None => self.open_for(&mut lease).await?,
         };
         lease.fill(connection, facts.clone());
-        if is_new && !facts.id.is_pooled() && self.pool.needs_limits() {
-            self.pool.set_limits(read_limits(&mut lease), self.config.timeouts.connect).await?;
-        }
 
         Ok(Session {
             connection: lease,
@@ -102,6 +98,22 @@ impl Postgres {
             server: facts.server,
             was_used: false,
         })
+    }
+
+    /// Opens the connection of a lease, and tells the pool how much room the server has.
+    async fn open_for(
+        &self,
+        lease: &mut Lease<PostgresDriver>,
+    ) -> Result<(PgConnection, ConnectionFacts), Failure> {
+        let opened = lease.log_in(Box::pin(self.open_connection())).await;
+        let (mut connection, facts) = opened.inspect_err(|failure| self.note_refusal(failure))?;
+
+        if facts.id.is_pooled() {
+            self.pool.set_limits_hidden();
+        } else if self.pool.needs_limits() {
+            self.pool.set_limits(read_limits(&mut connection), self.config.timeouts.connect).await?;
+        }
+        Ok((connection, facts))
     }
 
     /// Prepares a connection that has been used before. Returns `None` if a new one is needed.

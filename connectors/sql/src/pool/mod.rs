@@ -4,6 +4,9 @@
 //! [`Lease`] closes it. The engine cancels a call by dropping its future, and relies on that. The driver's own
 //! pool would keep such a connection, and cannot share a limit between different logins.
 
+mod queue;
+#[cfg(test)]
+mod simulation;
 mod slots;
 #[cfg(test)]
 mod tests;
@@ -29,6 +32,10 @@ use self::slots::{Grant, Idle, Request, Slots, TURN};
 const CLOSE_MAX: Duration = Duration::from_secs(1);
 /// How often the pool looks for expired connections.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
+/// Ends the message about taking turns if some sinks have private sessions.
+const SHARING_ADVICE: &str = ". If triggers keep sinks from sharing connections, but neither leave state in the \
+                              session nor need to see every record, set harmless_triggers = true in the table \
+                              mappings";
 
 /// What the pool needs to know about a database.
 pub trait Driver: 'static {
@@ -90,25 +97,33 @@ impl<D: Driver> Pool<D> {
         if state.slots.has_taken_turns
             && let Some(budget) = state.slots.budget()
         {
-            self.logs_turns.call_once(|| self.log_turns(budget));
+            self.logs_turns.call_once(|| self.log_turns(&state.slots, budget));
         }
         result
     }
 
-    fn log_turns(&self, budget: &ConnectionBudget) {
+    fn log_turns(&self, slots: &Slots<OpenConnection<D>>, budget: &ConnectionBudget) {
+        let server = &self.server;
+        let wanted = budget.wanted();
         let turns = format!(
-            "writers take turns, because this process has {} connections to {}",
-            budget.shared(),
-            self.server
+            "writers take turns, because this process has {} connections to {server}",
+            budget.shared()
         );
-        if budget.lacks_room() {
+        let sharing = if slots.has_private_sessions() { SHARING_ADVICE } else { "" };
+
+        if slots.is_queued() {
             tracing::warn!(
-                "{turns}. Its sinks could use {}, but the server has few connections left. Raise the server's \
-                 limit, or choose a number with the sink option connections",
-                budget.wanted()
+                "writers take turns, because a pooler or proxy at {server} has no free session, and queues new \
+                 connections. The sinks of this process could use {wanted}. Enlarge the pool, or choose a \
+                 number that fits with the sink option connections{sharing}"
+            );
+        } else if budget.lacks_room() {
+            tracing::warn!(
+                "{turns}. Its sinks could use {wanted}, but the server has few connections left. Raise the \
+                 server's limit, or choose a number with the sink option connections{sharing}"
             );
         } else {
-            tracing::info!("{turns}, as the sink option connections says");
+            tracing::info!("{turns}, as the sink option connections says{sharing}");
         }
     }
 
@@ -197,6 +212,11 @@ impl<D: Driver> PoolMember<D> {
         Ok(())
     }
 
+    /// Declares that the server's limits cannot be read, because the connections go through a pooler.
+    pub fn set_limits_hidden(&self) {
+        self.pool.change(|state| state.slots.set_limits_hidden());
+    }
+
     /// Falls back to the smallest budget, because the server or a pooler has refused one more connection.
     pub fn set_full(&self) {
         self.pool.change(|state| state.slots.set_room(Some(0)));
@@ -280,10 +300,55 @@ impl<D: Driver> Lease<D> {
         self.open.take()
     }
 
-    /// Gives the lease its connection.
+    /// Runs `login`, which opens a connection. If a pooler seems to queue it, idle connections are closed.
+    ///
+    /// # Errors
+    /// Fails if `login` fails.
+    pub async fn log_in<T>(
+        &mut self,
+        mut login: impl Future<Output = Result<T, Failure>> + Unpin,
+    ) -> Result<T, Failure> {
+        let began = Instant::now();
+        let mut granted = self.ask_for_place();
+        let result = loop {
+            tokio::select! {
+                biased;
+                grant = &mut granted => {
+                    if let Ok(Grant::Replace((connection, _))) = grant {
+                        tokio::spawn(close::<D>(connection));
+                    }
+                    granted = self.ask_for_place();
+                }
+                result = &mut login => break result,
+                // The login may have become overdue.
+                () = tokio::time::sleep(TURN / 4) => self.pool.change(|_| ()),
+            }
+        };
+
+        self.pool.change(|state| {
+            state.replies.remove(&self.id);
+            match &result {
+                Ok(_) => state.slots.set_connected(self.id, began, Instant::now()),
+                Err(_) => state.slots.set_login_failed(self.id),
+            }
+        });
+        result
+    }
+
+    /// Asks for an idle connection to close, which is granted only once the login is overdue.
+    fn ask_for_place(&self) -> oneshot::Receiver<Grant<OpenConnection<D>>> {
+        let (reply, granted) = oneshot::channel();
+        self.pool.change(|state| {
+            state.replies.insert(self.id, reply);
+            state.slots.set_logging_in(self.id, Instant::now());
+        });
+        granted
+    }
+
+    /// Gives the lease its connection. A new one should first read the limits, because other logins wait for that.
     pub fn fill(&mut self, connection: D::Connection, facts: D::Facts) {
         self.open = Some((connection, facts));
-        self.pool.change(|state| state.slots.set_connected(self.id));
+        self.pool.change(|state| state.slots.set_ready(self.id));
     }
 
     /// Keeps all sessions of this store from other sinks, because a user's code may leave state in them.

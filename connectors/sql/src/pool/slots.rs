@@ -6,6 +6,9 @@
 //! Invariants: the slots never exceed the budget. Slots for rows leave the reserve to the other purposes, and
 //! the last slot is only for [`Purpose::Rescue`]. A caller that has a slot therefore cannot deadlock by asking
 //! for one of a later purpose. A connection for rows is reused only within its [`ConnectionGroup`].
+//!
+//! A slot does not guarantee a connection, because other processes want the same room on the server. The slots
+//! therefore grow in steps, and a login that waits in a pooler's queue gets the place of an idle connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -15,6 +18,13 @@ use oncesink_engine::internal::store::{
     ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, SessionSharing,
 };
 
+use super::queue::QueueDetector;
+
+/// The logins in progress may take one of this many parts of the server's free room. Other processes may have
+/// seen the same room, and each finished login reads it again.
+const ROOM_PARTS: usize = 4;
+/// The number of logins that may be in progress, however little room is known to be free.
+const LOGINS_MIN: usize = 2;
 /// The number of short queries that run at once. It limits the connections that idle sinks keep open.
 const QUERIES_MAX: usize = 4;
 /// Claims wait while this many connections are busy with other work than rows, however many sinks there are.
@@ -65,8 +75,25 @@ pub(super) enum Grant<C> {
 struct Slot<C> {
     request: Request,
     opened: Instant,
-    is_connected: bool,
+    stage: Stage,
     idle: Option<Idle<C>>,
+}
+
+/// How far a slot is from having a usable connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Empty,
+    /// The login has waited since this time, and can be granted a connection to close.
+    LoggingIn(Instant),
+    /// The connection is open, but has yet to read the server's limits.
+    Connected,
+    Ready,
+}
+
+impl<C> Slot<C> {
+    fn is_connected(&self) -> bool {
+        matches!(self.stage, Stage::Connected | Stage::Ready)
+    }
 }
 
 pub(super) struct Idle<C> {
@@ -78,9 +105,14 @@ pub(super) struct Idle<C> {
 pub(super) struct Slots<C> {
     members: BTreeMap<u64, ConnectionDemand>,
     room: Option<usize>,
+    queue: QueueDetector,
+    /// The number of slots that the budget allows even on a full server.
+    assured: usize,
+    /// Beyond the assured slots, no slot is added while this many logins are in progress.
+    logins_max: usize,
     /// There is no budget without a sink, because a command may need several connections at once.
     budget: Option<ConnectionBudget>,
-    /// Whether a limited budget has made a writer take over the slot of another.
+    /// Whether a limited budget or a pooler's queue has made a writer take over the slot of another.
     pub(super) has_taken_turns: bool,
     waiting: BTreeMap<u64, Request>,
     slots: BTreeMap<u64, Slot<C>>,
@@ -92,6 +124,9 @@ impl<C> Slots<C> {
         Self {
             members: BTreeMap::new(),
             room: None,
+            queue: QueueDetector::default(),
+            assured: usize::MAX,
+            logins_max: LOGINS_MIN,
             budget: None,
             has_taken_turns: false,
             waiting: BTreeMap::new(),
@@ -113,6 +148,16 @@ impl<C> Slots<C> {
         self.members.get(&member).copied().unwrap_or_default()
     }
 
+    /// Returns whether a pooler is known to queue our logins.
+    pub(super) fn is_queued(&self) -> bool {
+        self.queue.room().is_some()
+    }
+
+    /// Returns whether a sink keeps its sessions to itself because of a user's SQL or trigger.
+    pub(super) fn has_private_sessions(&self) -> bool {
+        self.members.values().any(|demand| demand.sharing == SessionSharing::Sink)
+    }
+
     pub(super) fn join(&mut self) -> u64 {
         let member = self.next_id();
         self.members.insert(member, ConnectionDemand::default());
@@ -132,11 +177,18 @@ impl<C> Slots<C> {
     /// Records the server's limits, which were read with the connections that are open now.
     pub(super) fn set_limits(&mut self, limits: &[ConnectionLimit]) {
         let usage = Usage::new(self);
-        let ours = usage.rows.iter().chain(&usage.others).filter(|(_, slot)| slot.is_connected).count();
+        let ours = usage.rows.iter().chain(&usage.others).filter(|(_, slot)| slot.is_connected()).count();
         let has_one_login = self.budget().is_none_or(|budget| budget.logins() == 1);
 
         let limits = limits.iter().filter(|limit| limit.is_server_wide || has_one_login);
         self.set_room(limits.map(|limit| limit.room_beside(limit.in_use.saturating_sub(ours))).min());
+        self.logins_max =
+            self.room.map_or(usize::MAX, |room| (room.saturating_sub(ours) / ROOM_PARTS).max(LOGINS_MIN));
+    }
+
+    /// Records that a pooler hides the server's limits, so that no login waits for them to be read.
+    pub(super) fn set_limits_hidden(&mut self) {
+        self.logins_max = usize::MAX;
     }
 
     pub(super) fn set_room(&mut self, room: Option<usize>) {
@@ -146,14 +198,41 @@ impl<C> Slots<C> {
 
     fn update_budget(&mut self) {
         let has_sink = self.members.values().any(|member| member.writers > 0);
-        self.budget = has_sink.then(|| ConnectionBudget::new(&self.members, self.room));
+        let budget = |room| has_sink.then(|| ConnectionBudget::new(&self.members, room));
+        self.budget = budget(self.room.into_iter().chain(self.queue.room()).min());
+        self.assured = budget(Some(0)).map_or(usize::MAX, |budget| budget.shared());
     }
 
-    /// Records that a slot has its connection.
-    pub(super) fn set_connected(&mut self, id: u64) {
+    fn set_stage(&mut self, id: u64, stage: Stage) {
         if let Some(slot) = self.slots.get_mut(&id) {
-            slot.is_connected = true;
+            slot.stage = stage;
         }
+    }
+
+    fn connections(&self) -> usize {
+        self.slots.values().filter(|slot| slot.is_connected()).count()
+    }
+
+    /// Records that a slot waits for its login. Each call can lead to one [`Grant::Replace`] for that slot.
+    pub(super) fn set_logging_in(&mut self, id: u64, now: Instant) {
+        self.set_stage(id, Stage::LoggingIn(now));
+    }
+
+    pub(super) fn set_login_failed(&mut self, id: u64) {
+        self.set_stage(id, Stage::Empty);
+        self.queue.record_failure();
+    }
+
+    /// Records that a slot's login has succeeded.
+    pub(super) fn set_connected(&mut self, id: u64, began: Instant, now: Instant) {
+        self.set_stage(id, Stage::Connected);
+        self.queue.record_success(began, self.connections(), now);
+        self.update_budget();
+    }
+
+    /// Records that a slot's connection is ready for use.
+    pub(super) fn set_ready(&mut self, id: u64) {
+        self.set_stage(id, Stage::Ready);
     }
 
     pub(super) fn request(&mut self, request: Request) -> u64 {
@@ -165,9 +244,32 @@ impl<C> Slots<C> {
         id
     }
 
-    /// Grants one request if possible. The store with the fewest busy slots goes first, and then the oldest
-    /// request.
+    /// Answers one overdue login or one request if possible.
     pub(super) fn next_grant(&mut self, now: Instant) -> Option<(u64, Grant<C>)> {
+        self.grant_to_login(now).or_else(|| self.grant_to_request(now))
+    }
+
+    /// Gives an overdue login an idle connection to close. It prefers one with the same login, because a pooler
+    /// usually has a pool for each role and database.
+    fn grant_to_login(&mut self, now: Instant) -> Option<(u64, Grant<C>)> {
+        let connections = self.connections();
+        let is_overdue = |stage| matches!(stage, Stage::LoggingIn(since) if self.queue.is_overdue(since, connections, now));
+        let (&id, overdue) = self.slots.iter().find(|(_, slot)| is_overdue(slot.stage))?;
+
+        let past_their_turn = self.slots.iter().filter(|(_, slot)| slot.opened + TURN <= now);
+        let ranked = past_their_turn.filter_map(|(id, slot)| {
+            Some((slot.request.login != overdue.request.login, slot.idle.as_ref()?.since, *id))
+        });
+        let (.., closed) = ranked.min()?;
+
+        self.queue.record_close(connections, now);
+        self.has_taken_turns |= self.is_queued();
+        self.set_stage(id, Stage::Empty);
+        Some((id, Grant::Replace(self.slots.remove(&closed)?.idle?.connection)))
+    }
+
+    /// The store with the fewest busy slots goes first, and then the oldest request.
+    fn grant_to_request(&mut self, now: Instant) -> Option<(u64, Grant<C>)> {
         self.waiting.first_key_value()?;
         let usage = Usage::new(self);
         let mut order = Vec::from_iter(&self.waiting);
@@ -179,7 +281,7 @@ impl<C> Slots<C> {
             self.has_taken_turns |= is_limited && self.slots.get(other)?.request.is_for_rows();
         }
 
-        let is_connected = matches!(choice, Grant::Reuse(_));
+        let stage = if matches!(choice, Grant::Reuse(_)) { Stage::Ready } else { Stage::Empty };
         let (grant, opened) = match choice {
             Grant::Open => (Grant::Open, now),
             Grant::Replace(other) => (Grant::Replace(self.slots.remove(&other)?.idle?.connection), now),
@@ -189,7 +291,7 @@ impl<C> Slots<C> {
             }
         };
         let request = self.waiting.remove(&id)?;
-        self.slots.insert(id, Slot { request, opened, is_connected, idle: None });
+        self.slots.insert(id, Slot { request, opened, stage, idle: None });
         Some((id, grant))
     }
 
@@ -241,9 +343,17 @@ impl<C> Slots<C> {
         self.slots.retain(|_, slot| slot.idle.is_none() || !is_dropped(&slot.request));
     }
 
-    /// Removes a connection that has been idle for `idle_max`.
+    /// Removes a connection that has been idle for `idle_max`, or an idle one that exceeds a shrunken budget.
     pub(super) fn next_expired(&mut self, now: Instant, idle_max: Duration) -> Option<C> {
-        let is_expired = |slot: &Slot<C>| slot.idle.as_ref().is_some_and(|idle| idle.since + idle_max <= now);
+        if self.queue.expire(now) {
+            self.update_budget();
+        }
+
+        let usage = Usage::new(self);
+        let is_expired = |slot: &Slot<C>| {
+            let Some(idle) = &slot.idle else { return false };
+            idle.since + idle_max <= now || usage.is_surplus(&slot.request)
+        };
         let id = *self.slots.iter().find(|(_, slot)| is_expired(slot))?.0;
         Some(self.slots.remove(&id)?.idle?.connection)
     }
@@ -256,6 +366,8 @@ struct Usage<'s, C> {
     quotas: Option<&'s ConnectionBudget>,
     limit: usize,
     rows_max: usize,
+    /// Whether a slot may be added before another login has finished.
+    may_grow: bool,
     /// The number of short queries that run at once with the same login.
     queries_of_login_max: usize,
     /// The stores whose writers have connections outside the budget.
@@ -282,12 +394,14 @@ impl<'s, C> Usage<'s, C> {
         let all = slots.slots.iter().map(|(id, slot)| (*id, slot));
         let (mut rows, others): (Vec<_>, Vec<_>) = all.partition(|(_, slot)| slot.request.is_for_rows());
         rows.retain(|(_, slot)| !exempt.contains(&slot.request.member));
+        let logins = rows.iter().chain(&others).filter(|(_, slot)| slot.stage != Stage::Ready).count();
 
         Self {
             members: &slots.members,
             quotas: budget.filter(|budget| !budget.is_limited()),
             limit,
             rows_max: limit - budget.map_or(0, ConnectionBudget::reserved),
+            may_grow: rows.len() + others.len() < slots.assured || logins < slots.logins_max,
             queries_of_login_max: (QUERIES_MAX / budget.map_or(1, ConnectionBudget::logins)).max(1),
             exempt,
             rows,
@@ -353,16 +467,17 @@ impl<'s, C> Usage<'s, C> {
     fn choose(&self, request: &Request, now: Instant) -> Option<Grant<u64>> {
         let kept_for_rescue = usize::from(request.purpose != Purpose::Rescue);
         let has_room = self.rows.len() + busy(&self.others).count() + kept_for_rescue < self.limit;
-        match request.purpose {
-            Purpose::Rows if self.exempt.contains(&request.member) => Some(Grant::Open),
+        let grant = match request.purpose {
+            Purpose::Rows if self.exempt.contains(&request.member) => return Some(Grant::Open),
             Purpose::Rows if !self.is_fair(request) => None,
             Purpose::Rows => self.slot_for_rows(request, has_room, now),
             _ if !has_room => None,
             Purpose::Control if self.quotas.is_some() && busy(&self.others).count() >= OTHERS_MAX => None,
             Purpose::Query => self.slot_for_query(request),
             Purpose::Control => self.slot_for_control(),
-            Purpose::Rescue => self.new_slot(),
-        }
+            Purpose::Rescue => return self.new_slot(),
+        };
+        grant.filter(|grant| self.may_grow || *grant != Grant::Open)
     }
 
     fn new_slot(&self) -> Option<Grant<u64>> {

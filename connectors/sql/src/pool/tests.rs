@@ -61,7 +61,8 @@ impl Server {
     }
 
     fn grants(&mut self) -> Vec<(u64, Grant<u64>)> {
-        std::iter::from_fn(|| self.slots.next_grant(self.now)).collect()
+        let next = || self.slots.next_grant(self.now).inspect(|(id, _)| self.slots.set_ready(*id));
+        std::iter::from_fn(next).collect()
     }
 
     /// Makes `count` requests, and returns the ids of all requests that are then granted.
