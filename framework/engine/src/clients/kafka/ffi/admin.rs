@@ -13,6 +13,7 @@ use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::group::{may, may_read};
+use super::main_thread;
 use super::record::{NativeEvent, text};
 use crate::clients::kafka::{ErrorCode, TopicWritability};
 use crate::model::record::TopicPartition;
@@ -320,11 +321,12 @@ pub(in crate::clients::kafka) fn list_offsets<C: InterruptibleContext>(
     queries: &[OffsetQuery],
     timeout: Duration,
 ) -> Result<Vec<Vec<ListedOffset>>, AdminError> {
-    let asked: Vec<PendingRequest<'_, C>> =
-        queries.iter().map(|query| ask_offsets(client, places, *query, timeout)).collect();
+    let ask_all = || Vec::from_iter(queries.iter().map(|query| ask_offsets(client, places, *query, timeout)));
+    let asked = main_thread::while_paused(client, timeout, ask_all)?;
     asked.into_iter().zip(queries).map(|(asked, query)| listed_offsets(&asked.answer()?, *query)).collect()
 }
 
+/// Starts a request. It must be called within [`main_thread::while_paused`].
 fn ask_offsets<'a, C: ConsumerContext>(
     client: &'a BaseConsumer<C>,
     places: &[TopicPartition],
@@ -370,7 +372,9 @@ pub(in crate::clients::kafka) fn wake_leaders<C: ConsumerContext>(
     client: &BaseConsumer<C>,
     places: &[TopicPartition],
 ) {
-    ask_offsets(client, places, OffsetQuery::HighWatermark, WAKE_TIMEOUT);
+    // Without the request, the threads wake by themselves within a second.
+    let ask = || ask_offsets(client, places, OffsetQuery::HighWatermark, WAKE_TIMEOUT);
+    let _ = main_thread::while_paused(client, Duration::from_secs(1), ask);
 }
 
 /// Accepts only an offset that a broker has sent.

@@ -36,6 +36,7 @@ pub(super) use group::{
 mod cluster;
 pub(super) use cluster::describe_cluster;
 mod admin;
+mod main_thread;
 pub(super) use admin::{
     AdminError, IncludeAuthorizedOperations, InterruptibleContext, ListedOffset, OffsetQuery,
     describe_topics, list_offsets, serve, wake_leaders,
