@@ -109,8 +109,9 @@ impl TopicSample {
         monitor: &Monitor,
         sink: &SinkSection,
     ) -> Result<(Vec<Part>, bool), MonitorError> {
-        let records = self.pending_parts().flat_map(Part::records);
-        let sizes = Vec::from_iter(records.map(|record| record.value().map_or(0, <[u8]>::len)));
+        sink.schemas.serve(&self.next);
+        sink.schemas.serve(&self.newest);
+        let sizes = Vec::from_iter(self.pending_parts().flat_map(Part::records).map(decompressed_size));
         let usual_size = sizes.iter().sum::<usize>() / sizes.len().max(1);
         let each = BACKLOG_RECORDS_MAX.min(BACKLOG_BYTES_MAX / usual_size.max(1)) / self.gaps.len().max(1);
         let is_all = self.gaps.iter().all(|(_, gap)| gap.last_stable - gap.log_start <= each as i64);
@@ -143,6 +144,11 @@ impl TopicSample {
         self.started.contains(place)
             && part.and_then(|part| part.records().next()).is_some_and(|first| first.offset() == offset)
     }
+}
+
+fn decompressed_size(record: Record<'_>) -> usize {
+    let payload = record.framed_value().ok().flatten().map(|(_, payload)| payload);
+    payload.or(record.value()).map_or(0, <[u8]>::len)
 }
 
 /// Returns the stored offsets that apply to this topic. There are none before `migrate`, and the callers

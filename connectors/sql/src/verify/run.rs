@@ -58,7 +58,8 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
     /// Fails if the database fails, or if the sink cannot be opened.
     pub async fn new(store: &'r D::Store, request: &'r VerifyRequest<'r>) -> Result<Self, Failure> {
         let section = request.sink;
-        let logs = TopicRangeReader::new(&SinkSettings::for_store(request.kafka, section))?;
+        let logs = TopicRangeReader::new(&SinkSettings::for_store(request.kafka, section))?
+            .decoded_with(&section.schemas);
         let mut tx = D::snapshot(store).await?;
         let topics = Topics::parse(&section.topics).map_err(Failure::fatal)?;
         let histories = history::read::<D::Store>(&mut tx, &section.group).await?;

@@ -158,6 +158,7 @@ impl fmt::Debug for Slice {
 /// Collects the records of one partition while the previous batch commits.
 pub struct SliceBuilder {
     slice: Slice,
+    inflates: bool,
 }
 
 impl SliceBuilder {
@@ -172,7 +173,12 @@ impl SliceBuilder {
             arena: Vec::new(),
             lookups: SchemaLookups::default(),
         };
-        Self { slice }
+        Self { slice, inflates: false }
+    }
+
+    /// Has an empty builder decompress the frames of AWS Glue as they arrive, so that their size is known.
+    pub(crate) fn inflating(self, inflates: bool) -> Self {
+        Self { inflates, ..self }
     }
 
     /// Reserves capacity for this many records and bytes.
@@ -192,6 +198,10 @@ impl SliceBuilder {
         value: Option<&[u8]>,
         headers: impl IntoIterator<Item = (&'h [u8], Option<&'h [u8]>)>,
     ) {
+        if self.inflates {
+            self.slice.lookups.inflated.add(offset, key, value);
+        }
+
         let key = key.map(|bytes| self.copy(bytes));
         let value = value.map(|bytes| self.copy(bytes));
         let first = self.slice.headers.len() as u32;
@@ -254,6 +264,16 @@ impl SliceBuilder {
     /// Returns the total size of the keys, values and headers.
     pub fn bytes(&self) -> usize {
         self.slice.arena.len()
+    }
+
+    /// Returns the size of the payloads that were decompressed as they arrived.
+    pub(crate) fn inflated_bytes(&self) -> usize {
+        self.slice.lookups.inflated.bytes()
+    }
+
+    /// Returns the size of the records together with their decompressed payloads.
+    pub(crate) fn held_bytes(&self) -> usize {
+        self.bytes() + self.inflated_bytes()
     }
 
     /// Returns the finished slice.

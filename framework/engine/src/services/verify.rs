@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 
 use crate::clients::kafka::{LogReader, Monitor, MonitorError, PartitionBounds};
+use crate::clients::schemas::Schemas;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Failure};
 use crate::model::inbox::{BatchEventIds, DedupeOptions, EventIdEntry};
@@ -23,6 +24,7 @@ pub struct TopicRangeReader {
     monitor: Monitor,
     group: Arc<str>,
     brokers: String,
+    inflates: bool,
 }
 
 /// A part of a requested range.
@@ -45,7 +47,14 @@ impl TopicRangeReader {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let monitor = Monitor::new(&properties).map_err(|error| Failure::fatal(error.to_string()))?;
         let brokers = properties.get("bootstrap.servers").cloned().unwrap_or_default();
-        Ok(Self { monitor, group: Arc::clone(&settings.group), brokers })
+        Ok(Self { monitor, group: Arc::clone(&settings.group), brokers, inflates: false })
+    }
+
+    /// Names the schemas with which the records will be decoded, so that compressed ones are read in smaller
+    /// pieces.
+    #[must_use]
+    pub fn decoded_with(self, schemas: &Schemas) -> Self {
+        Self { inflates: schemas.is_glue(), ..self }
     }
 
     /// Returns the client for metadata requests.
@@ -66,6 +75,7 @@ impl TopicRangeReader {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
         let reader = ranges.first().map(|(place, _)| self.monitor.bulk_log_reader(&self.group, place));
         let reader = reader.transpose().map_err(|error| Failure::fatal(error.to_string()))?;
+        let reader = reader.map(|reader| reader.inflating(self.inflates));
         let monitor = self.monitor.clone();
         tokio::spawn(async move {
             let mut end = Ok(None);

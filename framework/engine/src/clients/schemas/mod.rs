@@ -93,6 +93,11 @@ impl Schemas {
         self.1.iter().flat_map(|files| files.key.iter().chain(&files.value))
     }
 
+    /// Returns whether the registry is AWS Glue, whose frames can be compressed.
+    pub(crate) fn is_glue(&self) -> bool {
+        self.0.cache.is_glue
+    }
+
     fn serve_slice(&self, lookups: &SchemaLookups) {
         lookups.serve(&self.0.cache);
         if let Some(files) = &self.1 {

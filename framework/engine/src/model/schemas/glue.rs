@@ -20,14 +20,42 @@ type InflatedPayload = OnceLock<Result<Box<[u8]>, TINFLStatus>>;
 /// The offset of a record, with its value and its key.
 type InflatedRecord = (i64, [InflatedPayload; 2]);
 
-/// The decompressed keys and values of a slice. Each is decompressed when it is first needed.
+/// The decompressed keys and values of a slice. A reader that limits its memory adds each record as it
+/// arrives. In any other slice, a payload is decompressed when it is first needed.
 #[derive(Debug, Default)]
 pub(crate) struct InflatedPayloads {
     /// The slice's records, in ascending order of their offsets.
-    records: OnceLock<Box<[InflatedRecord]>>,
+    records: OnceLock<Vec<InflatedRecord>>,
+    /// The decompressed size of the records that were added.
+    bytes: usize,
 }
 
 impl InflatedPayloads {
+    /// Decompresses a record now. Either all records of a slice are added, or none.
+    pub(crate) fn add(&mut self, offset: i64, key: Option<&[u8]>, value: Option<&[u8]>) {
+        let payloads = [value, key].map(|bytes| {
+            let place = InflatedPayload::new();
+            // An invalid frame is reported when the sink reads the record.
+            let _ = frame(bytes.unwrap_or_default(), || Some(&place));
+            place
+        });
+
+        let sizes = payloads.iter().filter_map(|payload| Some(payload.get()?.as_ref().ok()?.len()));
+        let size: usize = sizes.sum();
+        // Records without a compressed payload need no entry.
+        if payloads.iter().any(|payload| payload.get().is_some()) {
+            let mut records = self.records.take().unwrap_or_default();
+            records.push((offset, payloads));
+            self.records = records.into();
+            self.bytes += size;
+        }
+    }
+
+    /// Returns the decompressed size of the records that were added.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Returns the place for the key or the value of one record. `offsets` lists all records of the slice.
     pub(super) fn place(
         &self,

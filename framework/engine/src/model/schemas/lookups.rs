@@ -68,7 +68,7 @@ pub(crate) struct SchemaLookups {
     /// The schema files of the sink, if it has any.
     pub(crate) files: OnceLock<Arc<super::SchemaFiles>>,
     pub(crate) open: Mutex<UnresolvedSchemas>,
-    pub(super) inflated: super::glue::InflatedPayloads,
+    pub(crate) inflated: super::glue::InflatedPayloads,
 }
 
 #[derive(Debug, Default)]

@@ -242,7 +242,7 @@ impl<K> Sampler<K> {
         K: Sink<S>,
     {
         let (settings, sink) = (&self.settings, &*self.sink);
-        let read = self.monitor.first_records(&settings.group, ranges, SAMPLED);
+        let read = self.monitor.sample(&settings.group, ranges, SAMPLED, settings.schemas.is_glue());
         let parts = in_time(async { read.await.map_err(starts::from_kafka) }).await?;
         settings.schemas.serve(&parts);
         if settings.schemas.has_registry() {

@@ -83,7 +83,8 @@ impl BatchBacklog {
 }
 
 fn memory(batch: &Batch) -> usize {
-    batch.bytes() + batch.len() * RECORD_OVERHEAD
+    let inflated: usize = batch.parts().iter().map(|part| part.lookups().inflated.bytes()).sum();
+    batch.bytes() + inflated + batch.len() * RECORD_OVERHEAD
 }
 
 #[cfg(test)]

@@ -21,6 +21,7 @@ const TIMER_STEP: Duration = Duration::from_millis(1);
 pub(crate) struct BatchBuilder {
     limits: BatchLimits,
     pub(crate) pacer: CommitPacer,
+    inflates: bool,
     builders: Vec<SliceBuilder>,
     /// The index of each partition's builder in `builders`.
     slots: HashMap<TopicPartition, usize>,
@@ -42,6 +43,7 @@ impl BatchBuilder {
         Self {
             limits,
             pacer: CommitPacer::new(Duration::ZERO),
+            inflates: false,
             builders: Vec::new(),
             slots: HashMap::new(),
             topics: HashSet::new(),
@@ -57,6 +59,11 @@ impl BatchBuilder {
     /// Sets the minimum time between two batches that are not full.
     pub(crate) fn paced(self, interval: Duration) -> Self {
         Self { pacer: CommitPacer::new(interval), ..self }
+    }
+
+    /// Makes compressed frames of AWS Glue count with their decompressed size.
+    pub(crate) fn inflating(self, inflates: bool) -> Self {
+        Self { inflates, ..self }
     }
 
     /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
@@ -79,7 +86,8 @@ impl BatchBuilder {
         }
         if self.last_slot == self.builders.len() {
             self.slots.insert(place.clone(), self.last_slot);
-            self.builders.push(SliceBuilder::new(place.clone(), from).with_room(self.room));
+            self.builders
+                .push(SliceBuilder::new(place.clone(), from).with_room(self.room).inflating(self.inflates));
         }
         &mut self.builders[self.last_slot]
     }
@@ -107,7 +115,7 @@ impl BatchBuilder {
             self.slots.insert(moved.place().clone(), slot);
         }
         self.rows -= builder.len();
-        self.bytes = self.bytes.saturating_sub(builder.bytes());
+        self.bytes = self.bytes.saturating_sub(builder.held_bytes());
         if self.rows == 0 {
             self.first_record = None;
         }
@@ -150,7 +158,8 @@ impl BatchBuilder {
         self.progress_from = now + PROGRESS_EVERY;
         self.first_record = None;
         let count = self.builders.len().max(1);
-        self.room = (self.rows.div_ceil(count), self.bytes.div_ceil(count));
+        let bytes: usize = self.builders.iter().map(SliceBuilder::bytes).sum();
+        self.room = (self.rows.div_ceil(count), bytes.div_ceil(count));
         (self.rows, self.bytes) = (0, 0);
         self.slots.clear();
         let mut parts: Vec<Part> = self

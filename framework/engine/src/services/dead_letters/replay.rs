@@ -278,7 +278,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let Some(first) = uncut.and_then(|ends| pass.order.first_from(ends.log_start)) else {
             return Ok(None);
         };
-        Ok(Some((monitor.log_reader(&self.settings.group, &pass.place).map_err(log_read_failure)?, first)))
+        let reader = monitor.log_reader(&self.settings.group, &pass.place).map_err(log_read_failure)?;
+        Ok(Some((reader.inflating(self.schemas.is_glue()), first)))
     }
 
     /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.

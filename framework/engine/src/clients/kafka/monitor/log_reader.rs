@@ -24,6 +24,7 @@ const PIECE_RECORDS: usize = 10_000;
 pub(crate) struct LogReader {
     reader: Arc<PartitionReader>,
     place: TopicPartition,
+    inflates: bool,
 }
 
 impl Monitor {
@@ -64,11 +65,16 @@ impl Monitor {
         overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
         let reader = PartitionReader::new(&self.reader_config(group, overrides))?;
-        Ok(LogReader { reader: Arc::new(reader), place: place.clone() })
+        Ok(LogReader { reader: Arc::new(reader), place: place.clone(), inflates: false })
     }
 }
 
 impl LogReader {
+    /// Makes compressed frames of AWS Glue count with their decompressed size.
+    pub(crate) fn inflating(self, inflates: bool) -> Self {
+        Self { inflates, ..self }
+    }
+
     /// Makes the next [`begin`](Self::begin) read another partition with the same client.
     pub(crate) fn switch_to(&mut self, place: &TopicPartition) {
         self.place = place.clone();
@@ -88,19 +94,18 @@ impl LogReader {
             return self.reader.unassign().map(|()| None).map_err(|error| error.to_string());
         }
         let reader = Arc::clone(&self.reader);
-        let place = self.place.clone();
+        let slice = SliceBuilder::new(self.place.clone(), left.from).inflating(self.inflates);
         let within = *left;
-        let read = tokio::task::spawn_blocking(move || piece(&reader, place, within));
+        let read = tokio::task::spawn_blocking(move || piece(&reader, slice, within));
         let part = read.await.map_err(|error| error.to_string())??;
         left.from = part.interval().to;
         Ok(Some(part))
     }
 }
 
-fn piece(reader: &PartitionReader, place: TopicPartition, within: Interval) -> Result<Part, String> {
-    let mut slice = SliceBuilder::new(place, within.from);
+fn piece(reader: &PartitionReader, mut slice: SliceBuilder, within: Interval) -> Result<Part, String> {
     let mut heard = Instant::now();
-    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.bytes() < PIECE_BYTES {
+    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.held_bytes() < PIECE_BYTES {
         match reader.poll() {
             ReaderEvent::Record(message) => {
                 let record = RawRecord::of(&message);

@@ -20,6 +20,8 @@ use crate::model::record::TopicPartition;
 
 /// The maximum time to wait for the records of one topic.
 const READ_MAX: Duration = Duration::from_secs(10);
+/// The sample of a topic ends once its compressed frames of AWS Glue amount to this many bytes.
+const INFLATED_MAX: usize = 12 << 20;
 
 impl Monitor {
     /// Returns up to `each` records from the start of each partition. A partition that delivers none in time
@@ -33,6 +35,18 @@ impl Monitor {
         partitions: &[(TopicPartition, PartitionBounds)],
         each: usize,
     ) -> Result<Vec<Part>, MonitorError> {
+        self.sample(group, partitions, each, false).await
+    }
+
+    /// Like [`first_records`](Self::first_records). If `inflates` is set, it decompresses the frames of AWS
+    /// Glue, and returns fewer records if they are large.
+    pub(crate) async fn sample(
+        &self,
+        group: &str,
+        partitions: &[(TopicPartition, PartitionBounds)],
+        each: usize,
+        inflates: bool,
+    ) -> Result<Vec<Part>, MonitorError> {
         let config = self.reader_config(group, &SMALL_RESPONSES);
         let wanted: Vec<(TopicPartition, PartitionBounds)> =
             partitions.iter().filter(|(_, ends)| ends.log_start < ends.last_stable).cloned().collect();
@@ -44,8 +58,10 @@ impl Monitor {
             // The sample is sent before the client is closed, which takes a tenth of a second.
             let reader = PartitionReader::new(&config);
             let is_cancelled = || sender.is_closed();
-            let parts =
-                reader.as_ref().map_err(failed).and_then(|reader| read(reader, &wanted, each, &is_cancelled));
+            let parts = reader
+                .as_ref()
+                .map_err(failed)
+                .and_then(|reader| read(reader, &wanted, each, inflates, &is_cancelled));
             let _ = sender.send(parts);
         });
         sample.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
@@ -60,6 +76,7 @@ fn read(
     reader: &PartitionReader,
     wanted: &[(TopicPartition, PartitionBounds)],
     each: usize,
+    inflates: bool,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Vec<Part>, MonitorError> {
     let mut parts = Vec::new();
@@ -70,7 +87,7 @@ fn read(
     for (topic, partitions) in &topics {
         let starts = partitions.iter().map(|(place, ends)| (place.partition, ends.log_start));
         reader.assign(topic, starts).map_err(failed)?;
-        parts.append(&mut records(reader, partitions, each, is_cancelled)?);
+        parts.append(&mut records(reader, partitions, each, inflates, is_cancelled)?);
     }
     Ok(parts)
 }
@@ -79,19 +96,22 @@ fn records(
     reader: &PartitionReader,
     partitions: &[&(TopicPartition, PartitionBounds)],
     each: usize,
+    inflates: bool,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Vec<Part>, MonitorError> {
     let mut open: BTreeSet<i32> = partitions.iter().map(|(partition, _)| partition.partition).collect();
     let mut slices: BTreeMap<i32, (SliceBuilder, i64)> = partitions
         .iter()
         .map(|(partition, ends)| {
-            (partition.partition, (SliceBuilder::new(partition.clone(), ends.log_start), ends.last_stable))
+            let slice = SliceBuilder::new(partition.clone(), ends.log_start).inflating(inflates);
+            (partition.partition, (slice, ends.last_stable))
         })
         .collect();
 
     let deadline = Instant::now() + READ_MAX;
     let mut last_error = None;
-    while !open.is_empty() && Instant::now() < deadline && !is_cancelled() {
+    let mut inflated = 0;
+    while !open.is_empty() && inflated < INFLATED_MAX && Instant::now() < deadline && !is_cancelled() {
         match reader.poll() {
             ReaderEvent::Idle => {}
             ReaderEvent::End(partition) => drop(open.remove(&partition)),
@@ -104,6 +124,7 @@ fn records(
                 if slice.len() < each && record.offset() >= slice.to() {
                     let offset = record.offset();
                     let timestamp = record.timestamp();
+                    let before = slice.inflated_bytes();
                     slice.push(
                         offset,
                         timestamp,
@@ -112,6 +133,7 @@ fn records(
                         record.value(),
                         record.headers(),
                     );
+                    inflated += slice.inflated_bytes() - before;
                 }
 
                 if slice.len() >= each || after(record.offset()) >= *end {

@@ -56,7 +56,9 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         index,
         store,
         config,
-        batch_builder: BatchBuilder::new(settings.batch).paced(settings.batch_interval),
+        batch_builder: BatchBuilder::new(settings.batch)
+            .paced(settings.batch_interval)
+            .inflating(settings.schemas.is_glue()),
         state,
         expects_conflicts: false,
         settings,
