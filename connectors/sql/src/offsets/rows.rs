@@ -1,7 +1,8 @@
 //! Reads stored offsets without locking them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::store::StoredIdentity;
 use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -64,4 +65,25 @@ pub async fn state_reason(store: &impl SqlStore, place: &TopicPartition) -> Resu
         .await?;
     store.finish(transaction).await?;
     found.first().map_or(Ok(None), |row| row.maybe_text(0))
+}
+
+/// Returns whom the stored offsets of these partitions belong to.
+pub async fn stored_identities(
+    store: &impl SqlStore,
+    wanted: &[TopicPartition],
+) -> Result<Vec<StoredIdentity>, Failure> {
+    let statement = "SELECT topic, partition_id, cluster_id, sink FROM @offsets@ WHERE consumer_group = $1";
+    let mut transaction = store.begin_read().await?;
+    let rows = transaction.fetch(statement, &[store.group().into()]).await?;
+    store.finish(transaction).await?;
+
+    let wanted = BTreeSet::from_iter(wanted);
+    let mut found = Vec::new();
+    for row in rows {
+        let place = row.partition(0)?;
+        if wanted.contains(&place) {
+            found.push(StoredIdentity::new(place, row.maybe_text(2)?, row.maybe_text(3)?));
+        }
+    }
+    Ok(found)
 }

@@ -55,6 +55,13 @@ macro_rules! with_shared_methods {
                     $crate::offsets::state_reason(self, place).await
                 }
 
+                async fn stored_identities(
+                    &self,
+                    places: &[engine::TopicPartition],
+                ) -> Result<Vec<engine::internal::store::StoredIdentity>, engine::Failure> {
+                    $crate::offsets::stored_identities(self, places).await
+                }
+
                 async fn note_epoch(
                     &self,
                     seen: &engine::store::Row,

@@ -99,6 +99,9 @@ pub enum FailureCause {
     /// Starting the sink again could damage data, or disturb another process.
     #[error("an operator must restart the sink")]
     UnsafeToRestart,
+    /// A sink that has never run cannot start before the connector that it replaces has stopped.
+    #[error("Kafka Connect is still running")]
+    ConnectIsRunning,
 }
 
 impl Failure {

@@ -11,7 +11,7 @@
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -63,12 +63,19 @@ pub struct ConsumerHandle {
     commands: mpsc::Sender<ConsumerCommand>,
     wake: Arc<WakePipe>,
     clock: Arc<LoopHeartbeat>,
+    was_member: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
     skips: Arc<SkipDetector>,
 }
 
 impl ConsumerHandle {
+    /// Returns whether the group has ever accepted this client. Under the consumer protocol, no event shows
+    /// that for a member without partitions.
+    pub(crate) fn was_member(&self) -> bool {
+        self.was_member.load(Ordering::Relaxed)
+    }
+
     /// Sends a command to the thread and wakes it. The command is ignored if the thread has ended, which
     /// [`ConsumerEvent::Stopped`] has already reported.
     pub fn send(&self, command: ConsumerCommand) {
@@ -188,6 +195,7 @@ pub(crate) fn start_mirrored(
     let (commands, received) = mpsc::channel();
     let clock = Arc::new(LoopHeartbeat { begin: Instant::now(), last: AtomicU64::new(0) });
     let membership = RebalanceState::new(settings.revoke_deadline);
+    let was_member = Arc::new(AtomicBool::new(false));
     let wakeup = Arc::clone(&wake);
     let consumer_thread = ConsumerThread {
         client,
@@ -197,6 +205,7 @@ pub(crate) fn start_mirrored(
         wake: wakeup,
         clock: Arc::clone(&clock),
         membership,
+        was_member: Arc::clone(&was_member),
         seat,
         committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
         commands: received,
@@ -206,7 +215,7 @@ pub(crate) fn start_mirrored(
         .name("oncesink-consumer".into())
         .spawn(move || run(consumer_thread))
         .map_err(|error| ClientError::new(&error))?;
-    Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens, skips }, drains))
+    Ok((ConsumerHandle { commands, wake, clock, was_member, thread: Some(thread), tokens, skips }, drains))
 }
 
 /// Connects the choice of the fetch size to a client, unless its size is fixed.
@@ -250,6 +259,7 @@ pub(super) struct ConsumerThread {
     fetch_size: Arc<Mutex<FetchSize>>,
     clock: Arc<LoopHeartbeat>,
     membership: RebalanceState,
+    was_member: Arc<AtomicBool>,
     seat: Option<SharedGroupMembership>,
     committer: Option<MirrorCommitter>,
     pub(super) commands: mpsc::Receiver<ConsumerCommand>,
@@ -330,6 +340,10 @@ impl ConsumerThread {
     /// enter after its revocation or loss was queued. Once that event is handled, the partition is not listed
     /// as ours.
     fn publish_membership(&self) {
+        if !self.was_member.load(Ordering::Relaxed) && ffi::member(&self.client).is_some() {
+            self.was_member.store(true, Ordering::Relaxed);
+        }
+
         let Some(seat) = &self.seat else { return };
         let member = ffi::member(&self.client);
         // A queued event may be such a rebalance. In that case the next iteration follows at once.

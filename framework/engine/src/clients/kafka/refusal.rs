@@ -46,6 +46,11 @@ pub(crate) fn is_ours(code: ErrorCode) -> bool {
     code == ErrorCode::UnsupportedAssignor
 }
 
+/// Returns whether the group will accept us once another member has left it.
+pub(crate) fn ends_with_other_member(code: ErrorCode) -> bool {
+    matches!(code, ErrorCode::InconsistentGroupProtocol | ErrorCode::GroupMaxSizeReached)
+}
+
 /// Returns whether the connection broke or timed out during a login. librdkafka reports that like a
 /// rejection.
 pub(crate) fn is_login_unanswered(words: &str) -> bool {

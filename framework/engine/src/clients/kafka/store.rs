@@ -40,7 +40,8 @@ use super::{Monitor, PropertySource, SharedGroupMembership};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, StoredState, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, StoredIdentity,
+    StoredState, Wanted,
 };
 use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition, Topics};
 
@@ -311,6 +312,11 @@ impl Store for Kafka {
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
         let mut found = self.0.offsets.latest(std::slice::from_ref(place)).await?;
         Ok(found.remove(place).and_then(|stored| stored.reason))
+    }
+
+    async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
+        let found = self.0.offsets.latest(places).await?.into_iter();
+        Ok(found.map(|(place, stored)| StoredIdentity::new(place, stored.cluster_id, stored.sink)).collect())
     }
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {

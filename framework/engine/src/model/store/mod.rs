@@ -33,6 +33,8 @@ pub(crate) mod cluster_id;
 pub(crate) use cluster_id::is_same_cluster;
 pub(crate) mod stored_sink_name;
 pub(crate) use stored_sink_name::StoredSinkName;
+pub(crate) mod stored_identity;
+pub(crate) use stored_identity::StoredIdentity;
 pub(crate) mod stored_state;
 pub(crate) use stored_state::StoredState;
 mod mark;
@@ -312,6 +314,14 @@ pub trait Store: Send + Sync + 'static {
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
         let _ = place;
         Ok(None)
+    }
+
+    /// Returns whom the stored offsets of these partitions belong to, without claiming them. With the default
+    /// implementation, only a claim finds that out.
+    #[doc(hidden)]
+    async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
+        let _ = places;
+        Ok(Vec::new())
     }
 
     /// Stores the leader epoch of an offset that has none, such as one after control records. The row is

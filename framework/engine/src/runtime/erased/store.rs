@@ -18,7 +18,8 @@ use crate::model::sink::{Sink, Statements};
 use crate::model::store::membership::SharedGroupMembership;
 use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store,
+    StoredIdentity, Wanted,
 };
 use crate::model::tables::Tables;
 
@@ -199,6 +200,13 @@ macro_rules! forward_store {
 
             async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
                 self.store.state_reason(place).await
+            }
+
+            async fn stored_identities(
+                &self,
+                places: &[TopicPartition],
+            ) -> Result<Vec<StoredIdentity>, Failure> {
+                self.store.stored_identities(places).await
             }
 
             async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {

@@ -36,6 +36,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(5);
 const LOOK_MAX: Duration = Duration::from_secs(20);
 /// The maximum number of partitions that a message names.
 const NAMED_MAX: usize = 8;
+/// The prefix of the client ids that Kafka Connect gives its sink tasks.
+const CONNECT: &str = "connector-consumer-";
 
 /// The consumer groups that are watched for another program: the one that the sink took over, and its own if
 /// offsets are mirrored.

@@ -8,10 +8,12 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 
 use crate::clients::kafka::PartitionBounds;
+use crate::model::error::FailureCause;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::runtime::metrics::{LiveMetricsSource, PartitionMetrics, SinkMetrics};
 use crate::runtime::supervisor::lag_ages::WaitingRecord;
+use crate::runtime::supervisor::rollout::RolloutProgress;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
 use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
@@ -63,6 +65,7 @@ pub struct LiveSink {
     waiting_events: Mutex<Option<u64>>,
     /// Whether the sink has passed its startup checks, and has not failed since.
     started: AtomicBool,
+    rollout: Mutex<RolloutProgress>,
     joined: AtomicBool,
     ended: AtomicBool,
     /// Whether the future that ran the sink was dropped or has panicked.
@@ -96,6 +99,7 @@ impl LiveSink {
             goal: Mutex::default(),
             waiting_events: Mutex::default(),
             started: AtomicBool::new(false),
+            rollout: Mutex::default(),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             abandoned: AtomicBool::new(false),
@@ -189,6 +193,7 @@ impl LiveSink {
     /// Records that the sink has passed its startup checks, and clears an earlier failure.
     pub(crate) fn set_started(&self) {
         self.started.store(true, Ordering::Relaxed);
+        self.rollout().waits_for_connect = false;
         self.clear_stall(&StallScope::Sink, StallCause::Ended);
     }
 
@@ -204,6 +209,28 @@ impl LiveSink {
 
         let reasons = self.stall_lines_at(Instant::now());
         Err(if reasons.is_empty() { format!("{}: starting", self.name) } else { reasons.join("\n") })
+    }
+
+    pub(super) fn rollout(&self) -> MutexGuard<'_, RolloutProgress> {
+        self.rollout.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Checks that the other processes of this sink may be stopped, because this one could do their work.
+    ///
+    /// # Errors
+    /// Returns the reason.
+    #[doc(hidden)]
+    pub fn can_take_over(&self) -> Result<(), String> {
+        let progress = self.rollout().clone();
+        if progress.waits_for_connect {
+            return Ok(());
+        }
+        self.started()?;
+
+        let Some(obstacle) = progress.obstacle(&self.group) else { return Ok(()) };
+        let mut lines = vec![format!("{}: {obstacle}", self.name)];
+        lines.extend(self.stall_lines_at(Instant::now()));
+        Err(lines.join("\n"))
     }
 
     pub(crate) fn set_joined(&self, joined: bool) {
@@ -285,6 +312,8 @@ impl LiveSink {
         };
         self.started.store(false, Ordering::Relaxed);
         self.set_joined(false);
+        let waits_for_connect = matches!(ended, SinkOutcome::Refused(failure) if failure.has_cause(FailureCause::ConnectIsRunning));
+        *self.rollout() = RolloutProgress { waits_for_connect, ..RolloutProgress::default() };
         stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
 

@@ -15,6 +15,7 @@ mod live;
 mod new_topics;
 pub(crate) mod preflight;
 mod restarts;
+mod rollout;
 mod run;
 mod samples;
 mod sinks;

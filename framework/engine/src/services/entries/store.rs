@@ -17,7 +17,8 @@ use crate::model::sink::Statements;
 use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
-    Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, StoredState, Wanted,
+    Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, StoredIdentity, StoredState,
+    Wanted,
 };
 use crate::util::command_hints;
 
@@ -234,6 +235,15 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
         let entry = self.entries.read::<PartitionEntry>(self.entries.keys.partition(place)).await?;
         Ok(entry.and_then(|entry| entry.state_reason))
+    }
+
+    async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
+        let keys = Vec::from_iter(places.iter().map(|place| self.entries.keys.partition(place)));
+        let entries = self.entries.read_many::<PartitionEntry>(&keys).await?;
+        let found = places.iter().zip(entries).filter_map(|(place, entry)| {
+            entry.map(|entry| StoredIdentity::new(place.clone(), entry.cluster_id, entry.sink))
+        });
+        Ok(found.collect())
     }
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {

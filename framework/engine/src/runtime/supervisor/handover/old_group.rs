@@ -8,11 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{OffsetMap, WatchedGroup, list_conflicts, listed};
+use super::{CONNECT, OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::producer::GroupOffset;
 use crate::clients::kafka::{MIRRORED, MonitorError, PartitionBounds, TopicState};
 use crate::config::SinkConfig;
-use crate::model::error::{Class, Failure};
+use crate::model::error::{Class, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::runtime::supervisor::starts;
@@ -53,8 +53,9 @@ impl PredecessorGroup {
         settings: &SinkConfig,
         store: &S,
     ) -> Result<TakeoverOffsets, Failure> {
-        if !self.new_places(settings, store).await?.is_empty() {
-            self.refuse_members().await?;
+        let unread = self.new_places(settings, store).await?.len();
+        if unread > 0 {
+            self.refuse_members(unread == self.0.places.len()).await?;
         }
         let mut committed = self.offsets_if_idle(store).await?;
         // Check again after reading the offsets, because another process of this sink may have taken and
@@ -157,17 +158,28 @@ impl PredecessorGroup {
     }
 
     /// Finds members under either protocol. It runs only while there are offsets to take over.
-    async fn refuse_members(&self) -> Result<(), Failure> {
+    async fn refuse_members(&self, is_new_sink: bool) -> Result<(), Failure> {
         match self.0.monitor.members(&self.0.name).await {
             Ok(0) => Ok(()),
-            Ok(members) => Err(self.0.refusal(&format!(
-                "still has members ({members}), so its offsets may still change. Stop the old program \
-                 first. A paused connector stays a member, and so does a killed one until its session times \
-                 out, by default after 45 s"
-            ))),
+            Ok(members) => {
+                let refusal = self.0.refusal(&format!(
+                    "still has members ({members}), so its offsets may still change. Stop the old program \
+                     first. A paused connector stays a member, and so does a killed one until its session \
+                     times out, by default after 45 s"
+                ));
+                if is_new_sink && self.has_connect().await {
+                    return Err(refusal.with_source(FailureCause::ConnectIsRunning));
+                }
+                Err(refusal)
+            }
             Err(MonitorError::Authorization(_)) => Err(self.0.forbidden()),
             Err(error) => Err(starts::from_kafka(error)),
         }
+    }
+
+    async fn has_connect(&self) -> bool {
+        let group = self.0.monitor.group_members(&self.0.name).await;
+        group.is_ok_and(|group| group.members.iter().any(|member| member.client_id.starts_with(CONNECT)))
     }
 
     /// Returns the partitions that `start` applies to. Their topics are not recorded yet, and are either

@@ -1,7 +1,7 @@
 //! Guards the consumer group that offsets are mirrored to. If another program has continued from the mirror,
 //! the group is ahead of the store, and a start would write those records again.
 
-use super::{ANSWER_MAX, OffsetMap, WatchedGroup, list_conflicts, listed};
+use super::{ANSWER_MAX, CONNECT, OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::MIRRORED;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
@@ -9,9 +9,6 @@ use crate::model::record::TopicPartition;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::util::command_hints::command;
 use crate::util::plural::counted;
-
-/// The prefix of the client ids that Kafka Connect gives its sink tasks.
-const CONNECT: &str = "connector-consumer-";
 
 /// The name under which the store records that the group was mirrored. It is stored like a topic pattern, as
 /// a topic without partitions, which every store can hold and older releases ignore. No topic has such a

@@ -262,6 +262,7 @@ impl<S: Store> Supervisor<S> {
         if refusal::is_of_login(code, reason) {
             return self.login_refused(reason);
         }
+        self.live.rollout().is_admitted |= refusal::ends_with_other_member(code);
         let properties = self.settings.properties().unwrap_or_default();
         let Some(why) = refusal::of_group(code, &self.settings.group, &properties) else {
             return tracing::debug!(?code, "librdkafka: {reason}");
@@ -361,6 +362,8 @@ impl<S: Store> Supervisor<S> {
                 SessionEnd::Ended(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
             }
             FatalErrorKind::UnreleasedInstanceId => {
+                // The previous holder may be the process that a rollout is about to stop.
+                self.live.rollout().is_admitted = true;
                 let why = format!(
                     "this group.instance.id stays reserved until the session of its previous holder expires \
                      ({reason})"

@@ -42,6 +42,9 @@ impl<S: Store> Supervisor<S> {
             }
             BackgroundTaskResult::Topics(topics) => {
                 self.watch_join(&topics);
+                // librdkafka joins no group while none of its topics exists, and there is nothing to take over.
+                self.live.rollout().is_admitted |=
+                    !topics.is_empty() && topics.iter().all(|topic| topic.state == TopicState::Unknown);
                 for topic in topics {
                     self.update_topic_stall(&topic);
                     // A single reply without a topic id does not show that the topic has changed.

@@ -3,7 +3,7 @@
 use super::*;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::preflight::empty_target_check;
-use crate::runtime::supervisor::{handover, lag_ages};
+use crate::runtime::supervisor::{handover, lag_ages, rollout};
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -234,6 +234,13 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         watchers.push(tokio::spawn(completeness).abort_handle());
         watchers.push(tokio::spawn(TableConflictWatcher::new(settings, store).watch()).abort_handle());
 
+        if settings.until_end {
+            // A batch job replaces no other process, and its exit code reports a refused partition.
+            live.rollout().offsets = Some(Ok(()));
+        } else {
+            let offsets = rollout::watch_offsets(Arc::clone(store), Arc::clone(checked), Arc::clone(live));
+            watchers.push(tokio::spawn(offsets).abort_handle());
+        }
         if let Some(dedupe) = &settings.dedupe {
             let expiry = EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());

@@ -58,6 +58,7 @@ impl<S: Store> Supervisor<S> {
         }
         drop(shown);
         self.live.set_joined(self.joined);
+        self.live.rollout().is_admitted |= self.joined || self.consumer.was_member();
         let first = self
             .partitions
             .iter()
