@@ -5,7 +5,7 @@ mod report;
 mod text;
 
 use std::io::{IsTerminal, Write};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use self::remote::StatusEndpoint;
 use self::report::StatusReport;
@@ -16,6 +16,8 @@ use crate::terminal::{Terminal, escaped};
 
 /// The time between two reports of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+/// How long `--check` waits for a rebalance. It covers the default session timeout of a killed process.
+const REBALANCE_MAX: Duration = Duration::from_secs(15);
 /// Moves the cursor to the top left corner and clears the screen.
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -55,7 +57,8 @@ async fn show(
     if status.watch {
         return watch(collect, output).await;
     }
-    let report = collect().await.map_err(|failed| match failed.exit {
+    let report = if status.check { after_rebalance(collect).await } else { collect().await };
+    let report = report.map_err(|failed| match failed.exit {
         Exit::Preflight if status.check => CliError::refused(failed.message),
         _ => failed,
     })?;
@@ -69,6 +72,20 @@ async fn show(
     };
     output.print(&report.elements(), &text)?;
     Ok(exit)
+}
+
+/// Collects reports until one shows no rebalance, or until that has taken too long.
+async fn after_rebalance(
+    collect: impl AsyncFn() -> Result<StatusReport, CliError>,
+) -> Result<StatusReport, CliError> {
+    let deadline = Instant::now() + REBALANCE_MAX;
+    loop {
+        let report = collect().await?;
+        if !report.may_be_rebalancing() || Instant::now() >= deadline {
+            return Ok(report);
+        }
+        tokio::time::sleep(WATCH_INTERVAL).await;
+    }
 }
 
 /// Prints a report again and again. An outage is shown in place of the report, and does not end the command.

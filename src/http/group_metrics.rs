@@ -53,6 +53,8 @@ const LAG_SECONDS: GaugeDescription =
     ("oncesink_group_lag_seconds", "Age of the first record not yet stored; 0 when there is no lag.");
 const STORED: GaugeDescription =
     ("oncesink_group_stored_offset", "Next offset to read, as stored in the database.");
+const LOG_START: GaugeDescription =
+    ("oncesink_group_log_start_offset", "The oldest offset that Kafka still has.");
 const HIGH_WATERMARK: GaugeDescription =
     ("oncesink_group_high_watermark_offset", "The offset that the next produced record will get.");
 const STATE: GaugeDescription = (
@@ -89,6 +91,7 @@ fn render(snapshot: &StatusSnapshot) -> String {
     family(&mut text, LAG_RECORDS, of_partitions(|partition| Some(partition.lag_records? as f64)));
     family(&mut text, LAG_SECONDS, of_partitions(|partition| partition.lag_seconds));
     family(&mut text, STORED, of_partitions(|partition| Some(partition.stored_offset? as f64)));
+    family(&mut text, LOG_START, of_partitions(|partition| Some(partition.log_start_offset? as f64)));
     family(
         &mut text,
         HIGH_WATERMARK,

@@ -387,6 +387,7 @@ fn partition_status(
         alternatives: found.alternatives,
         topic_now: found.topic_now,
         stored_offset: row.map(|row| row.offset),
+        log_start_offset: found.high_watermark.and(ends).map(|ends| ends.log_start),
         high_watermark_offset: found.high_watermark,
         lag_records: found.lag,
         lag_seconds,

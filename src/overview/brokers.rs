@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
+use futures_util::{StreamExt, stream};
 use oncesink::TopicPartition;
 use oncesink::config::KafkaSection;
 use oncesink::internal::kafka::{
@@ -17,8 +17,11 @@ use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind};
 use crate::commands::cluster;
 use crate::start_positions::{self, PredictedStart};
 
-/// How many groups are described at once. Each request occupies a thread.
-const GROUPS_AT_ONCE: usize = 32;
+/// How many groups are described at once. Each takes three requests, which a broker answers one after the
+/// other, so more groups would use up each other's timeout.
+const GROUPS_AT_ONCE: usize = 4;
+/// How long one snapshot may spend on describing groups.
+const GROUPS_LIMIT: Duration = Duration::from_secs(15);
 /// How long one snapshot may spend on reading timestamps.
 const TIMESTAMPS_LIMIT: Duration = Duration::from_secs(3);
 
@@ -89,6 +92,8 @@ type RecordTimeCacheValidity = (Option<String>, Option<i64>);
 #[derive(Default)]
 pub(super) struct BrokerClients {
     monitor: Option<Monitor>,
+    /// When each group was last asked about. Those that one snapshot had no time for come first in the next.
+    described_at: HashMap<String, Instant>,
     /// The readers of committed and of uncommitted records.
     times: [Option<RecordTimeReader>; 2],
     /// A partition that does not move is fetched only once.
@@ -147,8 +152,9 @@ impl BrokerClients {
                 )
             }
         };
-        let answer =
-            describe(monitor, groups).await.map_err(|error| monitor.explain(&error, kafka.brokers()));
+        let answer = describe(monitor, groups, &mut self.described_at)
+            .await
+            .map_err(|error| monitor.explain(&error, kafka.brokers()));
         if answer.is_err() {
             // A new client finds a cluster that has moved, and explains a refused login.
             self.disconnect();
@@ -217,7 +223,11 @@ fn look_up(
     found
 }
 
-async fn describe(monitor: &Monitor, groups: &[StoredGroupState]) -> Result<ClusterView, MonitorError> {
+async fn describe(
+    monitor: &Monitor,
+    groups: &[StoredGroupState],
+    described_at: &mut HashMap<String, Instant>,
+) -> Result<ClusterView, MonitorError> {
     let mut found = ClusterView::default();
     for stored in groups {
         let Some(rows) = &stored.rows else { continue };
@@ -237,7 +247,7 @@ async fn describe(monitor: &Monitor, groups: &[StoredGroupState]) -> Result<Clus
     let places: Vec<TopicPartition> = names.iter().flat_map(|name| found.partitions(name)).collect();
     let ends = monitor.ends(&places).await?;
     found.ends = places.into_iter().zip(ends).collect();
-    found.members.extend(members(monitor, groups).await);
+    found.members = members(monitor, groups, described_at).await;
     for stored in groups {
         let (Some(section), Some(rows)) = (&stored.section, &stored.rows) else { continue };
         let with_rows = BTreeSet::from_iter(rows.iter().map(|row| &row.place));
@@ -257,16 +267,31 @@ async fn describe(monitor: &Monitor, groups: &[StoredGroupState]) -> Result<Clus
 async fn members(
     monitor: &Monitor,
     groups: &[StoredGroupState],
-) -> BTreeMap<String, Result<GroupMembers, String>> {
-    let names: Vec<String> =
+    described_at: &mut HashMap<String, Instant>,
+) -> HashMap<String, Result<GroupMembers, String>> {
+    let mut names: Vec<String> =
         groups.iter().filter(|stored| !stored.is_unnamed).map(|stored| stored.group.clone()).collect();
-    let mut answers = Vec::new();
-    for chunk in names.chunks(GROUPS_AT_ONCE) {
-        let requests: Vec<_> = chunk.iter().map(|group| monitor.group_members(group)).collect();
-        answers.extend(join_all(requests).await);
+    names.sort_by_key(|name| described_at.get(name).copied());
+
+    let deadline = Instant::now() + GROUPS_LIMIT;
+    let describe = |name: String| async move {
+        let answer = if Instant::now() < deadline { Some(monitor.group_members(&name).await) } else { None };
+        (name, answer)
+    };
+    let mut requests = stream::iter(names).map(describe).buffer_unordered(GROUPS_AT_ONCE);
+
+    let mut answers = HashMap::new();
+    while let Some((name, answer)) = requests.next().await {
+        let answer = match answer {
+            Some(answer) => {
+                described_at.insert(name.clone(), Instant::now());
+                answer.map_err(|error| error.to_string())
+            }
+            None => Err(format!("Kafka is too slow to describe all groups in {} s", GROUPS_LIMIT.as_secs())),
+        };
+        answers.insert(name, answer);
     }
-    names
-        .into_iter()
-        .zip(answers.into_iter().map(|answer| answer.map_err(|error| error.to_string())))
-        .collect()
+
+    described_at.retain(|name, _| answers.contains_key(name));
+    answers
 }

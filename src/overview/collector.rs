@@ -18,7 +18,7 @@ use super::history::LagReading;
 use super::latest_snapshot::LatestSnapshot;
 use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind, StatusSnapshot};
 use crate::commands::CommandContext;
-use crate::output::now_ms;
+use crate::output::{counted, now_ms};
 
 /// Collecting may take this long when servers answer slowly or not at all.
 const SLOWEST_COLLECTION: Duration = Duration::from_secs(30);
@@ -72,6 +72,8 @@ pub(crate) struct SnapshotCollector {
     assessor: SnapshotBuilder,
     /// The connections that were down at the last snapshot.
     down: HashSet<String>,
+    /// Whether the members of a consumer group were unknown at the last snapshot.
+    lacks_members: bool,
     has_explained_plain_table: bool,
 }
 
@@ -91,6 +93,7 @@ impl SnapshotCollector {
             brokers: BrokerClients::default(),
             assessor: SnapshotBuilder::new(served_by, interval, interval + SLOWEST_COLLECTION),
             down: HashSet::new(),
+            lacks_members: false,
             has_explained_plain_table: false,
         };
         let latest_snapshot = Arc::new(LatestSnapshot::default());
@@ -179,6 +182,22 @@ impl SnapshotCollector {
                 _ => {}
             }
         }
+
+        if let Some(cluster) = &seen.cluster {
+            let errors = Vec::from_iter(cluster.members.values().filter_map(|found| found.as_ref().err()));
+            match (errors.first(), self.lacks_members) {
+                (Some(error), false) => {
+                    let groups = counted(errors.len(), "consumer group");
+                    tracing::warn!(
+                        "the members of {groups} are unknown, so a missing process is not noticed: {error}"
+                    );
+                }
+                (None, true) => tracing::info!("the members of all consumer groups are known again"),
+                _ => {}
+            }
+            self.lacks_members = !errors.is_empty();
+        }
+
         if !self.has_explained_plain_table
             && seen.groups.iter().any(|stored| stored.kind == GroupKind::Consumer)
         {

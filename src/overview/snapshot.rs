@@ -195,6 +195,7 @@ pub(crate) struct PartitionStatus {
     pub(crate) alternatives: Vec<SuggestedCommand>,
     pub(crate) topic_now: StoredTopicStatus,
     pub(crate) stored_offset: Option<i64>,
+    pub(crate) log_start_offset: Option<i64>,
     pub(crate) high_watermark_offset: Option<i64>,
     pub(crate) lag_records: Option<i64>,
     /// The age of the first record that has not been processed.

@@ -221,6 +221,19 @@ impl StatusReport {
         }
     }
 
+    /// Returns whether a rebalance could explain everything that is wrong. Under the consumer protocol, a
+    /// partition has no process on its way from one member to the next.
+    pub(super) fn may_be_rebalancing(&self) -> bool {
+        use PartitionState::{Claiming, NoProcess, Rebalancing};
+
+        let mut waiting = self.lines.iter().filter(|line| line.is_wanted && !line.flowing).peekable();
+        self.unread.is_empty()
+            && self.obstacles.is_empty()
+            && self.without_process.is_empty()
+            && waiting.peek().is_some()
+            && waiting.all(|line| matches!(line.effective_state, Rebalancing | Claiming | NoProcess))
+    }
+
     /// Adds the partitions and the pauses of a sink, and its part of the snapshot's problems.
     pub(super) fn add_sink(&mut self, sink: &SinkStatus, problems: &[StatusProblem]) {
         let mut partitions = Vec::from_iter(&sink.partitions);

@@ -44,6 +44,8 @@ pub(crate) struct GroupFindings {
     /// Whether the group's coordinator has said that there is no member, not even this process.
     pub(crate) is_empty: bool,
     pub(crate) foreign: Vec<ForeignPartition>,
+    /// The partitions that the coordinator lists for this process, and that it does not have.
+    pub(crate) missed: Vec<TopicPartition>,
     /// The partitions that are stopped or paused in other processes of this sink.
     pub(crate) halted: HashSet<TopicPartition>,
 }
@@ -116,10 +118,14 @@ impl<S: Store> ForeignMemberWatcher<S> {
         for member in &mut members {
             member.places.retain(|place| self.subscription.contains(&place.topic));
         }
+        let mut missed = Vec::new();
         members.retain(|member| {
             // Sinks that keep their offsets in the consumer group cannot disagree about them.
             let is_trusted = self.store.seat().is_some() && self.is_sink(member);
             let is_ourselves = member.places.iter().any(|place| ours.contains_key(place));
+            if is_ourselves {
+                missed.extend(member.places.iter().filter(|place| !ours.contains_key(place)).cloned());
+            }
             !is_trusted && !is_ourselves && !member.places.is_empty()
         });
         let places = Vec::from_iter(members.iter().flat_map(|member| member.places.clone()));
@@ -127,7 +133,7 @@ impl<S: Store> ForeignMemberWatcher<S> {
         let ends: HashMap<_, _> = ends.map(|(place, ends)| (place, ends.ok())).collect();
         self.observe_rows(observed, &ends).await?;
 
-        let mut findings = GroupFindings { is_empty, ..GroupFindings::default() };
+        let mut findings = GroupFindings { is_empty, missed, ..GroupFindings::default() };
         // Only one of several processes reports foreign partitions, so that sums over the metrics are right.
         let mut is_reporter = true;
         for member in &members {

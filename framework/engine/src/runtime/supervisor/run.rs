@@ -18,6 +18,7 @@ mod stalled_client;
 mod startup;
 mod ticks;
 mod unknown_schemas;
+mod unread_partitions;
 mod until_end;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -58,6 +59,7 @@ use crate::runtime::supervisor::watchers::credentials::{ClientCredentials, Login
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::watchers::rebalance_stalls::RebalanceStallTimer;
+use crate::runtime::supervisor::watchers::streaks::Streaks;
 use crate::runtime::writer::{
     self, ConfigSource, GiveUpReason, WriterHandle, WriterInstruction, WriterMessage, WriterReport,
     WriterSettings,
@@ -256,6 +258,8 @@ struct Supervisor<S: Store> {
     search: Option<oversized::OversizedBatchSearch>,
     rebalance_stalls: RebalanceStallTimer,
     progress: stalled_client::ConsumerProgress,
+    silent_leaders: Streaks,
+    missed_assignments: Streaks,
     joined: bool,
     /// Whether the group has evicted this member and it has not rejoined yet.
     was_evicted: bool,

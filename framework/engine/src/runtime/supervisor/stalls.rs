@@ -67,9 +67,11 @@ pub(crate) enum StallCause {
     Outbox,
     /// The brokers do not answer.
     Kafka,
+    /// The brokers answer, but not the leader of this partition.
+    Leader,
     /// The brokers reject our login.
     Login,
-    /// The sink cannot join its consumer group.
+    /// The sink cannot join its consumer group, or has not received a partition that the group assigned to it.
     Group,
     /// The topic does not exist, may not be read, or delivers errors instead of records.
     Topic,
@@ -90,7 +92,7 @@ pub(crate) enum StallCause {
 }
 
 impl StallCause {
-    pub(crate) const ALL: [Self; 12] = [
+    pub(crate) const ALL: [Self; 13] = [
         Self::Kafka,
         Self::Login,
         Self::Group,
@@ -103,6 +105,7 @@ impl StallCause {
         Self::Ended,
         Self::Outbox,
         Self::Registry,
+        Self::Leader,
     ];
 
     /// Returns the label value for the metric `oncesink_standstills`.
@@ -110,6 +113,7 @@ impl StallCause {
         match self {
             Self::Outbox => "outbox",
             Self::Kafka => "kafka",
+            Self::Leader => "leader",
             Self::Login => "login",
             Self::Group => "group",
             Self::Topic => "topic",
@@ -256,9 +260,10 @@ impl StallTable {
     ) {
         self.stalls.retain(|(scope, cause), stall| {
             let gone = match (scope, cause) {
-                // This stall is about a partition that another member has, so it ends when the partition is
-                // assigned here.
-                (StallScope::Partition(place), StallCause::ForeignMember) => is_here(place),
+                // These stalls are about a partition that is not here, so they end when it arrives.
+                (StallScope::Partition(place), StallCause::ForeignMember | StallCause::Group) => {
+                    is_here(place)
+                }
                 (StallScope::Partition(place), StallCause::Stopped) => !is_halted(place),
                 (StallScope::Partition(place), _) => !is_here(place),
                 _ => false,
@@ -323,7 +328,10 @@ impl StallTable {
             {
                 notes.insert(
                     place,
-                    Some((reason, matches!(cause, StallCause::Claim | StallCause::ForeignMember))),
+                    Some((
+                        reason,
+                        matches!(cause, StallCause::Claim | StallCause::ForeignMember | StallCause::Group),
+                    )),
                 );
             }
         }

@@ -13,7 +13,9 @@ impl<S: Store> Supervisor<S> {
         for (place, partition) in self.partitions.iter() {
             look.has_waiting_partition |= !matches!(partition.lifecycle, PartitionState::Running { .. });
             look.places.insert(place.clone(), partition.stored);
-            if !self.active.remove(place) && partition.is_settled() {
+            if self.active.remove(place) {
+                self.silent_leaders.end(place);
+            } else if partition.is_settled() {
                 let known = KnownRow { fence: partition.seen, stored: partition.stored };
                 look.quiet.insert(place.clone(), known);
             }
@@ -31,6 +33,7 @@ impl<S: Store> Supervisor<S> {
                 self.status_logger.ends(&ends);
                 let ends_well = ends.iter().filter(|(_, stored, ends)| *stored >= Some(ends.last_stable));
                 ends_well.for_each(|(place, ..)| self.status_logger.on_progress(place));
+                ends.iter().for_each(|(place, ..)| self.silent_leaders.end(place));
                 self.watch_fetches(&ends);
             }
             BackgroundTaskResult::Rows(rows) => {
@@ -42,6 +45,7 @@ impl<S: Store> Supervisor<S> {
             }
             BackgroundTaskResult::Topics(topics) => {
                 self.watch_join(&topics);
+                self.watch_leaders(&topics);
                 // librdkafka joins no group while none of its topics exists, and there is nothing to take over.
                 self.live.rollout().is_admitted |=
                     !topics.is_empty() && topics.iter().all(|topic| topic.state == TopicState::Unknown);
@@ -59,6 +63,7 @@ impl<S: Store> Supervisor<S> {
             BackgroundTaskResult::Reached(None) => self.reading_ends = false,
             BackgroundTaskResult::Group(findings) => {
                 self.watch_membership(findings.is_empty);
+                self.watch_assignment(findings.missed);
                 self.show_foreign_partitions(findings.foreign);
                 self.obstacles.halted_elsewhere = findings.halted;
             }
@@ -84,7 +89,8 @@ impl<S: Store> Supervisor<S> {
             TopicState::Unknown if self.claimer.topics.is_named(name) => {
                 self.live.report_missing_topic(name);
             }
-            TopicState::Unknown => {}
+            // A claim that was in progress when the topic was deleted may have raised a stall.
+            TopicState::Unknown => self.live.clear_stall(&scope, StallCause::Topic),
         }
     }
 

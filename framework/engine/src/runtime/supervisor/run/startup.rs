@@ -93,6 +93,8 @@ impl<S: Store> Supervisor<S> {
             search: None,
             rebalance_stalls: RebalanceStallTimer::default(),
             progress,
+            silent_leaders: Streaks::default(),
+            missed_assignments: Streaks::default(),
             joined: no_topic_yet,
             was_evicted: false,
             stopping: None,

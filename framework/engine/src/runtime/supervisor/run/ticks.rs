@@ -47,14 +47,14 @@ impl<S: Store> Supervisor<S> {
             |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
         let is_here = |place: &TopicPartition| self.partitions.get(place).is_some_and(here);
         self.live.stall_table().tidy(Instant::now(), is_here, halted);
+        let leaderless: HashSet<_> =
+            self.live.stall_table().partitions_with(StallCause::Leader).into_iter().collect();
         let mut shown = self.live.partitions();
         shown.retain(|place, shown| is_here(place) || shown.state == ASSIGNED_ELSEWHERE);
         for (place, partition) in self.partitions.iter().filter(|(_, partition)| here(partition)) {
             let ends = shown.get(place).and_then(|shown| shown.ends);
-            shown.insert(
-                place.clone(),
-                PartitionView { state: partition.state(), stored: partition.stored, ends },
-            );
+            let state = if leaderless.contains(place) { "blocked" } else { partition.state() };
+            shown.insert(place.clone(), PartitionView { state, stored: partition.stored, ends });
         }
         drop(shown);
         self.live.set_joined(self.joined);

@@ -9,3 +9,4 @@ pub(crate) mod foreign_key_wait;
 pub(crate) mod open_transactions;
 pub(crate) mod outside_changes;
 pub(crate) mod rebalance_stalls;
+pub(crate) mod streaks;
