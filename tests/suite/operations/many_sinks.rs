@@ -53,7 +53,7 @@ async fn failed_sink_starts_again_and_halts_a_rollout_until_then() {
 
     schema.execute(&format!("CREATE UNIQUE INDEX ON {} (id)", failing[0])).await;
     fleet.wait_for_rows(&topics, 3).await;
-    assert_eq!(http.get("/startedz").await.0, 200);
+    eventually(TIMEOUT, async || (http.get("/startedz").await.0 == 200).then_some(())).await;
     http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_sink_up", &[]) == 2.0).await;
 
     process.terminate();

@@ -1,6 +1,7 @@
 //! What an operator sees of a running process, and how the process logs in to its servers.
 
 mod aborted;
+mod compressed_records;
 mod connections;
 mod deploy;
 mod log_output;
@@ -10,7 +11,9 @@ mod many_sinks;
 mod metrics;
 mod monitor;
 mod resources;
+mod rollouts;
 mod secrets;
 mod secured;
+mod stalled_broker;
 mod stalls;
 mod url_passwords;

@@ -1,6 +1,8 @@
 //! If Kafka or the database does not answer, the monitor reports it and stops exporting the lag.
 
-use oncesink_test_support::kafka::Network;
+use std::time::Duration;
+
+use oncesink_test_support::kafka::{DistantBroker, Network};
 use oncesink_test_support::proxy::Proxy;
 
 use super::*;
@@ -64,4 +66,23 @@ async fn bad_flags_get_one_clear_error() {
             "{flags}: {code} {lines:?}"
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn forty_groups_are_described_by_a_slow_broker() {
+    let mut pipeline = TestPipeline::new("monitor_slow", 1).await;
+    let rows = format!(
+        "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)
+         SELECT '{0}_' || n, '{0}', 0, 0 FROM generate_series(1, 40) AS n",
+        pipeline.topic
+    );
+    pipeline.schema.execute(&rows).await;
+    let broker =
+        DistantBroker::in_front_of(pipeline.kafka.bootstrap(), Duration::ZERO, Duration::from_millis(80));
+    pipeline.brokers = broker.bootstrap();
+
+    let (_process, http) = monitor(&pipeline, &[]).await;
+
+    scraped(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 40.0).await;
 }

@@ -7,6 +7,7 @@ mod others;
 mod refusals;
 mod site;
 mod two_databases;
+mod unread;
 mod ways;
 
 use oncesink_test_support::eventually;

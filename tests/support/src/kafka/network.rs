@@ -196,6 +196,11 @@ impl Network {
         client_state(&self.clients, client).replies.hide_brokers(are_hidden);
     }
 
+    /// Sets whether the heartbeats of the consumer protocol deliver no assignment to this client.
+    pub fn hide_assignments(&self, client: &str, are_hidden: bool) {
+        client_state(&self.clients, client).replies.hide_assignments(are_hidden);
+    }
+
     /// Returns how many of the client's Metadata requests asked for its permissions on topics.
     pub fn permission_checks(&self, client: &str) -> u64 {
         client_state(&self.clients, client).replies.permission_checks()

@@ -69,6 +69,7 @@ struct State {
     limits: Vec<(ApiKey, Option<i16>)>,
     permission_checks: u64,
     hides_brokers: bool,
+    hides_assignments: bool,
     /// The real cluster id and its replacement, both encoded.
     cluster_id: Option<[Vec<u8>; 2]>,
 }
@@ -94,6 +95,10 @@ impl Replies {
 
     pub(super) fn hide_brokers(&self, are_hidden: bool) {
         self.state().hides_brokers = are_hidden;
+    }
+
+    pub(super) fn hide_assignments(&self, are_hidden: bool) {
+        self.state().hides_assignments = are_hidden;
     }
 
     pub(super) fn permission_checks(&self) -> u64 {
@@ -129,6 +134,7 @@ impl Replies {
         match request.api {
             ApiKey::Metadata if state.hides_brokers => remove_brokers(frame),
             ApiKey::Metadata | ApiKey::FindCoordinator => replace_address(frame, in_flight.route),
+            ApiKey::ConsumerGroupHeartbeat if state.hides_assignments => remove_assignment(frame),
             ApiKey::ApiVersions if request.version >= 3 => limit_versions(frame, &state.limits),
             _ => {}
         }
@@ -155,6 +161,15 @@ fn remove_brokers(frame: &mut BytesMut) {
     let after_string = |at: usize| at + usize::from(frame[at]).max(1);
     let end = (1..frame[BROKERS]).fold(BROKERS + 1, |at, _| after_string(after_string(at + 4) + 4) + 1);
     let body = [&frame[4..BROKERS], &[1], &frame[end..]].concat();
+    *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
+}
+
+/// The error message is followed by the member's id, its epoch, the interval, the assignment and tags.
+fn remove_assignment(frame: &mut BytesMut) {
+    const ERROR_MESSAGE: usize = 15;
+    let after_string = |at: usize| at + usize::from(frame[at]).max(1);
+    let assignment = after_string(after_string(ERROR_MESSAGE)) + 8;
+    let body = [&frame[4..assignment], &[0xff, 0]].concat();
     *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
 }
 

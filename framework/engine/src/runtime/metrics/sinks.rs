@@ -31,6 +31,7 @@ pub(super) const STANDSTILLS: (&str, &str) = (
      (authentication to Kafka fails), group (the sink cannot join its group), topic (a topic is missing or \
      not readable), database (the database is unavailable or full), table (a table is missing or unusable), \
      claim (the sink cannot take ownership of a partition), stopped (a partition needs an operator), \
+     leader (a partition has no leader that answers), \
      stranger (a partition is assigned to a group member that is not this sink), ended (the sink had a fatal \
      error), outbox (a relay is not publishing), registry (a schema cannot be fetched). /readyz gives the \
      details and the fix.",

@@ -206,6 +206,23 @@ mod tests {
     }
 
     #[test]
+    fn a_compressed_frame_counts_with_its_payload_and_keeps_its_bytes() {
+        let payload = miniz_oxide::deflate::compress_to_vec_zlib(&[b' '; 5000], 6);
+        let frame = [&[3, 5][..], &[7; 16], &payload].concat();
+
+        for (inflates, inflated) in [(true, 10_000), (false, 0)] {
+            let limits = BatchLimits { rows: 10, bytes: 1000, linger: Duration::ZERO };
+            let mut batch_builder = BatchBuilder::new(limits).inflating(inflates);
+            let slice = batch_builder.builder(&TopicPartition::new("t", 0), 0);
+            slice.push(0, None, None, Some(&frame), Some(&frame), []);
+            assert_eq!(slice.held_bytes(), 2 * frame.len() + inflated);
+
+            let parts = batch_builder.take_parts(Instant::now());
+            assert_eq!(parts[0].records().next().unwrap().value(), Some(&frame[..]));
+        }
+    }
+
+    #[test]
     fn gathering_costs_no_allocation_for_a_record() {
         let mut batch_builder =
             BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });

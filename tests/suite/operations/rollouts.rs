@@ -1,0 +1,145 @@
+//! `/startedz` passes only if the new process could take over from the old ones.
+
+use std::time::Duration;
+
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::process::Process;
+use oncesink_test_support::scrape::Http;
+use oncesink_test_support::{eventually, eventually_within};
+use rdkafka::consumer::{BaseConsumer, Consumer};
+
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
+
+const PROTOCOLS: [&str; 2] = ["", "group.protocol = 'consumer'"];
+
+/// Waits for this reason, and asserts that the probe does not pass before it appears.
+async fn halts(process: &Process, reason: &str) {
+    let http = Http::of(process).await;
+    let is_final = |(status, text): &(u16, String)| *status == 200 || text.contains(reason);
+    let (status, text) = eventually_within(TIMEOUT, || http.get("/startedz"), is_final).await;
+    assert_eq!(status, 503, "{text}");
+}
+
+async fn passes(process: &Process) {
+    let http = Http::of(process).await;
+    eventually_within(TIMEOUT, || http.get("/startedz"), |(status, _)| *status == 200).await;
+}
+
+/// Joins a group with the client id and the assignor of a connector's task.
+async fn connector(pipeline: &TestPipeline, group: &str) -> BaseConsumer {
+    let mut config = pipeline.kafka.client_config();
+    config.set("group.id", group).set("client.id", "connector-consumer-orders-0");
+    let consumer: BaseConsumer = config.create().unwrap();
+    consumer.subscribe(&[&pipeline.topic]).unwrap();
+
+    let has_joined = async || {
+        consumer.poll(Duration::ZERO);
+        (consumer.assignment().unwrap().count() > 0).then_some(())
+    };
+    eventually(TIMEOUT, has_joined).await;
+    consumer
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_with_another_table_halts() {
+    let mut pipeline = TestPipeline::new("rollout_table", 1).await;
+    pipeline.produce(1).await;
+    let _old = pipeline.run();
+    pipeline.wait_for_all_rows().await;
+
+    pipeline.schema.execute(&format!("CREATE TABLE orders_v2 (LIKE \"{}\")", pipeline.topic)).await;
+    pipeline.sink_lines = "table.table = 'orders_v2'".to_owned();
+    let new = pipeline.run();
+    halts(&new, "orders_v2").await;
+
+    pipeline.cli("reset @ --to stored --reason renamed").await.assert_success();
+    passes(&new).await;
+}
+
+async fn a_renamed_sink_halts_until_its_reset<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::create("rollout_name", 1).await;
+    pipeline.produce(1).await;
+    pipeline.run_until_end().await;
+
+    let config = pipeline.config().replace("sinks.ledger", "sinks.journal");
+    let renamed = |arguments: &[&str]| pipeline.command(arguments).file("oncesink.toml", &config);
+    let new = renamed(&["run"]).start();
+    halts(&new, &format!("reset journal {} --to stored", pipeline.topic)).await;
+
+    let reset = renamed(&["reset", &pipeline.topic, "--to", "stored", "--reason", "renamed"]);
+    let (code, lines) = reset.run(TIMEOUT).await;
+    assert_eq!(code, 0, "{lines:#?}");
+    passes(&new).await;
+}
+
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_renamed_sink_halts_until_its_reset
+);
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_forbidden_group_halts_until_it_is_granted() {
+    for protocol in PROTOCOLS {
+        let mut pipeline = TestPipeline::new("rollout_group", 1).await;
+        pipeline.kafka_lines = protocol.to_owned();
+        let allow = |user| ["--allow-principal", user, "--operation", "Read", "--group", &pipeline.topic];
+        pipeline.kafka.acls(&allow("User:other")).await;
+
+        let new = pipeline.run();
+        halts(&new, "Grant READ on the group").await;
+
+        pipeline.kafka.acls(&allow("User:ANONYMOUS")).await;
+        passes(&new).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_without_partitions_passes() {
+    for protocol in PROTOCOLS {
+        let mut pipeline = TestPipeline::new("rollout_standby", 1).await;
+        pipeline.kafka_lines = protocol.to_owned();
+        pipeline.produce(1).await;
+        let _old = pipeline.run();
+        pipeline.wait_for_all_rows().await;
+
+        passes(&pipeline.run()).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_and_stopped_partitions_pass() {
+    let pipeline = TestPipeline::new("rollout_halted", 2).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no JSON")]).await;
+    pipeline.cli("run --until-end").await.assert_failure(4, "stopped");
+    pipeline.cli("pause @/1 --reason maintenance").await.assert_success();
+
+    passes(&pipeline.run()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_whose_topic_does_not_exist_yet_passes() {
+    let pipeline = TestPipeline::new("rollout_no_topic", 1).await;
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+
+    passes(&pipeline.run()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sinks_that_wait_for_kafka_connect_pass() {
+    let pipeline = TestPipeline::new("rollout_connect", 1).await;
+    let _connector = connector(&pipeline, &pipeline.topic).await;
+
+    // One sink has the connector's group, and the other one is going to take over its offsets.
+    let TestPipeline { topic, url, .. } = &pipeline;
+    pipeline.schema.execute(&format!("CREATE TABLE copy (LIKE \"{topic}\")")).await;
+    let successor = format!(
+        "[sinks.successor]\ntopics = ['{topic}']\ngroup = '{topic}_new'\nstart = 'group:{topic}'\n\
+         table.table = 'copy'\ntarget = {{ kind = 'postgres', url = '{url}' }}\n"
+    );
+    let new = pipeline.command(&["run"]).file("oncesink.toml", &(pipeline.config() + &successor)).start();
+
+    passes(&new).await;
+    let (status, reason) = Http::of(&new).await.get("/readyz").await;
+    assert!(status == 503 && reason.contains("still has members"), "{status}: {reason}");
+}
