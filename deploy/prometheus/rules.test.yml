@@ -1,5 +1,5 @@
 # promtool test rules rules.test.yml
-# One value a minute. Each test has series that must stay silent beside those that must not.
+# Each alert fires here. grace.test.yml has the incidents that are too short for that.
 rule_files: [rules.yml]
 tests:
   - name: a sink that is down in one process, not one that starts
@@ -278,3 +278,83 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "The monitor is not reachable, so the lag is unknown." }
+
+  - name: the exporter warns of retention while the sink is down
+    interval: 15s
+    input_series:
+      - series: oncesink_group_stored_offset{job="monitor",topic="t",partition="0"}
+        values: 100+0x120
+      - series: oncesink_group_log_start_offset{job="monitor",topic="t",partition="0"}
+        values: 50+0x120
+      - series: oncesink_group_lag_records{job="monitor",topic="t",partition="0"}
+        values: 900+0x120
+    alert_rule_test:
+      - alertname: OncesinkRetentionNear
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: monitor, topic: t, partition: "0" }
+            exp_annotations: { summary: "Retention may delete unread records of t/0." }
+
+  - name: a sink and the exporter raise one retention alert together
+    interval: 15s
+    input_series:
+      - series: oncesink_group_stored_offset{job="monitor",topic="t",partition="0"}
+        values: 100+0x120
+      - series: oncesink_group_log_start_offset{job="monitor",topic="t",partition="0"}
+        values: 50+0x120
+      - series: oncesink_group_lag_records{job="monitor",topic="t",partition="0"}
+        values: 900+0x120
+      - series: oncesink_stored_offset{job="sink",topic="t",partition="0"}
+        values: 100+0x120
+      - series: oncesink_log_start_offset{job="sink",topic="t",partition="0"}
+        values: 50+0x120
+      - series: oncesink_lag_records{job="sink",topic="t",partition="0"}
+        values: 900+0x120
+    alert_rule_test:
+      - alertname: OncesinkRetentionNear
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: sink, topic: t, partition: "0" }
+            exp_annotations: { summary: "Retention may delete unread records of t/0." }
+
+  - name: a rebalance does not end
+    interval: 15s
+    input_series:
+      - series: oncesink_group_partition_state{group="g",state="rebalancing"}
+        values: 1+0x60
+    alert_rule_test:
+      - alertname: OncesinkGroupNoReader
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, group: g }
+            exp_annotations: { summary: "Partitions of group g have a process, but are not read. See oncesink status." }
+
+  - name: a failed scrape of one process does not reset the alert for a partition without a leader
+    interval: 15s
+    input_series:
+      - series: oncesink_standstills{sink="s",cause="leader",instance="a"}
+        values: 1+0x7 stale 1+0x20
+      - series: up{instance="a"}
+        values: 1+0x7 0 1+0x20
+      - series: oncesink_standstills{sink="s",cause="leader",instance="b"}
+        values: 0+0x30
+    alert_rule_test:
+      - alertname: OncesinkBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, sink: s, cause: leader }
+            exp_annotations: { summary: "Sink s is blocked (leader). See /readyz for the reason." }
+
+  - name: a group that could not be described once still has no process
+    interval: 15s
+    input_series:
+      - series: oncesink_group_partition_state{group="g",state="no process"}
+        values: 1+0x7 stale 1+0x20
+      - series: oncesink_group_partition_state{group="g",state="unknown"}
+        values: _x8 1 stale
+    alert_rule_test:
+      - alertname: OncesinkGroupNoProcess
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, group: g }
+            exp_annotations: { summary: "Partitions of group g have no process." }

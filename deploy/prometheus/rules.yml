@@ -1,12 +1,21 @@
 # Alert rules for oncesink. docs/operations/monitoring.md explains how to respond to each alert.
-# After a change, run: promtool test rules rules.test.yml
+# After a change, run: promtool test rules rules.test.yml grace.test.yml
 # Most rules drop the label `instance`, so that an alert continues when its partition moves to another process.
 # They look back two minutes, so that a failed scrape or a restart does not reset a pending alert.
+# An old value must not outlast a recovery, or it would shorten the grace period. It therefore gives way to a
+# partition's new state, and to the remaining processes once its own has no series `up` any more.
 groups:
   - name: oncesink
     rules:
       - alert: OncesinkSinkDown
-        expr: min by (job, sink) (last_over_time(oncesink_sink_up[2m])) == 0
+        expr: >
+          (
+            min by (job, sink) (
+              oncesink_sink_up
+              or (last_over_time(oncesink_sink_up[2m]) and on (job, instance) up)
+            )
+            or min by (job, sink) (last_over_time(oncesink_sink_up[2m]))
+          ) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -25,7 +34,12 @@ groups:
       - alert: OncesinkPartitionStopped
         expr: >
           max by (job, group, topic, partition) (
-            last_over_time(oncesink_partition_state{state=~"stopped|refused"}[2m])
+            oncesink_partition_state{state=~"stopped|refused"}
+            or (
+              last_over_time(oncesink_partition_state{state=~"stopped|refused"}[2m])
+              unless on (job, group, topic, partition)
+              oncesink_partition_state{state!~"stopped|refused|claiming"}
+            )
           ) == 1
         for: 1m
         labels: { severity: critical }
@@ -33,14 +47,32 @@ groups:
           summary: "{{ $labels.topic }}/{{ $labels.partition }} needs an operator. See oncesink status."
 
       - alert: OncesinkBlocked
-        expr: sum by (job, sink, cause) (last_over_time(oncesink_standstills{cause!="stopped"}[2m])) > 0
+        expr: >
+          (
+            sum by (job, sink, cause) (
+              oncesink_standstills{cause!="stopped"}
+              or (last_over_time(oncesink_standstills{cause!="stopped"}[2m]) and on (job, instance) up)
+            )
+            or sum by (job, sink, cause) (last_over_time(oncesink_standstills{cause!="stopped"}[2m]))
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink {{ $labels.sink }} is blocked ({{ $labels.cause }}). See /readyz for the reason."
 
+      # A new process reports too low an age at first, so an old one counts unless the backlog has halved.
       - alert: OncesinkLag
-        expr: max by (job, group, topic) (max_over_time(oncesink_lag_seconds[2m])) > 300
+        expr: >
+          max by (job, group, topic) (
+            oncesink_lag_seconds > 300
+            or (
+              max_over_time(oncesink_lag_seconds[2m]) > 300
+              unless on (job, group, topic, partition) (
+                max by (job, group, topic, partition) (oncesink_lag_records)
+                <= max by (job, group, topic, partition) (max_over_time(oncesink_lag_records[2m])) / 2
+              )
+            )
+          )
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -48,13 +80,21 @@ groups:
 
       # The number of records that retention can delete before it reaches an unread one.
       - record: partition:oncesink_retention_margin:records
-        expr: max by (job, group, topic, partition) (oncesink_stored_offset - oncesink_log_start_offset)
+        expr: >
+          max by (job, group, topic, partition) (
+            oncesink_stored_offset - oncesink_log_start_offset
+            or oncesink_group_stored_offset - oncesink_group_log_start_offset
+          )
 
       # More than half of the partition is unread, and the sink reads no faster than retention deletes.
+      # The lag exporter's values count for the partitions that no sink reports.
       - alert: OncesinkRetentionNear
         expr: >
-          max by (job, group, topic, partition) (last_over_time(oncesink_lag_records[2m]))
-            > clamp_min(last_over_time(partition:oncesink_retention_margin:records[2m]), 0)
+          max by (job, group, topic, partition) (
+            oncesink_lag_records
+            or on (job, group, topic, partition) last_over_time(oncesink_lag_records[2m])
+            or on (cluster, namespace, group, topic, partition) last_over_time(oncesink_group_lag_records[2m])
+          ) > clamp_min(last_over_time(partition:oncesink_retention_margin:records[2m]), 0)
           and delta(partition:oncesink_retention_margin:records[30m]) <= 0
         for: 10m
         labels: { severity: critical }
@@ -74,7 +114,14 @@ groups:
           summary: "Bad records of {{ $labels.topic }} were skipped. See the log for their offsets."
 
       - alert: OncesinkOutboxLag
-        expr: max by (job, relay) (last_over_time(oncesink_relay_oldest_event_seconds[2m])) > 300
+        expr: >
+          (
+            max by (job, relay) (
+              oncesink_relay_oldest_event_seconds
+              or (last_over_time(oncesink_relay_oldest_event_seconds[2m]) and on (job, instance) up)
+            )
+            or max by (job, relay) (last_over_time(oncesink_relay_oldest_event_seconds[2m]))
+          ) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -84,11 +131,28 @@ groups:
   - name: oncesink-monitor
     rules:
       - alert: OncesinkGroupNoProcess
-        expr: max by (job, group) (last_over_time(oncesink_group_partition_state{state="no process"}[2m])) == 1
+        expr: >
+          max by (job, group) (
+            last_over_time(oncesink_group_partition_state{state="no process"}[2m])
+            unless on (job, group, topic, partition)
+            oncesink_group_partition_state{state!~"no process|unknown|rebalancing|claiming"}
+          ) == 1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "Partitions of group {{ $labels.group }} have no process."
+
+      - alert: OncesinkGroupNoReader
+        expr: >
+          max by (job, group) (
+            last_over_time(oncesink_group_partition_state{state=~"rebalancing|claiming|stalled"}[2m])
+            unless on (job, group, topic, partition)
+            oncesink_group_partition_state{state!~"rebalancing|claiming|stalled|unknown"}
+          ) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Partitions of group {{ $labels.group }} have a process, but are not read. See oncesink status."
 
       # This rule does not need the lag in seconds, so it works without the permission to read the topics.
       - alert: OncesinkGroupLagGrowing
@@ -104,14 +168,25 @@ groups:
           summary: "The lag of group {{ $labels.group }} on {{ $labels.topic }} grows, and nothing is committed."
 
       - alert: OncesinkGroupLag
-        expr: max by (job, group, topic) (max_over_time(oncesink_group_lag_seconds[2m])) > 300
+        expr: >
+          max by (job, group, topic) (
+            oncesink_group_lag_seconds
+            or on (job, group, topic, partition) last_over_time(oncesink_group_lag_seconds[2m])
+          ) > 300
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}."
 
       - alert: OncesinkMonitorBlind
-        expr: min by (job, side, target) (last_over_time(oncesink_monitor_up[2m])) == 0
+        expr: >
+          (
+            min by (job, side, target) (
+              oncesink_monitor_up
+              or (last_over_time(oncesink_monitor_up[2m]) and on (job, instance) up)
+            )
+            or min by (job, side, target) (last_over_time(oncesink_monitor_up[2m]))
+          ) == 0
         for: 5m
         labels: { severity: warning }
         annotations:

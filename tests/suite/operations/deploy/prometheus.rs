@@ -9,6 +9,7 @@ use crate::harness::AllClientsPipeline;
 
 const RULES: &str = "prometheus/rules.yml";
 const TESTS: &str = "prometheus/rules.test.yml";
+const GRACE_TESTS: &str = "prometheus/grace.test.yml";
 
 async fn has_data(prometheus: &Prometheus, query: &str) {
     let look = async || (query.to_owned(), prometheus.query(query).await);
@@ -23,13 +24,14 @@ async fn alerts(prometheus: &Prometheus, name: &str) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn promtool_checks_and_tests_every_rule() {
-    for (subcommand, file) in [("check", RULES), ("test", TESTS)] {
+    for (subcommand, file) in [("check", RULES), ("test", TESTS), ("test", GRACE_TESTS)] {
         let (code, lines) =
             promtool().args([subcommand, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:#?}");
     }
     for alert in values(&text(RULES), "- alert: ") {
         assert!(values(&text(TESTS), "- alertname: ").contains(&alert), "{alert} has no test");
+        assert!(text(GRACE_TESTS).contains(&format!("{alert:?}")), "{alert} has no test of a short incident");
         assert!(
             Page::read("docs/operations/monitoring.md").text.contains(alert),
             "{alert} is not in the manual"
@@ -129,6 +131,8 @@ async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
     for alert in ["GroupNoProcess", "GroupLagGrowing", "GroupLag"] {
         alerts(&prometheus, alert).await;
     }
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
+    alerts(&prometheus, "RetentionNear").await;
     pipeline.schema.execute("ALTER TABLE kafka_offsets RENAME TO away").await;
     alerts(&prometheus, "MonitorBlind").await;
     monitor.kill9();
