@@ -1,13 +1,15 @@
-# Requires Kubernetes 1.30 or later. Fill in your image and servers, run `oncesink migrate` once, then run:
+# Generated from the Helm chart by scripts/manifest. Requires Kubernetes 1.30 or later.
+# Fill in your image and servers in a copy, run `oncesink migrate` once, then run:
 #   kubectl create secret generic oncesink --from-file=db=./password
 #   kubectl apply -f oncesink.yaml
+# The configuration is read only at startup. After a change, run:
+#   kubectl rollout restart deployment/oncesink deployment/oncesink-monitor
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: oncesink
+  name: "oncesink"
 data:
-  # This file is read only at startup. After a change, run:
-  #   kubectl rollout restart deployment/oncesink deployment/oncesink-monitor
   oncesink.toml: |
     [kafka]
     brokers = "kafka:9092"
@@ -22,11 +24,12 @@ data:
     kind = "postgres"
     url = "postgres://app@postgres/shop"
     password = "${file:/run/secrets/oncesink/db}"
+
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: oncesink
+  name: "oncesink"
 spec:
   replicas: 2
   # A new pod must stay ready for this long before an old one is stopped.
@@ -37,27 +40,59 @@ spec:
       maxUnavailable: 0
   selector:
     matchLabels:
-      app.kubernetes.io/name: oncesink
+      app.kubernetes.io/name: "oncesink"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: oncesink
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "9719"
+        prometheus.io/scrape: "true"
     spec:
       # Must cover preStop, the drain option (20 s) and the time to leave the consumer group.
       terminationGracePeriodSeconds: 60
       securityContext:
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
+      volumes:
+        - name: config
+          configMap:
+            name: "oncesink"
+        - name: secrets
+          secret:
+            secretName: "oncesink"
+        - name: tmp
+          emptyDir: {}
       containers:
         - name: oncesink
-          image: registry.example.com/oncesink:0.1.0
-          args: ["--config", "/etc/oncesink/oncesink.toml", "run"]
+          image: "registry.example.com/oncesink:0.1.0"
+          args: ["--config", "/etc/oncesink", "run"]
+          env:
+            - name: ONCESINK_HTTP__LISTEN
+              value: "0.0.0.0:9719"
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: ["ALL"]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/oncesink
+            # With subPath, a rotated secret would not reach the pod.
+            - name: secrets
+              mountPath: /run/secrets/oncesink
+            # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
+            - name: tmp
+              mountPath: /tmp
           ports:
             - name: metrics
               containerPort: 9719
@@ -65,8 +100,8 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-          # /startedz returns 503 while any sink cannot start, which halts the rollout. Do not use /readyz
-          # here, because stopped partitions could then block the rollout that fixes them.
+          # /startedz returns 503 while any sink could not take over, which halts the rollout. Do not use
+          # /readyz here, because stopped partitions could then block the rollout that fixes them.
           readinessProbe:
             httpGet:
               path: /startedz
@@ -76,12 +111,53 @@ spec:
             preStop:
               sleep:
                 seconds: 15
+
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: "oncesink-monitor"
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "oncesink-monitor"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: oncesink-monitor
+      annotations:
+        prometheus.io/port: "9719"
+        prometheus.io/scrape: "true"
+    spec:
+      securityContext:
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      volumes:
+        - name: config
+          configMap:
+            name: "oncesink"
+        - name: secrets
+          secret:
+            secretName: "oncesink"
+        - name: tmp
+          emptyDir: {}
+      containers:
+        - name: monitor
+          image: "registry.example.com/oncesink:0.1.0"
+          args: ["--config", "/etc/oncesink", "monitor"]
+          env:
+            - name: ONCESINK_HTTP__LISTEN
+              value: "0.0.0.0:9719"
           resources:
-            requests:
-              cpu: 250m
-              memory: 256Mi
             limits:
-              memory: 512Mi
+              memory: 256Mi
+            requests:
+              cpu: 50m
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -90,50 +166,12 @@ spec:
           volumeMounts:
             - name: config
               mountPath: /etc/oncesink
-            # Mount the whole directory. With subPath, a rotated secret would not reach the pod.
+            # With subPath, a rotated secret would not reach the pod.
             - name: secrets
               mountPath: /run/secrets/oncesink
             # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
             - name: tmp
               mountPath: /tmp
-      volumes:
-        - name: config
-          configMap:
-            name: oncesink
-        - name: secrets
-          secret:
-            secretName: oncesink
-        - name: tmp
-          emptyDir: {}
----
-# The lag exporter reports the lag even while no pod of the sinks is running.
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: oncesink-monitor
-spec:
-  replicas: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: oncesink-monitor
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: oncesink-monitor
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "9719"
-    spec:
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
-      containers:
-        - name: monitor
-          image: registry.example.com/oncesink:0.1.0
-          args: ["--config", "/etc/oncesink/oncesink.toml", "monitor"]
           ports:
             - name: metrics
               containerPort: 9719
@@ -141,26 +179,3 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-          resources:
-            requests:
-              cpu: 50m
-              memory: 64Mi
-            limits:
-              memory: 256Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: ["ALL"]
-          volumeMounts:
-            - name: config
-              mountPath: /etc/oncesink
-            - name: secrets
-              mountPath: /run/secrets/oncesink
-      volumes:
-        - name: config
-          configMap:
-            name: oncesink
-        - name: secrets
-          secret:
-            secretName: oncesink

@@ -1,5 +1,6 @@
 //! Checks the files in `deploy/` against the running command.
 
+mod chart;
 mod managers;
 mod prometheus;
 

@@ -1,0 +1,113 @@
+{{/* The entries of the ConfigMap. They never pass through tpl, so braces in them stay text. */}}
+{{- define "oncesink.files" -}}
+{{- if not .Values.config }}
+  {{- fail "config is empty. Add a configuration file with --set-file config.NAME=FILE.toml" }}
+{{- end }}
+{{- $files := deepCopy .Values.files }}
+{{- range $name, $text := .Values.config }}
+  {{- $file := printf "%s.toml" (trimSuffix ".toml" $name) }}
+  {{- if hasKey $files $file }}
+    {{- fail (printf "config.%s: there is another file named %s. Rename one of them" $name $file) }}
+  {{- end }}
+  {{- $_ := set $files $file $text }}
+{{- end }}
+{{- toYaml $files }}
+{{- end }}
+
+{{- define "oncesink.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary .Release.Name "" .Values.serviceAccount.create) }}
+{{- end }}
+
+{{/* The metadata of a Deployment's pods. It takes root and name. */}}
+{{- define "oncesink.podMetadata" -}}
+{{- $values := .root.Values }}
+{{- $annotations := dict "checksum/config" (include "oncesink.files" .root | sha256sum) }}
+{{- if not $values.podMonitor.enabled }}
+  {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9719") }}
+{{- end -}}
+labels:
+  {{- merge (dict "app.kubernetes.io/name" .name) $values.podLabels | toYaml | nindent 2 }}
+annotations:
+  {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 2 }}
+{{- end }}
+
+{{/* What the specs of all pods share. It takes root, configMap and account. */}}
+{{- define "oncesink.pod" -}}
+{{- $values := .root.Values -}}
+securityContext:
+  {{- toYaml $values.podSecurityContext | nindent 2 }}
+{{- with .account }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with $values.imagePullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := pick $values "nodeSelector" "tolerations" "affinity" }}
+{{- with $value }}
+{{ $key }}:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+volumes:
+  - name: config
+    configMap:
+      name: {{ quote .configMap }}
+  {{- range $index, $name := $values.secrets }}
+  - name: secrets{{ with $index }}-{{ . }}{{ end }}
+    secret:
+      secretName: {{ quote $name }}
+  {{- end }}
+  - name: tmp
+    emptyDir: {}
+{{- end }}
+
+{{/* What all containers share. It takes root, command, resources, and optionally moreSecrets. */}}
+{{- define "oncesink.container" -}}
+{{- $values := .root.Values -}}
+image: {{ required "image is empty. Name your image with --set image=REGISTRY/oncesink:TAG" $values.image | quote }}
+args: ["--config", "/etc/oncesink", {{ quote .command }}]
+env:
+  - name: ONCESINK_HTTP__LISTEN
+    value: "0.0.0.0:9719"
+  {{- with $values.env }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- with concat $values.envFromSecrets (.moreSecrets | default list) }}
+envFrom:
+  {{- range . }}
+  - secretRef:
+      name: {{ quote . }}
+  {{- end }}
+{{- end }}
+resources:
+  {{- toYaml .resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: ["ALL"]
+volumeMounts:
+  - name: config
+    mountPath: /etc/oncesink
+  {{- range $index, $name := $values.secrets }}
+  # With subPath, a rotated secret would not reach the pod.
+  - name: secrets{{ with $index }}-{{ . }}{{ end }}
+    mountPath: /run/secrets/{{ $name }}
+  {{- end }}
+  # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
+  - name: tmp
+    mountPath: /tmp
+{{- end }}
+
+{{- define "oncesink.http" -}}
+ports:
+  - name: metrics
+    containerPort: 9719
+livenessProbe:
+  httpGet:
+    path: /healthz
+    port: metrics
+{{- end }}

@@ -1,0 +1,166 @@
+# Requires Kubernetes 1.30 or later. Fill in your image and servers, run `oncesink migrate` once, then run:
+#   kubectl create secret generic oncesink --from-file=db=./password
+#   kubectl apply -f oncesink.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: oncesink
+data:
+  # This file is read only at startup. After a change, run:
+  #   kubectl rollout restart deployment/oncesink deployment/oncesink-monitor
+  oncesink.toml: |
+    [kafka]
+    brokers = "kafka:9092"
+
+    [http]
+    listen = "0.0.0.0:9719"
+
+    [sinks.orders]
+    topics = ["orders"]
+
+    [sinks.orders.target]
+    kind = "postgres"
+    url = "postgres://app@postgres/shop"
+    password = "${file:/run/secrets/oncesink/db}"
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: oncesink
+spec:
+  replicas: 2
+  # A new pod must stay ready for this long before an old one is stopped.
+  minReadySeconds: 30
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: oncesink
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: oncesink
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9719"
+    spec:
+      # Must cover preStop, the drain option (20 s) and the time to leave the consumer group.
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: oncesink
+          image: registry.example.com/oncesink:0.1.0
+          args: ["--config", "/etc/oncesink/oncesink.toml", "run"]
+          ports:
+            - name: metrics
+              containerPort: 9719
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+          # /startedz returns 503 while any sink cannot start, which halts the rollout. Do not use /readyz
+          # here, because stopped partitions could then block the rollout that fixes them.
+          readinessProbe:
+            httpGet:
+              path: /startedz
+              port: metrics
+          lifecycle:
+            # Leaves time for a last scrape. The image has no shell, so the kubelet does the waiting.
+            preStop:
+              sleep:
+                seconds: 15
+          resources:
+            requests:
+              cpu: 250m
+              memory: 256Mi
+            limits:
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: ["ALL"]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/oncesink
+            # Mount the whole directory. With subPath, a rotated secret would not reach the pod.
+            - name: secrets
+              mountPath: /run/secrets/oncesink
+            # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
+            - name: tmp
+              mountPath: /tmp
+      volumes:
+        - name: config
+          configMap:
+            name: oncesink
+        - name: secrets
+          secret:
+            secretName: oncesink
+        - name: tmp
+          emptyDir: {}
+---
+# The lag exporter reports the lag even while no pod of the sinks is running.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: oncesink-monitor
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: oncesink-monitor
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: oncesink-monitor
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9719"
+    spec:
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: monitor
+          image: registry.example.com/oncesink:0.1.0
+          args: ["--config", "/etc/oncesink/oncesink.toml", "monitor"]
+          ports:
+            - name: metrics
+              containerPort: 9719
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+            limits:
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: ["ALL"]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/oncesink
+            - name: secrets
+              mountPath: /run/secrets/oncesink
+      volumes:
+        - name: config
+          configMap:
+            name: oncesink
+        - name: secrets
+          secret:
+            secretName: oncesink
