@@ -60,10 +60,17 @@ impl AwsIdentity {
             return result.clone();
         }
 
-        let result = self.fresh_credentials();
+        let earlier = recent.remove(self).and_then(|(_, result)| result.ok());
+        let result = self.fresh_credentials().or_else(|error| during_outage(earlier, error));
         recent.insert(self.clone(), (Instant::now(), result.clone()));
         result
     }
+}
+
+/// Keeps temporary credentials until they expire, unless their renewal was refused.
+fn during_outage(earlier: Option<AwsCredentials>, error: TokenError) -> Result<AwsCredentials, TokenError> {
+    let is_valid = |earlier: &AwsCredentials| (Timestamp::now()..Timestamp::MAX).contains(&earlier.expires);
+    earlier.filter(|earlier| !error.is_refusal && is_valid(earlier)).ok_or(error)
 }
 
 /// Returns the region in the host name of a service, such as `db.abc.eu-west-1.rds.amazonaws.com`.
@@ -92,7 +99,19 @@ fn variable(name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::region_in_host;
+    use super::*;
+
+    #[test]
+    fn valid_temporary_credentials_outlast_a_failed_renewal() {
+        let are_kept = |expires| {
+            let earlier = AwsCredentials { id: String::new(), secret: String::new(), session: None, expires };
+            during_outage(Some(earlier), TokenError::transient("no answer".to_owned())).is_ok()
+        };
+
+        assert!(are_kept(Timestamp::now() + RENEW_BEFORE));
+        assert!(!are_kept(Timestamp::now() - RENEW_BEFORE));
+        assert!(!are_kept(Timestamp::MAX));
+    }
 
     #[test]
     fn region_is_read_only_from_hosts_of_the_service() {
