@@ -226,7 +226,8 @@ impl SinkKind {
 
 impl SinkTask {
     /// Lets the sink follow `resume --dead-letter`, if its store supports that command.
-    #[doc(hidden)]
+    ///
+    /// Pass the store with which the task was created. Without this call, the sink ignores `--dead-letter`.
     #[must_use]
     pub fn controlled_through<S: OperableStore>(self, store: Arc<S>) -> Self {
         let has_controls = store.controls().is_some();
