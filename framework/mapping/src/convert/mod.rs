@@ -9,6 +9,7 @@
 mod csv;
 mod debezium;
 mod document;
+mod effects;
 mod handover;
 pub(crate) mod jdbc;
 pub(crate) mod leading_zeros;
@@ -212,11 +213,6 @@ impl ColumnConverter {
     #[inline]
     pub(crate) fn is_time(&self) -> bool {
         self.is_moment() || self.class == Class::TimeOfDay
-    }
-
-    /// Returns whether the options leave a value without a schema as it is.
-    pub(crate) fn is_idle(&self) -> bool {
-        self.is_idle
     }
 
     /// Returns whether `convert_like` or `timestamp_converter` applies to the column.

@@ -240,12 +240,7 @@ impl<T: Table> Candidate<T> {
     /// Returns whether the SQL for the shape gives this column the same values as the sink does.
     fn is_reproducible(&self, dialect: &SqlDialect) -> bool {
         let converter = &self.converter;
-        let is_plain = converter.form.reading.is_none()
-            && converter.conversion.is_none()
-            && converter.time_format.is_none()
-            && converter.detail.element.is_none()
-            && !converter.rounds
-            && !converter.imitates_connect();
+        let is_plain = converter.stores_value_unchanged() && converter.detail.element.is_none();
         let keeps_fraction = converter.detail.digits == 6;
         let is_unzoned = dialect.types.has_unzoned_instants;
 

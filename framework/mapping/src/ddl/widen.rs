@@ -78,8 +78,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 
         // Other tables may refer to a key, so it keeps its kind of type unless the sink manages the table.
         let is_key = mapping.table.primary_key().contains(&mapping.table.columns()[index].name);
-        let is_stored_as_sent = converter.conversion.is_none()
-            && converter.time_format.is_none()
+        let is_stored_as_sent = !converter.translates_notation()
             && form.reading.is_none()
             && !mapping.merge.sums.contains(&index);
         if (is_key && !mapping.section.manages()) || !is_stored_as_sent || converter.detail.element.is_some()

@@ -22,7 +22,8 @@ impl<T: Table> Mapping<T> {
 
         for (index, column) in self.table.columns().iter().enumerate() {
             let (converter, name) = (&mut self.converters[index], &column.name);
-            (converter.jdbc, converter.rounds) = (jdbc, self.section.rounds && converter.can_round());
+            converter.jdbc = jdbc;
+            converter.rounds = self.section.rounds && converter.can_round();
             converter.connector_zone.clone_from(&self.section.connector_zone);
 
             let Some(entry) = self.section.columns.get(name) else { continue };

@@ -48,19 +48,8 @@ pub(crate) struct MisreadDetector {
 /// Returns the columns of a table mapping whose sampled values can cause a warning.
 pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &ColumnConverter)> {
     mapping.converters.iter().enumerate().filter(|(_, converter)| {
-        converter.jdbc.is_some() || has_second_reading(converter, mapping.section.is_debezium)
+        converter.jdbc.is_some() || converter.has_second_reading(mapping.section.is_debezium)
     })
-}
-
-fn has_second_reading(converter: &ColumnConverter, is_debezium: bool) -> bool {
-    let has_unit = converter.times.is_some() || converter.form.unit().is_some();
-    let is_guessed = is_debezium && converter.form.reading.is_none() && converter.conversion.is_none();
-    match converter.class {
-        _ if converter.timestamp_converter.is_some() || converter.time_format.is_some() => false,
-        Class::Bytes | Class::Decimal => is_guessed,
-        Class::TimeOfDay => is_guessed && has_unit,
-        _ => converter.is_moment() && has_unit,
-    }
 }
 
 /// Warns if the mapping reads times without an offset in a zone that `import` has assumed, while other clients
@@ -119,7 +108,7 @@ impl MisreadDetector {
                 let difference =
                     converter.jdbc_difference(node.into(), ConversionContext { source: writer, arena });
                 self.differences.extend(difference.map(|text| (column, text)));
-                if has_second_reading(converter, is_debezium) {
+                if converter.has_second_reading(is_debezium) {
                     self.suspicions
                         .entry(column)
                         .or_default()

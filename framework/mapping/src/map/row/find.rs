@@ -232,9 +232,7 @@ impl<'b> RowBuilder<'b> {
             }
             AcceptedValueKind::Bytes => return Ok(Value::RawBytes(bytes)),
             AcceptedValueKind::Time
-                if !converter.is_idle()
-                    && converter.time_format.is_none()
-                    && Decimal::parse(json::utf8(bytes)?).is_some() =>
+                if converter.reads_digits_as_count() && Decimal::parse(json::utf8(bytes)?).is_some() =>
             {
                 json::parse_value(json::utf8(bytes)?)
             }
