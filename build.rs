@@ -1,43 +1,45 @@
-//! Finds the commit that `--version` tells.
+//! Finds the commit that `--version` prints.
 //!
-//! Must not: watch `.git`. Each run of this script builds the library and the whole suite anew, so it runs only when sources change. A build in a
-//! working tree thus tells where that tree stood at their last change.
+//! This script must not watch `.git`, because each run rebuilds the library and the whole test suite. It runs
+//! only when the sources change, so a build in a working tree reports the commit at their last change.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Names the commit, for packages and for sources without their repository.
-const GIVEN: &str = "ONCESINK_COMMIT";
-/// Of a commit's hash.
+/// The variable that names the commit for packages and for sources without a repository.
+const COMMIT_VARIABLE: &str = "ONCESINK_COMMIT";
+/// The length of the abbreviated commit hash.
 const DIGITS: usize = 12;
 
 fn main() {
-    println!("cargo::rerun-if-env-changed={GIVEN}");
-    let given = std::env::var(GIVEN).ok().filter(|commit| !commit.is_empty());
-    let commit = given.or_else(of_the_crate).or_else(of_the_repository);
+    println!("cargo::rerun-if-env-changed={COMMIT_VARIABLE}");
+    let given = std::env::var(COMMIT_VARIABLE).ok().filter(|commit| !commit.is_empty());
+    let commit = given.or_else(commit_from_package).or_else(commit_from_git);
     println!("cargo::rustc-env=BUILT_FROM={}", commit.as_deref().unwrap_or("unknown commit"));
 }
 
-/// As `cargo package` wrote it down.
-fn of_the_crate() -> Option<String> {
-    let note = std::fs::read_to_string(".cargo_vcs_info.json").ok()?;
-    named(note.split_once("\"sha1\": \"")?.1, note.contains("\"dirty\": true"))
+/// Reads the commit that `cargo package` recorded.
+fn commit_from_package() -> Option<String> {
+    let vcs_info = std::fs::read_to_string(".cargo_vcs_info.json").ok()?;
+    format_commit(vcs_info.split_once("\"sha1\": \"")?.1, vcs_info.contains("\"dirty\": true"))
 }
 
-fn of_the_repository() -> Option<String> {
-    // Or git would answer for a repository that a copy of the sources happens to lie in.
+fn commit_from_git() -> Option<String> {
+    // Without this check, git would describe any repository that happens to contain a copy of the sources.
     if !Path::new(".git").exists() {
         return None;
     }
+
     let sources = sources();
     for source in &sources {
         println!("cargo::rerun-if-changed={source}");
     }
+
     let changes = git(&["status", "--porcelain", "--"], &sources)?;
-    named(&git(&["rev-parse", "HEAD"], &[])?, !changes.is_empty())
+    format_commit(&git(&["rev-parse", "HEAD"], &[])?, !changes.is_empty())
 }
 
-/// What the program is made of.
+/// Returns the paths from which the program is built.
 fn sources() -> Vec<String> {
     let fixed =
         ["Cargo.toml", "Cargo.lock", "src", "framework/src", "framework/engine/src", "framework/mapping/src"];
@@ -53,6 +55,6 @@ fn git(arguments: &[&str], paths: &[String]) -> Option<String> {
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-fn named(hash: &str, is_changed: bool) -> Option<String> {
-    Some(format!("{}{}", hash.get(..DIGITS)?, if is_changed { "-dirty" } else { "" }))
+fn format_commit(hash: &str, is_dirty: bool) -> Option<String> {
+    Some(format!("{}{}", hash.get(..DIGITS)?, if is_dirty { "-dirty" } else { "" }))
 }

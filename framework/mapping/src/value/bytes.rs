@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn in_the_named_form_only() {
+    fn string_is_decoded_only_in_the_configured_encoding() {
         for (reading, raw, expected) in [
             (Some(ValueInterpretation::Base64), r#""AP8=""#, Ok(vec![0, 255])),
             (Some(ValueInterpretation::Base64), r#""AP8""#, Ok(vec![0, 255])),

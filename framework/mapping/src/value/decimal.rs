@@ -203,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_are_counted() {
+    fn digits_before_and_after_the_point_are_counted() {
         for (text, integer_digits, fraction_digits, scale) in [
             ("1", Some(1), Some(0), 0),
             ("100", Some(3), Some(-2), 0),
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_number_is_none() {
+    fn invalid_numbers_are_not_parsed() {
         for text in [
             "", "-", "+", ".", "e1", "1e", "1e+", "1 ", " 1", "NaN", "Infinity", "0x10", "1_000", "1,5",
             "--1", "1e1.5", "٣",

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exact_and_towards_the_past() {
+    fn epoch_numbers_are_rounded_down_to_microseconds() {
         for (raw, unit, expected) in [
             ("0", EpochUnit::Seconds, Ok(0)),
             ("1700000000.123", EpochUnit::Seconds, Ok(1_700_000_000_123_000)),

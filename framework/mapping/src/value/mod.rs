@@ -1,7 +1,9 @@
 //! Converts a value for a column without losing or changing anything. All table sinks share these rules.
 //!
-//! Invariant: what a column would give back means exactly what the record says; else there is a
-//! [`ConversionError`]. Must not: quote a value in a message.
+//! A parameter named `raw` is the JSON text of one value, so a string includes its quotes.
+//!
+//! Invariant: the stored value means exactly what the record says. Otherwise, the conversion returns a
+//! [`ConversionError`]. Its message never quotes the value.
 
 mod decimal;
 pub use decimal::Decimal;
@@ -42,33 +44,33 @@ use oncesink_engine::Reason;
 #[doc(hidden)]
 pub use crate::released::value::*;
 
-/// Why a value does not fit; the text completes "field x: ... does not fit column y".
+/// The reason why a value does not fit its column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConversionError {
-    /// Stable code.
+    /// The stable reason code.
     pub reason: Reason,
-    /// For people, without the value.
+    /// A description that completes "field x: ... does not fit column y". It must not contain the value.
     pub what: Cow<'static, str>,
 }
 
 impl ConversionError {
-    /// A fault with its reason.
+    /// Creates an error from a reason code and a description.
     pub fn new(reason: Reason, what: impl Into<Cow<'static, str>>) -> Self {
         Self { reason, what: what.into() }
     }
 }
 
-/// How the file says that a column's values are to be read.
+/// The configured options for reading a column's values.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ColumnReadOptions {
-    /// `as = "..."`.
+    /// The option `as`.
     pub reading: Option<ValueInterpretation>,
-    /// `zone = "..."`, of times that carry none.
+    /// The option `zone`, which is the time zone of times that have none.
     pub zone: Option<Zone>,
 }
 
 impl ColumnReadOptions {
-    /// The unit of numbers in a time column.
+    /// Returns the unit of the numbers in a time column, if the option `as` names one.
     pub fn unit(&self) -> Option<EpochUnit> {
         match self.reading {
             Some(ValueInterpretation::Epoch(unit)) => Some(unit),
@@ -77,23 +79,23 @@ impl ColumnReadOptions {
     }
 }
 
-/// `as = "..."`: a reading that is never guessed.
+/// A way to read a value, as the option `as` selects it. It is never guessed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueInterpretation {
-    /// A number counts these units: `epoch-s`, `epoch-ms`, `epoch-us`, `epoch-ns`, `epoch-days`.
+    /// The value is a number in this unit: `epoch-s`, `epoch-ms`, `epoch-us`, `epoch-ns` or `epoch-days`.
     Epoch(EpochUnit),
-    /// `json-text`: any JSON, objects and arrays too, as its text.
+    /// `json-text` stores the JSON text of any value, including objects and arrays.
     JsonText,
-    /// `base64`: the bytes that a string stands for, padded or not, in the usual or the URL alphabet.
+    /// `base64` decodes a string in the standard or the URL-safe alphabet, with or without padding.
     Base64,
-    /// `hex`: the bytes that a string of hexadecimal digits stands for.
+    /// `hex` decodes a string of hexadecimal digits.
     Hex,
-    /// `utf8`: the bytes of a string's text.
+    /// `utf8` stores the UTF-8 bytes of a string.
     Utf8,
 }
 
 impl ValueInterpretation {
-    /// All readings by the name that the file has for them.
+    /// All interpretations, each with its name in the configuration file.
     pub const ALL: [(&'static str, Self); 9] = [
         ("epoch-s", Self::Epoch(EpochUnit::Seconds)),
         ("epoch-ms", Self::Epoch(EpochUnit::Milliseconds)),
@@ -106,18 +108,18 @@ impl ValueInterpretation {
         ("utf8", Self::Utf8),
     ];
 
-    /// The name that the file has for it.
+    /// Returns the name of this interpretation in the configuration file.
     pub fn name(self) -> &'static str {
         Self::ALL.iter().find(|(_, reading)| *reading == self).map_or("", |(name, _)| name)
     }
 }
 
-/// The value is JSON null.
+/// Returns whether the value is the JSON `null`.
 pub fn is_null(raw: &str) -> bool {
     raw == "null"
 }
 
-/// What kind of JSON value this is, for a message.
+/// Describes the type of a JSON value for a message, for example as "a string".
 pub fn shape(raw: &str) -> &'static str {
     match raw.as_bytes().first() {
         Some(b'"') => "a string",
@@ -129,15 +131,16 @@ pub fn shape(raw: &str) -> &'static str {
     }
 }
 
-/// A value of another kind than the column takes.
+/// Returns the error for a value whose JSON type the column does not accept.
 pub fn wrong_type(raw: &str) -> ConversionError {
     ConversionError::new(Reason::WrongType, shape(raw))
 }
 
-/// The text of a number: as JSON writes it, or inside a string.
+/// Returns the text of a JSON number, or the content of a string. It does not check that the string holds a
+/// number.
 ///
 /// # Errors
-/// Any other kind of value. The text of a string is not looked at yet.
+/// Fails if the value is neither a number nor a valid string.
 pub fn number(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     match raw.as_bytes().first() {
         Some(b'"') => string::unescape(raw),
@@ -146,26 +149,26 @@ pub fn number(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     }
 }
 
-/// Reads what [`number`] gave.
+/// Parses the result of [`number`] as a decimal.
 ///
 /// # Errors
-/// A text that is no number.
+/// Fails if the text is not a number.
 pub fn decimal(text: &str) -> Result<Decimal<'_>, ConversionError> {
     Decimal::parse(text).ok_or(ConversionError::new(Reason::NotANumber, "a string that is not a number"))
 }
 
-/// The content of a JSON string.
+/// Returns the content of a JSON string.
 ///
 /// # Errors
-/// Any other kind of value.
+/// Fails if the value is not a string, or has an unpaired surrogate.
 pub fn text(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
-/// `true` or `false`.
+/// Parses the JSON value `true` or `false`.
 ///
 /// # Errors
-/// Any other value, numbers and strings too.
+/// Fails for any other value, including numbers and strings.
 pub fn boolean(raw: &str) -> Result<bool, ConversionError> {
     match raw {
         "true" => Ok(true),
@@ -174,15 +177,15 @@ pub fn boolean(raw: &str) -> Result<bool, ConversionError> {
     }
 }
 
-/// Hyphenated, plain or in braces, in either case.
+/// Parses a JSON string as a UUID. It may be plain, hyphenated or in braces, and in upper or lower case.
 ///
 /// # Errors
-/// Anything else.
+/// Fails if the value is not a string in one of these forms.
 pub fn uuid(raw: &str) -> Result<[u8; 16], ConversionError> {
     uuid_of(&text(raw)?).ok_or(ConversionError::new(Reason::WrongType, "a string that is not a UUID"))
 }
 
-/// The same of a text.
+/// Parses a UUID from unquoted text, in the same forms as [`uuid()`].
 pub fn uuid_of(text: &str) -> Option<[u8; 16]> {
     uuid::Uuid::try_parse(text).ok().filter(|_| !text.starts_with("urn:")).map(uuid::Uuid::into_bytes)
 }

@@ -312,7 +312,7 @@ mod reports {
     }
 
     #[test]
-    fn the_data_of_zones_is_in_the_program() {
+    fn time_zone_database_is_bundled() {
         for name in ["Europe/Berlin", "US/Pacific", "Asia/Kolkata"] {
             assert!(TimeZoneDatabase::bundled().get(name).is_ok(), "{name}");
             assert!(Zone::find(name).is_ok(), "{name}");
@@ -325,7 +325,7 @@ mod reports {
     const NOON: i64 = 1_796_040_000 * MICROS;
 
     #[test]
-    fn times_without_seconds_and_short_offsets_are_one_moment() {
+    fn times_without_seconds_and_short_offsets_are_parsed() {
         let form = ColumnReadOptions::default();
         for (written, expected) in [
             ("2026-11-30T12:00:07Z", NOON + 7 * MICROS),
@@ -349,7 +349,7 @@ mod reports {
     }
 
     #[test]
-    fn what_may_mean_several_moments_stays_bad() {
+    fn incomplete_and_malformed_times_are_rejected() {
         for written in [
             "2026-11-30T12",
             "2026-11-30T12Z",
@@ -399,7 +399,7 @@ mod reports {
     }
 
     #[test]
-    fn a_date_takes_a_time_that_is_midnight_and_no_other() {
+    fn date_accepts_a_timestamp_only_at_midnight() {
         let berlin =
             ColumnReadOptions { zone: Zone::find("Europe/Berlin").ok(), ..ColumnReadOptions::default() };
         let day = Ok(NOON / DAY);
