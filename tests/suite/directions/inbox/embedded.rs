@@ -34,10 +34,11 @@ impl Sink<Mysql> for Offsets {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_of_two_groups_is_given_each_event_once() {
+async fn two_groups_each_receive_every_event_once() {
     let pipeline = TestPipeline::<harness::Mysql>::create("own", 1).await;
     pipeline.schema.execute("CREATE TABLE given (n bigint)").await;
     pipeline.kafka.produce(&pipeline.topic, [1, 1, 1, 2].map(|id| event(0, id, 1))).await;
+
     let mut tasks = Vec::new();
     for name in ["a", "b"] {
         let mut settings =
@@ -50,8 +51,9 @@ async fn each_of_two_groups_is_given_each_event_once() {
         let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));
         tasks.push(task.dedupe(DedupeOptions::by("header:id").unwrap()));
     }
-    let ended = oncesink::run(tasks, tokio::time::sleep(TIMEOUT)).await;
-    assert!(ended.iter().all(|(_, ended)| matches!(ended, SinkOutcome::Reached)), "{ended:?}");
+
+    let outcomes = oncesink::run(tasks, tokio::time::sleep(TIMEOUT)).await;
+    assert!(outcomes.iter().all(|(_, outcome)| matches!(outcome, SinkOutcome::Reached)), "{outcomes:?}");
     assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
     assert_eq!(pipeline.schema.count("oncesink_seen").await, 4);
 }
@@ -66,6 +68,7 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
     let old = format!("old_{}", pipeline.topic);
     pipeline.kafka.commit_offsets(&old, &pipeline.topic, &[(0, 1)]).await;
     pipeline.sink_lines = format!("dedupe = 'header:id'\nstart = 'group:{old}'\nmirror_offsets = true");
+
     let kinds = [SinkKind {
         name: "mysql",
         schemes: &["mysql"],
@@ -80,8 +83,8 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
     let store = Mysql::new(MysqlConfig::new(pipeline.url.clone()), &pipeline.topic).unwrap();
     inbox::of(&store).unwrap().migrate().await.unwrap();
     let task = SinkTask::from_section::<Mysql, Offsets>(&config.kafka, &config.sinks[0], Arc::new(store));
-    let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(TIMEOUT)).await;
-    assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
+    let outcomes = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(TIMEOUT)).await;
+    assert!(matches!(outcomes[..], [(_, SinkOutcome::Reached)]), "{outcomes:?}");
     // The old group has read offset 0, and offset 2 is a duplicate.
     assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);
     assert_eq!(pipeline.kafka.group_offsets(&pipeline.topic).of(&pipeline.topic, 1).await, Some(vec![4]));

@@ -5,52 +5,57 @@ use std::collections::BTreeSet;
 use oncesink_test_support::kafka::{ApiKey, KafkaCluster, KafkaOptions, Marker, Record};
 use oncesink_test_support::process::Process;
 
-use super::{CLASSIC, Pipe, end, says};
+use super::{CLASSIC, KafkaPipeline, stop, wait_for_log};
 
 /// The partitions that receive a marker before the coordinator has decided.
 #[derive(Clone, Copy, Debug)]
-enum Where {
+enum MarkerTarget {
     AllRecords,
     OneOutputPartition,
     Offsets,
 }
 
-async fn pipe_on(cluster: &KafkaCluster) -> Pipe {
-    // With one writer and some patience, the records of a round share a transaction.
+async fn pipeline_on(cluster: &KafkaCluster) -> KafkaPipeline {
+    // With one writer and a long linger, the records of a round share a transaction.
     let sink_lines = "writers = 1\nbatch.linger = '500ms'";
-    Pipe { kafka_lines: CLASSIC.to_owned(), sink_lines, ..Pipe::across(cluster, "k_bugs").await }
+    KafkaPipeline {
+        kafka_lines: CLASSIC.to_owned(),
+        sink_lines,
+        ..KafkaPipeline::behind_proxy(cluster, "k_bugs").await
+    }
 }
 
 /// Holds the commit of the records that `produce` writes, and writes the markers. After an abort marker the
 /// commit passes. After a commit marker the process is killed, and the rest is aborted.
 async fn split(
     cluster: &KafkaCluster,
-    pipe: &mut Pipe,
-    (marker, place): (Marker, Where),
-    produce: impl AsyncFnOnce(&mut Pipe),
+    pipeline: &mut KafkaPipeline,
+    (marker, place): (Marker, MarkerTarget),
+    produce: impl AsyncFnOnce(&mut KafkaPipeline),
 ) -> Process {
-    let (broker, client) = (&cluster.brokers()[0], pipe.input.clone());
-    let mut process = pipe.run(&client);
+    let (broker, client) = (&cluster.brokers()[0], pipeline.input.clone());
+    let mut process = pipeline.run(&client);
     // A slow first transaction would make the writer divide the next batch, so a second one follows it.
     for records in [1, 9] {
-        pipe.produce(records).await;
-        pipe.all_once().await;
+        pipeline.produce(records).await;
+        pipeline.assert_copied_once().await;
     }
 
     let first = cluster.network().hold(&client, ApiKey::Produce);
-    produce(pipe).await;
+    produce(pipeline).await;
     first.wait_until_caught().await;
     let commit = cluster.network().hold(&client, ApiKey::EndTxn);
     first.release();
     commit.wait_until_caught().await;
-    let mut open = broker.open_transactions(&pipe.output);
+
+    let mut open = broker.open_transactions(&pipeline.output);
     match place {
-        Where::AllRecords => {}
-        Where::OneOutputPartition => {
+        MarkerTarget::AllRecords => {}
+        MarkerTarget::OneOutputPartition => {
             assert!(open.len() > 1, "{open:?}");
             open.truncate(1);
         }
-        Where::Offsets => {
+        MarkerTarget::Offsets => {
             let producer = open[0].producer;
             open = broker.open_transactions("__consumer_offsets");
             open.retain(|open| open.producer == producer);
@@ -58,46 +63,59 @@ async fn split(
     }
     assert!(!open.is_empty());
     open.iter().for_each(|open| broker.write_marker(open, marker));
+
     if marker == Marker::Commit {
         process.kill9();
-        process = pipe.run(&client);
+        process = pipeline.run(&client);
     }
     // The client sends the commit again, as it does after a change of the coordinator.
     commit.discard();
     process
 }
 
-async fn repaired(cluster: &KafkaCluster, how: (Marker, Where), warning: &'static str) {
-    let mut pipe = pipe_on(cluster).await;
-    let process = split(cluster, &mut pipe, how, async |pipe| pipe.produce(10).await).await;
-    says(&process, warning).await;
-    pipe.produce(10).await;
-    pipe.all_once().await;
+async fn assert_split_is_repaired(
+    cluster: &KafkaCluster,
+    how: (Marker, MarkerTarget),
+    warning: &'static str,
+) {
+    let mut pipeline = pipeline_on(cluster).await;
+    let process = split(cluster, &mut pipeline, how, async |pipeline| pipeline.produce(10).await).await;
+    wait_for_log(&process, warning).await;
+    pipeline.produce(10).await;
+    pipeline.assert_copied_once().await;
 }
 
-async fn paused(cluster: &KafkaCluster) {
-    let mut pipe = pipe_on(cluster).await;
-    let many_keys = async |pipe: &mut Pipe| {
+async fn assert_split_pauses_partition(cluster: &KafkaCluster) {
+    let mut pipeline = pipeline_on(cluster).await;
+    let many_keys = async |pipeline: &mut KafkaPipeline| {
         let records = (10..40).map(|number| Record::to(0).key(format!("k{number}")).value("x"));
-        pipe.kafka.produce(&pipe.input, records).await;
+        pipeline.kafka.produce(&pipeline.input, records).await;
     };
-    let process = split(cluster, &mut pipe, (Marker::Abort, Where::OneOutputPartition), many_keys).await;
+
+    let process =
+        split(cluster, &mut pipeline, (Marker::Abort, MarkerTarget::OneOutputPartition), many_keys).await;
     let range = "the copies of offsets 10 to 39 are missing from some output partitions";
-    says(&process, range).await;
-    let reset = format!("reset {}/0 --to 10 --expect 40 --write-again --reason", pipe.input);
+    wait_for_log(&process, range).await;
+    let reset = format!("reset {}/0 --to 10 --expect 40 --write-again --reason", pipeline.input);
     assert!(process.text().contains(&reset), "{}", process.text());
-    end(process).await;
+    stop(process).await;
+
     let keys = async || {
-        let copies = pipe.decided(&pipe.output).await.into_iter().filter(|copy| copy.value_text() == "x");
+        let copies = pipeline
+            .committed_records(&pipeline.output)
+            .await
+            .into_iter()
+            .filter(|copy| copy.value_text() == "x");
         BTreeSet::from_iter(copies.map(|copy| copy.key)).len()
     };
     assert!(keys().await < 30);
 
-    let restarted = pipe.run("again");
-    says(&restarted, range).await;
-    end(restarted).await;
-    pipe.expect(&format!("{reset} repair"), 0, "to 10").await;
-    pipe.expect("run --until-end", 0, "").await;
+    let restarted = pipeline.run("again");
+    wait_for_log(&restarted, range).await;
+    stop(restarted).await;
+
+    pipeline.assert_command_output(&format!("{reset} repair"), 0, "to 10").await;
+    pipeline.assert_command_output("run --until-end", 0, "").await;
     assert_eq!(keys().await, 30);
 }
 
@@ -105,10 +123,22 @@ async fn paused(cluster: &KafkaCluster) {
 async fn a_split_transaction_is_repaired_or_pauses_its_partition() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     tokio::join!(
-        repaired(&cluster, (Marker::Abort, Where::AllRecords), "so they are copied again"),
-        repaired(&cluster, (Marker::Commit, Where::Offsets), "so they are copied again"),
-        repaired(&cluster, (Marker::Abort, Where::Offsets), "aborted the offset of committed records"),
-        paused(&cluster),
+        assert_split_is_repaired(
+            &cluster,
+            (Marker::Abort, MarkerTarget::AllRecords),
+            "so they are copied again"
+        ),
+        assert_split_is_repaired(
+            &cluster,
+            (Marker::Commit, MarkerTarget::Offsets),
+            "so they are copied again"
+        ),
+        assert_split_is_repaired(
+            &cluster,
+            (Marker::Abort, MarkerTarget::Offsets),
+            "aborted the offset of committed records"
+        ),
+        assert_split_pauses_partition(&cluster),
     );
 }
 
@@ -116,27 +146,33 @@ async fn a_split_transaction_is_repaired_or_pauses_its_partition() {
 #[ignore = "slow"]
 async fn ten_kills_of_the_only_broker_during_transactions() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
-    let mut pipes = [Pipe::across(&cluster, "k_kills").await, Pipe::across(&cluster, "k_kills").await];
-    let processes = pipes.each_ref().map(|pipe| pipe.run(&pipe.input));
+    let mut pipelines = [
+        KafkaPipeline::behind_proxy(&cluster, "k_kills").await,
+        KafkaPipeline::behind_proxy(&cluster, "k_kills").await,
+    ];
+    let processes = pipelines.each_ref().map(|pipeline| pipeline.run(&pipeline.input));
+
     for _ in 0..10 {
         let mut held = Vec::new();
-        for pipe in &mut pipes {
-            pipe.produce(10).await;
-            pipe.all_once().await;
+        for pipeline in &mut pipelines {
+            pipeline.produce(10).await;
+            pipeline.assert_copied_once().await;
         }
+
         // The first sink is stopped before its commit, and the second before it sends its offsets.
-        for (pipe, request) in pipes.iter_mut().zip([ApiKey::EndTxn, ApiKey::AddOffsetsToTxn]) {
-            let snare = cluster.network().hold(&pipe.input, request);
-            pipe.produce(10).await;
-            snare.wait_until_caught().await;
-            held.push(snare);
+        for (pipeline, request) in pipelines.iter_mut().zip([ApiKey::EndTxn, ApiKey::AddOffsetsToTxn]) {
+            let fault = cluster.network().hold(&pipeline.input, request);
+            pipeline.produce(10).await;
+            fault.wait_until_caught().await;
+            held.push(fault);
         }
         crate::harness::restart_during_transactions(&cluster, &held).await;
     }
-    for (pipe, process) in pipes.iter_mut().zip(&processes) {
-        pipe.produce(10).await;
-        pipe.all_once().await;
+
+    for (pipeline, process) in pipelines.iter_mut().zip(&processes) {
+        pipeline.produce(10).await;
+        pipeline.assert_copied_once().await;
         let sweeps = process.text().matches("is aborted once").count();
-        println!("{}: {sweeps} transactions were aborted to remove leftover records", pipe.input);
+        println!("{}: {sweeps} transactions were aborted to remove leftover records", pipeline.input);
     }
 }

@@ -3,27 +3,29 @@
 
 use oncesink::kafka::GroupProtocol::Cooperative;
 
-use super::Pipe;
-use super::by_hand::Hand;
+use super::KafkaPipeline;
+use super::manual_writer::ManualWriter;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_commits_before_the_new_one_has_joined() {
-    let mut pipe = Pipe::new("k_replaced").await;
-    let (mut old, new) = (Hand::new(&pipe, Cooperative), Hand::new(&pipe, Cooperative));
+async fn replacement_client_commits_nothing_before_it_has_joined() {
+    let mut pipeline = KafkaPipeline::new("k_replaced").await;
+    let (mut old, new) =
+        (ManualWriter::new(&pipeline, Cooperative), ManualWriter::new(&pipeline, Cooperative));
     let mut client = old.join();
     let steps = old.claim(&client.assigned().await).await;
+
     drop(client);
     old.generation(Option::is_none).await;
-    // Without a topic it stays where every client begins.
+    // Without a topic, the replacement never joins the group.
     old.consumer.topics.clear();
     let _replacement = old.join();
 
     let mut other = new.join();
     let moved = other.assigned().await;
-    assert_eq!(old.write(&steps).await, Err("not mine".to_owned()));
+    assert_eq!(old.write(&steps).await, Err("not the owner".to_owned()));
     assert_eq!(old.generation(|_| true).await, None);
 
-    new.write(&new.claim(&moved).await).await.expect("the successor's");
-    pipe.produced = 1;
-    pipe.all_once().await;
+    new.write(&new.claim(&moved).await).await.expect("the new owner should commit");
+    pipeline.produced = 1;
+    pipeline.assert_copied_once().await;
 }

@@ -4,12 +4,14 @@ use oncesink_test_support::process::Launch;
 
 use crate::harness::TIMEOUT;
 
-/// Each sink is its topics, its output and further lines. They are named `s0`, `s1` and so on.
-async fn verdict(sinks: &[(&str, &str, &str)]) -> (i32, String) {
+/// Loads a configuration, and returns the exit code and the output. Each sink is given as its topics, its
+/// output and extra lines. The sinks are named `s0`, `s1` and so on.
+async fn load_config(sinks: &[(&str, &str, &str)]) -> (i32, String) {
     let sections = sinks.iter().enumerate().map(|(nth, (topics, output, lines))| {
         format!("[sinks.s{nth}]\ntopics = [{topics}]\n{lines}\ntarget = {{ kind = 'kafka', topic = '{output}' }}\n")
     });
     let file = format!("kafka.brokers = 'unused:9092'\n{}", sections.collect::<String>());
+
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
     let (code, lines) = launch.args(["config", "--resolved"]).run(TIMEOUT).await;
     (code, lines.iter().map(|line| &*line.text).collect())
@@ -31,9 +33,10 @@ async fn a_loop_is_a_configuration_error() {
             "sink s0 writes it to s0.dead-letters",
         ),
     ];
-    for (sinks, way) in loops {
-        let (code, said) = verdict(sinks).await;
-        assert!(code == 2 && said.contains("oncesink.toml:") && said.contains(way), "{code}: {said}");
+
+    for (sinks, cycle) in loops {
+        let (code, output) = load_config(sinks).await;
+        assert!(code == 2 && output.contains("oncesink.toml:") && output.contains(cycle), "{code}: {output}");
     }
 }
 
@@ -44,8 +47,9 @@ async fn a_chain_that_ends_is_accepted() {
         &[("'a', 'c'", "${topic}.out", ""), ("'a.out'", "c", "")],
         &[("'a'", "b", ""), ("'^.*dead-letters'", "a", "")],
     ];
+
     for sinks in chains {
-        let (code, said) = verdict(sinks).await;
-        assert_eq!(code, 0, "{said}");
+        let (code, output) = load_config(sinks).await;
+        assert_eq!(code, 0, "{output}");
     }
 }

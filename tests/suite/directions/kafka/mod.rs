@@ -2,7 +2,6 @@
 
 mod bad_input;
 mod broker_bugs;
-mod by_hand;
 mod checklist;
 mod client_replaced;
 mod delayed_end;
@@ -10,6 +9,7 @@ mod example;
 mod faults;
 mod flow;
 mod loops;
+mod manual_writer;
 mod rebalance;
 mod same_partition;
 
@@ -22,39 +22,40 @@ use crate::harness::TIMEOUT;
 const CLASSIC: &str = "session.timeout.ms = 3000";
 const CONSUMER: &str = "group.protocol = \"consumer\"";
 
-/// An input of two partitions, an output, and the command between them. Sink and group have the name of the input.
-struct Pipe {
+/// An input topic with two partitions, an output topic, and a sink between them. The sink and its group are
+/// named after the input.
+struct KafkaPipeline {
     kafka: Kafka,
-    /// Where the sink finds it.
+    /// The address at which the sink reaches the brokers.
     brokers: String,
     input: String,
     output: String,
     kafka_lines: String,
     sink_lines: &'static str,
     target: String,
-    /// To each partition.
+    /// The number of records that were produced to each partition.
     produced: usize,
 }
 
-impl Pipe {
-    async fn new(stem: &str) -> Self {
-        Self::without_output(stem).await.with_output(&[]).await
+impl KafkaPipeline {
+    async fn new(prefix: &str) -> Self {
+        Self::without_output(prefix).await.with_output(&[]).await
     }
 
-    async fn without_output(stem: &str) -> Self {
-        Self::on(Servers::shared().await.kafka(), stem).await
+    async fn without_output(prefix: &str) -> Self {
+        Self::on(Servers::shared().await.kafka(), prefix).await
     }
 
-    /// With a sink that comes by the cluster's network.
-    async fn across(cluster: &KafkaCluster, stem: &str) -> Self {
+    /// Creates a pipeline whose sink connects through the cluster's fault-injecting proxy.
+    async fn behind_proxy(cluster: &KafkaCluster, prefix: &str) -> Self {
         Self {
             brokers: cluster.network().bootstrap(),
-            ..Self::on(cluster, stem).await.with_output(&[]).await
+            ..Self::on(cluster, prefix).await.with_output(&[]).await
         }
     }
 
-    async fn on(kafka: &Kafka, stem: &str) -> Self {
-        let input = kafka.topic(stem, 2).await;
+    async fn on(kafka: &Kafka, prefix: &str) -> Self {
+        let input = kafka.topic(prefix, 2).await;
         Self {
             kafka: Kafka::connect(kafka.bootstrap()),
             brokers: kafka.bootstrap().to_owned(),
@@ -80,10 +81,10 @@ impl Pipe {
         )
     }
 
-    /// `IN` stands for the input.
-    fn command(&self, words: &str) -> Launch {
+    /// Prepares a command. In `arguments`, `IN` stands for the input topic.
+    fn command(&self, arguments: &str) -> Launch {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &self.config());
-        launch.args(words.replace("IN", &self.input).split(' '))
+        launch.args(arguments.replace("IN", &self.input).split(' '))
     }
 
     fn run(&self, client: &str) -> Process {
@@ -91,48 +92,56 @@ impl Pipe {
         self.command("run").file("oncesink.toml", &config).env("RUST_LOG", "info").start()
     }
 
-    /// Gives all that it said, with one blank between words.
-    async fn expect(&self, words: &str, exit: i32, says: &str) -> String {
-        let (code, lines) = self.command(words).run(TIMEOUT).await;
+    /// Runs a command, and checks its exit code and output. Returns the output with single spaces between
+    /// words.
+    async fn assert_command_output(&self, arguments: &str, exit: i32, expected: &str) -> String {
+        let (code, lines) = self.command(arguments).run(TIMEOUT).await;
         let lines = lines.iter().map(|line| Vec::from_iter(line.text.split_whitespace()).join(" "));
         let text = Vec::from_iter(lines).join("\n");
-        assert!(code == exit && text.contains(says), "{words}: not {exit} and {says:?}, but {code}:\n{text}");
+
+        assert!(
+            code == exit && text.contains(expected),
+            "{arguments}: expected exit code {exit} and {expected:?}, but got {code}:\n{text}"
+        );
         text
     }
 
-    /// The key is a record's partition, and the value its place there.
+    /// Produces records to both partitions. A record's key is its partition, and its value is its sequence
+    /// number there.
     async fn produce(&mut self, each: usize) {
         let numbers = self.produced..self.produced + each;
-        let of = |n: usize| {
+        let records_numbered = |n: usize| {
             [0, 1].map(|partition| Record::to(partition).key(partition.to_string()).value(n.to_string()))
         };
-        self.kafka.produce(&self.input, numbers.flat_map(of)).await;
+        self.kafka.produce(&self.input, numbers.flat_map(records_numbered)).await;
         self.produced += each;
     }
 
-    async fn decided(&self, topic: &str) -> Vec<Read> {
+    /// Waits until the topic has no open transaction, and returns its committed records.
+    async fn committed_records(&self, topic: &str) -> Vec<Read> {
         self.kafka.wait_decided(topic).await;
         self.kafka.read_committed(topic).await
     }
 
-    /// Waits for all records: each is there once, and in its order.
-    async fn all_once(&self) {
+    /// Waits for all records, and checks that each was copied once and in order.
+    async fn assert_copied_once(&self) {
         let count = || async { self.kafka.read_committed(&self.output).await.len() };
         eventually_within(TIMEOUT, count, |count| *count >= 2 * self.produced).await;
-        let all = self.decided(&self.output).await;
+
+        let all = self.committed_records(&self.output).await;
         for key in ["0", "1"] {
             let found = all.iter().filter(|read| read.key_text() == key);
             let found: Vec<usize> = found.map(|read| read.value_text().parse().expect("a number")).collect();
-            assert_eq!(found, Vec::from_iter(0..self.produced), "of partition {key}");
+            assert_eq!(found, Vec::from_iter(0..self.produced), "partition {key}");
         }
     }
 }
 
-async fn says(process: &Process, words: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(words), TIMEOUT).await;
+async fn wait_for_log(process: &Process, text: &'static str) {
+    process.wait_for_line(move |line| line.text.contains(text), TIMEOUT).await;
 }
 
-async fn end(process: Process) {
+async fn stop(process: Process) {
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }

@@ -7,93 +7,103 @@ use std::time::Duration;
 use oncesink::kafka::GroupProtocol::{Consumer, Cooperative};
 use oncesink::store::{Claim, Store, Wanted};
 
-use super::by_hand::Hand;
-use super::{CLASSIC, CONSUMER, Pipe, end, says};
+use super::manual_writer::ManualWriter;
+use super::{CLASSIC, CONSUMER, KafkaPipeline, stop, wait_for_log};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lost_and_joined() {
-    let under = async |protocol| {
-        let mut pipe = Pipe::new("k_lost").await;
-        let (mut old, new) = (Hand::new(&pipe, protocol), Hand::new(&pipe, protocol));
-        // Each revoke is overdue, and so a loss.
+async fn transaction_from_before_a_lost_assignment_cannot_commit() {
+    let with_protocol = async |protocol| {
+        let mut pipeline = KafkaPipeline::new("k_lost").await;
+        let (mut old, new) = (ManualWriter::new(&pipeline, protocol), ManualWriter::new(&pipeline, protocol));
+        // Every revocation misses this deadline, so it counts as a loss of the partitions.
         old.consumer.revoke_deadline = Duration::ZERO;
         let mut client = old.join();
         let mut steps = old.claim(&client.assigned().await).await;
-        let tx = old.open(&steps).await.expect("its own partitions");
+        let tx = old.open(&steps).await.expect("the owner should be able to advance its offsets");
 
         let mut other = new.join();
         let moved = other.assigned().await;
-        let present = new.generation(Option::is_some).await;
-        old.generation(|generation| *generation >= present).await;
+        let current = new.generation(Option::is_some).await;
+        old.generation(|generation| *generation >= current).await;
         let late = old.commit(tx).await;
         assert!(late.as_ref().is_err_and(|why| why.contains("has rebalanced")), "{protocol:?}: {late:?}");
 
         steps.retain(|step| !moved.contains(&step.place));
-        old.write(&steps).await.expect("what it has kept");
-        new.write(&new.claim(&moved).await).await.expect("what has moved");
-        pipe.produced = 1;
-        pipe.all_once().await;
+        old.write(&steps).await.expect("the old owner should write its remaining partitions");
+        new.write(&new.claim(&moved).await).await.expect("the new owner should write the moved partitions");
+        pipeline.produced = 1;
+        pipeline.assert_copied_once().await;
     };
-    tokio::join!(under(Cooperative), under(Consumer));
+
+    tokio::join!(with_protocol(Cooperative), with_protocol(Consumer));
 }
 
-/// Offsets that were sent in time commit whatever the generation is by then.
+/// Offsets that were sent before a rebalance can still commit in a later generation.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_claim_waits_for_offsets_that_are_held_and_ends_a_frozen_holder() {
-    let pipe = Pipe::new("k_held").await;
-    let (old, new) = (Hand::new(&pipe, Cooperative), Hand::new(&pipe, Cooperative));
-    new.store.take_possession().await.expect("its clients");
+async fn claim_waits_for_pending_offsets_and_fences_their_frozen_producer() {
+    let pipeline = KafkaPipeline::new("k_held").await;
+    let (old, new) = (ManualWriter::new(&pipeline, Cooperative), ManualWriter::new(&pipeline, Cooperative));
+    new.store.take_possession().await.expect("the store's clients should start");
+
     let mut client = old.join();
-    let mut tx = old.open(&old.claim(&client.assigned().await).await).await.expect("its own partitions");
-    old.store.guard(&mut tx).await.expect("offsets that are sent");
+    let mut tx = old
+        .open(&old.claim(&client.assigned().await).await)
+        .await
+        .expect("the owner should be able to advance its offsets");
+    old.store.guard(&mut tx).await.expect("the offsets should be sent");
     drop(client);
 
     let (mut other, (identity, topic)) = (new.join(), new.identities());
     let wanted = Wanted { place: other.assigned().await.remove(0), topic };
     assert_eq!(new.store.claim_waiting(&identity, &wanted, true).await.expect("an answer"), Claim::Busy);
     assert!(old.store.commit(tx).await.is_err());
-    assert_eq!(pipe.decided(&pipe.output).await, []);
+    assert_eq!(pipeline.committed_records(&pipeline.output).await, []);
 }
 
 mod joins {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_writer_that_outlives_the_answer_to_its_revoke_commits_nothing() {
-        let under = async |protocol| {
-            let pipe = Pipe::new("k_outlives").await;
-            let (old, new) = (Hand::new(&pipe, protocol), Hand::new(&pipe, protocol));
+    async fn writer_commits_nothing_after_its_revocation_was_acknowledged() {
+        let with_protocol = async |protocol| {
+            let pipeline = KafkaPipeline::new("k_outlives").await;
+            let (old, new) = (ManualWriter::new(&pipeline, protocol), ManualWriter::new(&pipeline, protocol));
             let mut client = old.join();
             let steps = old.claim(&client.assigned().await).await;
 
             let mut other = new.join();
             other.assigned().await;
-            let present = new.generation(Option::is_some).await;
-            old.generation(|generation| *generation >= present).await;
-            assert_eq!(old.write(&steps).await, Err("not mine".to_owned()), "{protocol:?}");
+            let current = new.generation(Option::is_some).await;
+            old.generation(|generation| *generation >= current).await;
+            assert_eq!(old.write(&steps).await, Err("not the owner".to_owned()), "{protocol:?}");
         };
-        tokio::join!(under(Cooperative), under(Consumer));
+
+        tokio::join!(with_protocol(Cooperative), with_protocol(Consumer));
     }
 
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "slow"]
-    async fn processes_come_and_go_under_load() {
-        let under = async |lines: &str| {
-            let mut pipe = Pipe { kafka_lines: lines.to_owned(), ..Pipe::new("k_joins").await };
-            let mut running = pipe.run("oncesink");
-            says(&running, "claimed").await;
+    async fn records_are_copied_once_while_processes_join_and_leave() {
+        let with_protocol = async |lines: &str| {
+            let mut pipeline =
+                KafkaPipeline { kafka_lines: lines.to_owned(), ..KafkaPipeline::new("k_joins").await };
+            let mut running = pipeline.run("oncesink");
+            wait_for_log(&running, "claimed").await;
+
             for _ in 0..3 {
-                let next = pipe.run("oncesink");
+                let next = pipeline.run("oncesink");
                 let load = async {
                     while !next.text().contains("claimed") {
-                        pipe.produce(20).await;
+                        pipeline.produce(20).await;
                     }
                 };
-                tokio::join!(load, says(&next, "claimed"));
-                tokio::join!(pipe.produce(500), end(std::mem::replace(&mut running, next)));
+                tokio::join!(load, wait_for_log(&next, "claimed"));
+                tokio::join!(pipeline.produce(500), stop(std::mem::replace(&mut running, next)));
             }
-            pipe.all_once().await;
+
+            pipeline.assert_copied_once().await;
         };
-        tokio::join!(under(CLASSIC), under(CONSUMER));
+
+        tokio::join!(with_protocol(CLASSIC), with_protocol(CONSUMER));
     }
 }

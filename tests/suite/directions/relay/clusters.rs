@@ -21,30 +21,34 @@ async fn a_late_commit_keeps_its_order_with_group_replication() {
 }
 
 async fn commit_late(nodes: &[MysqlServer], remark: &str) {
-    let shop = Shop::on(Servers::shared().await.kafka(), Mysql::on(&nodes[0], "nodes").await, "nodes").await;
-    let database = &shop.db.database;
+    let pipeline =
+        RelayPipeline::on(Servers::shared().await.kafka(), Mysql::on(&nodes[0], "nodes").await, "nodes")
+            .await;
+    let database = &pipeline.db.database;
     database.execute_as_root(&format!("GRANT PROCESS ON *.* TO '{}'@'%'", database.account())).await;
-    let said = shop.says(&["check"], 0, remark).await;
-    assert!(!said.contains("GRANT PROCESS"), "{said}");
+    let output = pipeline.assert_command_output(&["check"], 0, remark).await;
+    assert!(!output.contains("GRANT PROCESS"), "{output}");
+
     let on_other_node = async || {
         let mut connection = nodes[1].connection().await;
         let probe = format!("USE {}; SELECT 1 FROM oncesink_outbox", database.name());
         connection.execute(&*probe).await.ok().map(|_| connection)
     };
-    let mut slow = eventually(PATIENCE, on_other_node).await;
+    let mut slow = eventually(TIMEOUT, on_other_node).await;
     slow.execute(&*format!("BEGIN; {}", events(1..=1))).await.unwrap();
-    eventually(PATIENCE, on_other_node).await.execute(&*events(2..=10)).await.unwrap();
-    shop.waiting_reach(9).await;
-    let relay = shop.run();
-    shop.once(2..=10).await;
+    eventually(TIMEOUT, on_other_node).await.execute(&*events(2..=10)).await.unwrap();
+    pipeline.wait_for_outbox_rows(9).await;
 
-    // After this many scans, a floor would have passed the open transaction.
+    let relay = pipeline.run();
+    pipeline.assert_published_once(2..=10).await;
+
+    // After this many scans, a lower bound for the positions would have passed the open transaction.
     let http = Http::of(&relay).await;
     let scans = async || http.scrape().await.sum("oncesink_relay_look_seconds_count", &[]);
-    eventually_within(PATIENCE, scans, |scans| *scans >= 16.0).await;
+    eventually_within(TIMEOUT, scans, |scans| *scans >= 16.0).await;
     slow.execute(&*format!("COMMIT; {}", events(11..=11))).await.unwrap();
-    let published = async || shop.kafka.read_committed(&shop.topic()).await.len();
-    eventually_within(PATIENCE, published, |count| *count >= 11).await;
-    shop.once(1..=11).await;
+    let published = async || pipeline.kafka.read_committed(&pipeline.topic()).await.len();
+    eventually_within(TIMEOUT, published, |count| *count >= 11).await;
+    pipeline.assert_published_once(1..=11).await;
     assert!(!relay.text().contains("an event has appeared"), "{}", relay.text());
 }

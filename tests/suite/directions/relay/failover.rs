@@ -4,35 +4,39 @@ use super::*;
 use crate::harness::Mysql;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn positions_come_again() {
+async fn reused_positions_are_published_once_on_postgres() {
     lose_commits::<Schema>("OVERRIDING SYSTEM VALUE").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_same_on_mysql() {
+async fn reused_positions_are_published_once_on_mysql() {
     lose_commits::<Mysql>("").await;
 }
 
-/// Under the running relay five deletes are lost, and the fifth event too, whose position another one gets.
-async fn lose_commits<P: TestDatabase>(by_hand: &str) {
-    let mut shop = Shop::<P>::new("failover").await;
-    shop.write(1..=5).await;
+/// Simulates a failover while the relay runs. The database loses five deletes and the fifth event, whose
+/// position is then given to another event.
+async fn lose_commits<P: TestDatabase>(overriding_clause: &str) {
+    let mut pipeline = RelayPipeline::<P>::new("failover").await;
+    pipeline.write(1..=5).await;
     let standby = format!(
         "CREATE TABLE standby AS SELECT * FROM oncesink_outbox; UPDATE standby SET event_id = '{}', payload = '6' WHERE position = 5",
         oncesink::Uuid::new_v4()
     );
-    shop.db.execute(&standby).await;
-    let proxy = oncesink_test_support::proxy::Proxy::start(&shop.url);
-    shop.url = proxy.url().to_owned();
-    let relay = shop.run();
-    shop.once(1..=5).await;
+    pipeline.db.execute(&standby).await;
+
+    let proxy = oncesink_test_support::proxy::Proxy::start(&pipeline.url);
+    pipeline.url = proxy.url().to_owned();
+    let relay = pipeline.run();
+    pipeline.assert_published_once(1..=5).await;
+
     relay.freeze();
     proxy.cut_sessions();
     let lost = format!(
-        "BEGIN; UPDATE kafka_offsets SET last_offset = 0; INSERT INTO oncesink_outbox {by_hand} SELECT * FROM standby; COMMIT"
+        "BEGIN; UPDATE kafka_offsets SET last_offset = 0; INSERT INTO oncesink_outbox {overriding_clause} SELECT * FROM standby; COMMIT"
     );
-    shop.db.execute(&lost).await;
+    pipeline.db.execute(&lost).await;
+
     relay.thaw();
-    shop.once(1..=6).await;
+    pipeline.assert_published_once(1..=6).await;
 }

@@ -6,73 +6,99 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn one_that_was_deleted_stops_the_relay_until_a_reset() {
-    let shop = <Shop>::new("gone").await;
-    let relay = shop.run();
-    shop.write(1..=3).await;
-    shop.once(1..=3).await;
-    shop.kafka.delete_topic(&shop.ledger()).await;
-    logs(&relay, "does not exist. Run: oncesink migrate").await;
-    // Not before: a busy broker may still take a record for a topic that it calls deleted.
-    shop.write(4..=6).await;
-    shop.says(&["migrate"], 0, "created topic").await;
-    logs(&relay, "deleted and created again").await;
-    shop.says(&["check"], PREFLIGHT, "oncesink reset").await;
-    // Those may have gone through the new ledger before its id was seen, and of an empty outbox a reset asks nothing. These wait for certain.
-    shop.write(7..=9).await;
-    let reset = ["reset", &shop.name, &shop.ledger(), "--to", "earliest", "--reason", "x", "--write-again"];
-    shop.says(&reset[..7], REFUSED, "could not determine whether the first rows").await;
-    shop.says(&reset, 0, "to 0").await;
-    shop.once(1..=9).await;
-    ends(&relay).await;
+async fn deleted_ledger_stops_the_relay_until_a_reset() {
+    let pipeline = <RelayPipeline>::new("gone").await;
+    let relay = pipeline.run();
+    pipeline.write(1..=3).await;
+    pipeline.assert_published_once(1..=3).await;
+
+    pipeline.kafka.delete_topic(&pipeline.ledger()).await;
+    wait_for_log(&relay, "does not exist. Run: oncesink migrate").await;
+    // These events are written only now, because a busy broker may still accept a record for a deleted topic.
+    pipeline.write(4..=6).await;
+    pipeline.assert_command_output(&["migrate"], 0, "created topic").await;
+    wait_for_log(&relay, "deleted and created again").await;
+    pipeline.assert_command_output(&["check"], PREFLIGHT, "oncesink reset").await;
+
+    // Events 4 to 6 may have been published before the relay noticed the new topic id, and a reset needs no
+    // confirmation if the outbox is empty. The following events are certain to wait.
+    pipeline.write(7..=9).await;
+    let reset =
+        ["reset", &pipeline.name, &pipeline.ledger(), "--to", "earliest", "--reason", "x", "--write-again"];
+    pipeline.assert_command_output(&reset[..7], REFUSED, "could not determine whether the first rows").await;
+    pipeline.assert_command_output(&reset, 0, "to 0").await;
+    pipeline.assert_published_once(1..=9).await;
+    stop(&relay).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn neither_a_name_nor_an_outbox_is_shared() {
-    let mut shop = <Shop>::new("twice").await;
-    shop.write(1..=1).await;
-    shop.run_until_end().await;
+async fn two_relays_cannot_share_a_name_or_an_outbox() {
+    let mut pipeline = <RelayPipeline>::new("twice").await;
+    pipeline.write(1..=1).await;
+    pipeline.run_until_end().await;
 
-    let other = Shop { name: shop.name.clone(), ..<Shop>::new("other").await };
+    let other = RelayPipeline { name: pipeline.name.clone(), ..<RelayPipeline>::new("other").await };
     other.write(2..=2).await;
-    for verb in ["run", "check"] {
-        other.says(&[verb], PREFLIGHT, "a relay of the same name on another database").await;
+    for command in ["run", "check"] {
+        other
+            .assert_command_output(&[command], PREFLIGHT, "a relay of the same name on another database")
+            .await;
     }
     assert_eq!(other.db.count("oncesink_outbox").await, 1);
 
-    shop.name = unique("second");
-    shop.says(&["migrate"], 0, "created topic").await;
-    shop.says(&["run", "--until-end"], PREFLIGHT, "two relays would publish its events twice").await;
+    pipeline.name = unique("second");
+    pipeline.assert_command_output(&["migrate"], 0, "created topic").await;
+    pipeline
+        .assert_command_output(
+            &["run", "--until-end"],
+            PREFLIGHT,
+            "two relays would publish its events twice",
+        )
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_stranger_with_our_id_or_in_our_ledger_is_named() {
-    let shop = <Shop>::new("stranger").await;
-    let relay = shop.run();
-    shop.write(1..=1).await;
-    shop.once([1]).await;
-    // Again where the relay happened to open a producer behind the stranger's.
+async fn relay_reports_foreign_producer_and_foreign_ledger_record() {
+    let pipeline = <RelayPipeline>::new("stranger").await;
+    let relay = pipeline.run();
+    pipeline.write(1..=1).await;
+    pipeline.assert_published_once([1]).await;
+
+    // This is repeated if the relay happens to open its producer after the foreign one.
     let mut last = 1;
     while !relay.text().contains("another program is using the transactional.id oncesink-relay-") {
         assert!(last < 10, "{}", relay.text());
-        let _stranger = shop.producer().await;
+        let _foreign_producer = pipeline.producer().await;
         last += 1;
-        shop.write(last..=last).await;
-        shop.once(1..=last).await;
+        pipeline.write(last..=last).await;
+        pipeline.assert_published_once(1..=last).await;
     }
-    let place = format!("{}/0", shop.ledger());
-    shop.says(&["skip", &place, "--expect", "0", "--reason", "x"], REFUSED, "is not stopped at a bad record")
+
+    let place = format!("{}/0", pipeline.ledger());
+    pipeline
+        .assert_command_output(
+            &["skip", &place, "--expect", "0", "--reason", "x"],
+            REFUSED,
+            "is not stopped at a bad record",
+        )
         .await;
-    let offset = shop.kafka.produce(&shop.ledger(), [Record::to(0).value("x")]).await[0];
-    logs(&relay, "no relay wrote it").await;
-    shop.write(last + 1..=last + 1).await;
+    let offset = pipeline.kafka.produce(&pipeline.ledger(), [Record::to(0).value("x")]).await[0];
+    wait_for_log(&relay, "no relay wrote it").await;
+    pipeline.write(last + 1..=last + 1).await;
     eventually_within(
-        PATIENCE,
-        || shop.db.texts("SELECT state FROM kafka_offsets"),
+        TIMEOUT,
+        || pipeline.db.texts("SELECT state FROM kafka_offsets"),
         |state| state == &["stopped"],
     )
     .await;
-    shop.says(&["skip", &place, "--expect", &offset.to_string(), "--reason", "x"], 0, "skipped").await;
-    shop.once(1..=last + 1).await;
+
+    pipeline
+        .assert_command_output(
+            &["skip", &place, "--expect", &offset.to_string(), "--reason", "x"],
+            0,
+            "skipped",
+        )
+        .await;
+    pipeline.assert_published_once(1..=last + 1).await;
 }

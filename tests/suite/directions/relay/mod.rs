@@ -32,41 +32,43 @@ use oncesink_test_support::{Servers, eventually_within, unique};
 
 use crate::harness::TestDatabase;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const PREFLIGHT: i32 = Exit::Preflight as i32;
 const FATAL: i32 = Exit::Fatal as i32;
 const REFUSED: i32 = Exit::Refused as i32;
 const INSERT: &str = "INSERT INTO oncesink_outbox (aggregate_type, aggregate_id, event_type, payload)";
 
-struct Shop<P = Schema> {
+/// An outbox table, a topic for its events, and the configuration of a relay between them.
+struct RelayPipeline<P = Schema> {
     kafka: Kafka,
     db: P,
-    /// Of the relay; events of type `order` go to `NAME.order`.
+    /// The name of the relay. Events of the type `order` go to the topic `NAME.order`.
     name: String,
     brokers: String,
     url: String,
-    /// Further lines of the relay.
+    /// Extra lines for the relay's section.
     lines: &'static str,
 }
 
-impl<P: TestDatabase> Shop<P> {
-    async fn new(stem: &str) -> Self {
-        Self::on(Servers::shared().await.kafka(), P::make(stem).await, stem).await
+impl<P: TestDatabase> RelayPipeline<P> {
+    async fn new(prefix: &str) -> Self {
+        Self::on(Servers::shared().await.kafka(), P::make(prefix).await, prefix).await
     }
 
-    /// With a broker of its own, behind a network that can break.
-    async fn across(stem: &str) -> (Self, KafkaCluster) {
+    /// Creates a pipeline with its own broker, which the relay reaches through a fault-injecting proxy.
+    async fn behind_proxy(prefix: &str) -> (Self, KafkaCluster) {
         let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
-        let shop = Self::on(&cluster, P::make(stem).await, stem).await;
-        (Self { brokers: cluster.network().bootstrap(), ..shop }, cluster)
+        let pipeline = Self::on(&cluster, P::make(prefix).await, prefix).await;
+        (Self { brokers: cluster.network().bootstrap(), ..pipeline }, cluster)
     }
 
-    async fn on(kafka: &Kafka, db: P, stem: &str) -> Self {
+    async fn on(kafka: &Kafka, db: P, prefix: &str) -> Self {
         let (brokers, url) = (kafka.bootstrap().to_owned(), db.url().to_owned());
-        let shop = Self { kafka: Kafka::connect(&brokers), db, name: unique(stem), brokers, url, lines: "" };
-        shop.says(&["migrate"], 0, "created topic").await;
-        kafka.create_topic(&shop.topic(), 2, &[]).await;
-        shop
+        let pipeline =
+            Self { kafka: Kafka::connect(&brokers), db, name: unique(prefix), brokers, url, lines: "" };
+        pipeline.assert_command_output(&["migrate"], 0, "created topic").await;
+        kafka.create_topic(&pipeline.topic(), 2, &[]).await;
+        pipeline
     }
 
     fn topic(&self) -> String {
@@ -87,13 +89,14 @@ impl<P: TestDatabase> Shop<P> {
         Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file).args(args.iter().copied())
     }
 
-    /// A command that must end so and say that; answers all that it said.
-    async fn says(&self, args: &[&str], exit: i32, words: &str) -> String {
-        let (code, lines) = self.command(args).run(PATIENCE).await;
+    /// Runs a command, and checks its exit code and that its output contains `expected`. Returns the output.
+    async fn assert_command_output(&self, args: &[&str], exit: i32, expected: &str) -> String {
+        let (code, lines) = self.command(args).run(TIMEOUT).await;
         let text = lines.iter().map(|line| &*line.text).collect::<Vec<_>>().join("\n");
+
         assert!(
-            code == exit && text.contains(words),
-            "{args:?} ended with {code}, and should say {words:?}: {text}"
+            code == exit && text.contains(expected),
+            "{args:?} should exit with {exit} and print {expected:?}, but exited with {code}: {text}"
         );
         text
     }
@@ -103,53 +106,55 @@ impl<P: TestDatabase> Shop<P> {
     }
 
     async fn run_until_end(&self) {
-        self.says(&["run", "--until-end"], 0, "the end is reached").await;
+        self.assert_command_output(&["run", "--until-end"], 0, "the end is reached").await;
     }
 
     async fn write(&self, numbers: RangeInclusive<i64>) {
         self.db.execute(&events(numbers)).await;
     }
 
-    async fn waiting_reach(&self, rows: i64) {
-        eventually_within(PATIENCE, || self.db.count("oncesink_outbox"), |count| *count == rows).await;
+    async fn wait_for_outbox_rows(&self, rows: i64) {
+        eventually_within(TIMEOUT, || self.db.count("oncesink_outbox"), |count| *count == rows).await;
     }
 
-    /// All records, once the outbox is empty.
+    /// Waits until the outbox is empty, and returns all published records.
     async fn published(&self) -> Vec<Read> {
-        self.waiting_reach(0).await;
+        self.wait_for_outbox_rows(0).await;
         self.kafka.wait_decided(&self.topic()).await;
         self.kafka.read_committed(&self.topic()).await
     }
 
-    /// Exactly these are published, those of a key in their order.
-    async fn once(&self, expected: impl IntoIterator<Item = i64>) {
+    /// Checks that exactly these events were published, and that those of each key are in order.
+    async fn assert_published_once(&self, expected: impl IntoIterator<Item = i64>) {
         let (mut last, mut all) = (HashMap::new(), Vec::new());
         for read in self.published().await {
             let number: i64 = read.value_text().trim().parse().unwrap();
             let before = last.insert(read.key, number);
-            assert!(before < Some(number), "doubled or out of order: {number} behind {before:?}");
+            assert!(before < Some(number), "duplicated or out of order: {number} after {before:?}");
             all.push(number);
         }
+
         all.sort_unstable();
         assert_eq!(all, Vec::from_iter(expected));
     }
 
-    /// Takes the relay's transactional.id.
+    /// Opens a producer with the relay's `transactional.id`.
     async fn producer(&self) -> Producer {
         let properties =
             BTreeMap::from([("bootstrap.servers".to_owned(), self.kafka.bootstrap().to_owned())]);
         let id = format!("oncesink-relay-{}-0", self.name);
-        oncesink_test_support::eventually(PATIENCE, || async { Producer::open(&properties, &id).await.ok() })
+        oncesink_test_support::eventually(TIMEOUT, || async { Producer::open(&properties, &id).await.ok() })
             .await
     }
 
-    /// What a relay would send for the only row, event 1.
-    async fn publish_by_hand(&self, producer: Producer) -> Transaction {
+    /// Sends what a relay would send for event 1, which must be the only row. The transaction stays open.
+    async fn publish_manually(&self, producer: Producer) -> Transaction {
         let text = async |sql| self.db.texts(sql).await.remove(0);
         let source: oncesink::Uuid =
             text("SELECT concat(source) FROM oncesink_relays").await.parse().unwrap();
         let id: oncesink::Uuid = text("SELECT concat(event_id) FROM oncesink_outbox").await.parse().unwrap();
         let record = [b"OSL\x01", &source.as_bytes()[..], &1_i64.to_be_bytes(), &[1], id.as_bytes()].concat();
+
         let mut tx = producer.begin().unwrap();
         tx.send(&OutgoingRecord {
             topic: &self.topic(),
@@ -162,19 +167,19 @@ impl<P: TestDatabase> Shop<P> {
     }
 }
 
-/// The statement that inserts them, for ten aggregates.
+/// Returns the statement that inserts these events, spread over ten aggregates.
 fn events(numbers: RangeInclusive<i64>) -> String {
     let rows: Vec<String> =
         numbers.map(|number| format!("('order', '{}', 'paid', '{number}')", number % 10)).collect();
     format!("{INSERT} VALUES {}", rows.join(", "))
 }
 
-async fn logs(process: &Process, words: &str) -> String {
-    let words = words.to_owned();
-    process.wait_for_line(move |line| line.text.contains(&words), PATIENCE).await.text
+async fn wait_for_log(process: &Process, expected: &str) -> String {
+    let expected = expected.to_owned();
+    process.wait_for_line(move |line| line.text.contains(&expected), TIMEOUT).await.text
 }
 
-async fn ends(process: &Process) {
+async fn stop(process: &Process) {
     process.terminate();
-    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 }

@@ -4,12 +4,13 @@ use super::*;
 use crate::harness::TestDatabaseServer;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn by_aggregate() {
-    let shop = <Shop>::new("order").await;
-    let mut older = shop.db.foreign().await;
+async fn events_of_an_aggregate_are_not_ordered_by_transaction_id() {
+    let pipeline = <RelayPipeline>::new("order").await;
+    let mut older = pipeline.db.foreign().await;
     Schema::run(&mut older, "BEGIN; SELECT pg_current_xact_id()").await;
-    shop.write(1..=10).await;
+    pipeline.write(1..=10).await;
     Schema::run(&mut older, &format!("{}; COMMIT", events(11..=20))).await;
-    shop.run_until_end().await;
-    shop.once(1..=20).await;
+
+    pipeline.run_until_end().await;
+    pipeline.assert_published_once(1..=20).await;
 }

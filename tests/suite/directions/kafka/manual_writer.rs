@@ -12,17 +12,17 @@ use oncesink_test_support::eventually_within;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::JoinSet;
 
-use super::Pipe;
+use super::KafkaPipeline;
 use crate::harness::TIMEOUT;
 
-pub(super) struct Hand {
+pub(super) struct ManualWriter {
     pub(super) store: Kafka,
     pub(super) consumer: ConsumerSettings,
     input: Arc<str>,
     output: String,
 }
 
-/// It leaves its group when it is dropped.
+/// A consumer that leaves its group when it is dropped.
 pub(super) struct Client {
     assigned: UnboundedReceiver<Vec<TopicPartition>>,
     _serving: JoinSet<()>,
@@ -34,20 +34,30 @@ impl Client {
     }
 }
 
-impl Hand {
-    pub(super) fn new(pipe: &Pipe, protocol: GroupProtocol) -> Self {
-        let input: Arc<str> = pipe.input.as_str().into();
-        let settings =
-            SinkSettings { group: Arc::clone(&input), ..SinkSettings::of("hand", &pipe.brokers, &[&input]) };
-        let mut consumer = ConsumerSettings::new(&pipe.brokers, &input, vec![pipe.input.clone()]);
+impl ManualWriter {
+    pub(super) fn new(pipeline: &KafkaPipeline, protocol: GroupProtocol) -> Self {
+        let input: Arc<str> = pipeline.input.as_str().into();
+        let settings = SinkSettings {
+            group: Arc::clone(&input),
+            ..SinkSettings::of("hand", &pipeline.brokers, &[&input])
+        };
+        let mut consumer = ConsumerSettings::new(&pipeline.brokers, &input, vec![pipeline.input.clone()]);
         (consumer.protocol, consumer.session_timeout) = (protocol, Duration::from_secs(4));
-        Self { store: Kafka::new(&settings).expect("a store"), consumer, input, output: pipe.output.clone() }
+        Self {
+            store: Kafka::new(&settings).expect("a store"),
+            consumer,
+            input,
+            output: pipeline.output.clone(),
+        }
     }
 
-    /// A client that answers each revoke at once, whatever is being written.
+    /// Starts a client that acknowledges each revocation immediately, even during a write.
     pub(super) fn join(&self) -> Client {
-        let ((told, mut events), (tell, assigned)) = (unbounded_channel(), unbounded_channel());
-        let (handle, _) = kafka::start_seated(&self.consumer, 0, told, self.store.seat()).expect("a client");
+        let (event_sender, mut events) = unbounded_channel();
+        let (assignment_sender, assigned) = unbounded_channel();
+        let (handle, _) =
+            kafka::start_seated(&self.consumer, 0, event_sender, self.store.seat()).expect("a client");
+
         let mut serving = JoinSet::new();
         serving.spawn(async move {
             while let Some(event) = events.recv().await {
@@ -55,7 +65,7 @@ impl Hand {
                     ConsumerEvent::Revoked(places) => {
                         handle.send(ConsumerCommand::Unassign { places, revoke: true })
                     }
-                    ConsumerEvent::Assigned { places, .. } => drop(tell.send(places)),
+                    ConsumerEvent::Assigned { places, .. } => drop(assignment_sender.send(places)),
                     _ => {}
                 }
             }
@@ -75,13 +85,14 @@ impl Hand {
         (identity, topic)
     }
 
-    /// Claims them, and gives the steps over the next record of each.
+    /// Claims the partitions, and returns for each a step that covers its next record.
     pub(super) async fn claim(&self, places: &[TopicPartition]) -> Vec<Step> {
         let (identity, topic) = self.identities();
         let wanted =
             Vec::from_iter(places.iter().map(|place| Wanted { place: place.clone(), topic: topic.clone() }));
         let starts =
             Starts { topic, policy: StartPolicy::Earliest, first: vec![0; 2], beginning: vec![0; 2] };
+
         let step = |(claim, place): (Claim, &TopicPartition)| match claim {
             Claim::Claimed(row) => {
                 let interval = Interval { from: row.offset, to: row.offset + 1 };
@@ -89,6 +100,7 @@ impl Hand {
             }
             other => Err(oncesink::Failure::fatal(format!("{other:?}"))),
         };
+
         let claim = || async {
             self.store.register(&identity, &starts).await?;
             let claims = self.store.claim(&identity, &wanted).await?;
@@ -97,13 +109,15 @@ impl Hand {
         eventually_within(TIMEOUT, claim, Result::is_ok).await.expect("claims")
     }
 
-    /// A transaction with the records of these steps; none where the advance refuses.
+    /// Begins a transaction with the records of these steps. Returns `None` if the store refuses to advance
+    /// an offset.
     pub(super) async fn open(&self, steps: &[Step]) -> Option<Tx> {
         let session = self.store.connect().await.expect("a session");
         let mut tx = self.store.begin(session, Statements::Foreign).await.expect("a transaction");
         if self.store.advance(&mut tx, steps).await.expect("an advance").contains(&false) {
             return None;
         }
+
         for step in steps {
             let (key, value) = (step.place.partition.to_string(), step.interval.from.to_string());
             let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
@@ -120,6 +134,6 @@ impl Hand {
     }
 
     pub(super) async fn write(&self, steps: &[Step]) -> Result<(), String> {
-        self.commit(self.open(steps).await.ok_or("not mine")?).await
+        self.commit(self.open(steps).await.ok_or("not the owner")?).await
     }
 }
