@@ -11,7 +11,7 @@ pub(crate) struct Dialect {
     order_column: &'static [&'static str],
     /// Creates a trigger that records each rewind of a stored offset in `rewinds`. It does not reject the
     /// rewind, so that the consequences show in the rows.
-    pub(crate) witness: &'static str,
+    pub(crate) rewind_trigger: &'static str,
     /// The column that sorts the rows in the order of their insertion.
     pub(crate) order: &'static str,
     /// A text that occurs only in the statements that write rows.
@@ -35,7 +35,7 @@ impl Dialect {
 
 const POSTGRES: Dialect = Dialect {
     order_column: &["id bigserial"],
-    witness: "
+    rewind_trigger: "
         CREATE TABLE rewinds (topic varchar(249), partition_id bigint, was bigint, became bigint);
         CREATE FUNCTION witness() RETURNS trigger LANGUAGE plpgsql AS
             'BEGIN INSERT INTO rewinds VALUES (NEW.topic, NEW.partition_id, OLD.last_offset, NEW.last_offset); RETURN NULL; END';
@@ -48,7 +48,7 @@ const POSTGRES: Dialect = Dialect {
 
 const MYSQL: Dialect = Dialect {
     order_column: &["id bigint NOT NULL AUTO_INCREMENT", "KEY (id)"],
-    witness: "
+    rewind_trigger: "
         CREATE TABLE rewinds (topic varchar(249), partition_id bigint, was bigint, became bigint);
         CREATE TRIGGER witness AFTER UPDATE ON kafka_offsets FOR EACH ROW
         BEGIN
@@ -63,7 +63,7 @@ const MYSQL: Dialect = Dialect {
 
 const SQLITE: Dialect = Dialect {
     order_column: &[],
-    witness: "
+    rewind_trigger: "
         CREATE TABLE rewinds (topic TEXT, partition_id INTEGER, was INTEGER, became INTEGER);
         CREATE TRIGGER witness AFTER UPDATE ON kafka_offsets WHEN NEW.last_offset < OLD.last_offset
         BEGIN INSERT INTO rewinds VALUES (NEW.topic, NEW.partition_id, OLD.last_offset, NEW.last_offset); END;",
@@ -97,7 +97,7 @@ pub(crate) fn rewinds(topic: &str) -> String {
 }
 
 /// Like [`rewinds`], from the command's event log.
-pub(crate) fn told(topic: &str) -> String {
+pub(crate) fn logged_rewinds(topic: &str) -> String {
     format!(
         "SELECT partition_id, old_offset, new_offset FROM oncesink_events WHERE topic = '{topic}' AND new_offset < old_offset"
     )

@@ -1,6 +1,7 @@
-//! What producers wrote and what became of it: the truth that the rows are held against.
+//! Records what the producers wrote, and whether it was committed. The rows are compared with this ledger.
 //!
-//! Invariant: a record's fate is written down when the cluster has told it, never when it was only asked for.
+//! Invariant: the outcome of a record is entered when the cluster has confirmed it, not when it was
+//! requested.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -12,46 +13,47 @@ use crate::run::Direction;
 /// One partition's records.
 #[derive(Debug, Default, Clone)]
 struct Partition {
-    /// Number of the next record to be made.
+    /// The sequence number of the next record.
     next: i64,
-    /// Numbers of the records that count, by their offsets.
+    /// The sequence numbers of the committed records, by offset.
     committed: BTreeMap<i64, i64>,
-    /// Numbers of records of transactions that were aborted, or left behind.
+    /// The sequence numbers of the records whose transactions were aborted or abandoned.
     aborted: BTreeSet<i64>,
-    /// Numbers of records that were sent once more, to whichever partition.
+    /// The sequence numbers of the records that were sent a second time, to any partition.
     repeated: BTreeSet<i64>,
-    /// What the topics before held that had this name, and the first number of the present one.
-    closed: Vec<Chapter>,
+    /// The contents of earlier topics with the same name.
+    closed: Vec<Generation>,
+    /// The first sequence number in the current topic.
     first: i64,
 }
 
-/// The life of a topic from its creation to its deletion, of one partition.
+/// The contents of a partition between the creation and the deletion of its topic.
 #[derive(Debug, Clone)]
-pub(crate) struct Chapter {
-    /// Of its records, whatever became of them.
+pub(crate) struct Generation {
+    /// The sequence numbers of all its records, whether they were committed or not.
     pub(crate) numbers: Range<i64>,
-    /// Up to where it was written.
+    /// The offset up to which the partition was written.
     pub(crate) stored: i64,
-    /// Offsets and numbers of what counts below that.
+    /// The offsets and sequence numbers of the committed records below that offset.
     pub(crate) records: Vec<(i64, i64)>,
 }
 
 impl Partition {
-    fn chapter(&self, stored: i64) -> Chapter {
+    fn generation(&self, stored: i64) -> Generation {
         let records = self.committed.range(..stored).map(|(offset, seq)| (*offset, *seq)).collect();
-        Chapter { numbers: self.first..self.next, stored, records }
+        Generation { numbers: self.first..self.next, stored, records }
     }
 }
 
 /// All partitions of a topic.
 #[derive(Debug)]
 pub(crate) struct Ledger {
-    /// The topic, and the table that has its name.
+    /// The name of the topic and of its table.
     pub(crate) topic: &'static str,
     pub(crate) direction: Direction,
     partitions: Mutex<Vec<Partition>>,
-    pen: Mutex<()>,
-    held: AtomicBool,
+    write_lock: Mutex<()>,
+    is_paused: AtomicBool,
 }
 
 impl Ledger {
@@ -60,8 +62,8 @@ impl Ledger {
             topic,
             direction,
             partitions: Mutex::new((0..partitions).map(|_| Partition::default()).collect()),
-            pen: Mutex::new(()),
-            held: AtomicBool::new(false),
+            write_lock: Mutex::new(()),
+            is_paused: AtomicBool::new(false),
         }
     }
 
@@ -69,47 +71,49 @@ impl Ledger {
         self.partitions.lock().expect("the ledger's lock")
     }
 
-    /// For whoever writes to the topic, while he does; none while [`hold`](Self::hold) is in force. Only the producers of the small topic ask for it.
-    pub(crate) fn pen(&self) -> Option<MutexGuard<'_, ()>> {
-        let pen = self.pen.lock().expect("the pen");
-        (!self.held.load(Ordering::SeqCst)).then_some(pen)
+    /// Returns the guard that a producer holds while it writes, or `None` after [`pause`](Self::pause). Only
+    /// the producer of the small topic uses it.
+    pub(crate) fn write_lock(&self) -> Option<MutexGuard<'_, ()>> {
+        let write_lock = self.write_lock.lock().expect("the write lock");
+        (!self.is_paused.load(Ordering::SeqCst)).then_some(write_lock)
     }
 
-    /// Nobody begins to write any more, and nobody writes when this returns.
-    pub(crate) fn hold(&self) {
-        self.held.store(true, Ordering::SeqCst);
-        drop(self.pen.lock().expect("the pen"));
+    /// Prevents new writes, and waits for the current one to finish.
+    pub(crate) fn pause(&self) {
+        self.is_paused.store(true, Ordering::SeqCst);
+        drop(self.write_lock.lock().expect("the write lock"));
     }
 
-    /// Ends that.
-    pub(crate) fn release(&self) {
-        self.held.store(false, Ordering::SeqCst);
+    /// Allows writes again.
+    pub(crate) fn resume(&self) {
+        self.is_paused.store(false, Ordering::SeqCst);
     }
 
-    /// The topic is deleted and made again: offsets begin anew, numbers go on. All of it must have been written.
-    pub(crate) fn begin_again(&self) {
+    /// Records that the topic was recreated. Offsets restart at zero, but sequence numbers continue. All
+    /// earlier records must have been written.
+    pub(crate) fn start_generation(&self) {
         for partition in self.lock().iter_mut() {
-            let chapter = partition.chapter(i64::MAX);
-            partition.closed.push(Chapter {
-                stored: chapter.records.last().map_or(0, |(offset, _)| offset + 1),
-                ..chapter
+            let generation = partition.generation(i64::MAX);
+            partition.closed.push(Generation {
+                stored: generation.records.last().map_or(0, |(offset, _)| offset + 1),
+                ..generation
             });
             partition.committed.clear();
             partition.first = partition.next;
         }
     }
 
-    /// How many partitions there are.
+    /// Returns the number of partitions.
     pub(crate) fn partitions(&self) -> i32 {
         self.lock().len() as i32
     }
 
-    /// The topic has so many partitions now.
+    /// Sets the new number of partitions.
     pub(crate) fn grow(&self, partitions: i32) {
         self.lock().resize(partitions as usize, Partition::default());
     }
 
-    /// Numbers for new records of a partition, which nobody else gets.
+    /// Reserves sequence numbers for new records of a partition.
     pub(crate) fn numbers(&self, partition: i32, count: i64) -> Range<i64> {
         let next = &mut self.lock()[partition as usize].next;
         let first = *next;
@@ -117,31 +121,32 @@ impl Ledger {
         first..*next
     }
 
-    /// A record that counts.
+    /// Marks a record as committed.
     pub(crate) fn committed(&self, partition: i32, offset: i64, seq: i64) {
         let before = self.lock()[partition as usize].committed.insert(offset, seq);
         assert_eq!(before, None, "two records at {partition}/{offset}");
     }
 
-    /// One that never will.
+    /// Marks a record as aborted.
     pub(crate) fn aborted(&self, partition: i32, seq: i64) {
         self.lock()[partition as usize].aborted.insert(seq);
     }
 
-    /// One that is sent once more.
+    /// Marks a record as sent twice.
     pub(crate) fn repeated(&self, partition: i32, seq: i64) {
         self.lock()[partition as usize].repeated.insert(seq);
     }
 
-    /// Numbers of those.
+    /// Returns the sequence numbers of the records that were sent twice.
     pub(crate) fn repeated_of(&self, partition: i32) -> BTreeSet<i64> {
         self.lock()[partition as usize].repeated.clone()
     }
 
-    /// What the partition's log says of a record of a transaction; gives whether its producer was told otherwise.
-    pub(crate) fn corrected(&self, partition: i32, offset: i64, seq: i64, counts: bool) -> bool {
+    /// Enters the outcome that the broker's log has for a record. Returns whether its producer received a
+    /// different one.
+    pub(crate) fn corrected(&self, partition: i32, offset: i64, seq: i64, is_committed: bool) -> bool {
         let partition = &mut self.lock()[partition as usize];
-        if counts {
+        if is_committed {
             partition.committed.insert(offset, seq);
             partition.aborted.remove(&seq)
         } else {
@@ -150,25 +155,26 @@ impl Ledger {
         }
     }
 
-    /// Offset behind the last record that counts, of each partition.
+    /// Returns the offset after the last committed record of each partition.
     pub(crate) fn ends(&self) -> Vec<i64> {
         let end =
             |partition: &Partition| partition.committed.last_key_value().map_or(0, |(offset, _)| offset + 1);
         self.lock().iter().map(end).collect()
     }
 
-    /// Whether a record that counts lies in these offsets.
+    /// Returns whether this range of offsets contains a committed record.
     pub(crate) fn has(&self, partition: i32, offsets: Range<i64>) -> bool {
         !offsets.is_empty() && self.lock()[partition as usize].committed.range(offsets).next().is_some()
     }
 
-    /// All that the topics of this name held in a partition; the present one below an offset.
-    pub(crate) fn chapters(&self, partition: i32, stored: i64) -> Vec<Chapter> {
+    /// Returns the partition's contents in each topic that had this name. The current topic is cut off at
+    /// `stored`.
+    pub(crate) fn generations(&self, partition: i32, stored: i64) -> Vec<Generation> {
         let partition = &self.lock()[partition as usize];
-        partition.closed.iter().cloned().chain([partition.chapter(stored)]).collect()
+        partition.closed.iter().cloned().chain([partition.generation(stored)]).collect()
     }
 
-    /// Numbers of what was aborted.
+    /// Returns the sequence numbers of the aborted records.
     pub(crate) fn aborted_of(&self, partition: i32) -> BTreeSet<i64> {
         self.lock()[partition as usize].aborted.clone()
     }
@@ -179,13 +185,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_log_has_the_last_word_on_a_transaction() {
+    fn outcome_in_the_log_overrides_the_producers_outcome() {
         let ledger = Ledger::new("orders", 1, Direction::Sink);
         ledger.committed(0, 5, 50);
         ledger.aborted(0, 60);
-        assert!(!ledger.corrected(0, 5, 50, true) && !ledger.corrected(0, 6, 60, false), "as it was told");
-        assert!(ledger.corrected(0, 5, 50, false) && ledger.corrected(0, 6, 60, true), "told otherwise");
-        assert_eq!(ledger.chapters(0, 10)[0].records, [(6, 60)]);
+        assert!(
+            !ledger.corrected(0, 5, 50, true) && !ledger.corrected(0, 6, 60, false),
+            "the outcomes agree"
+        );
+        assert!(ledger.corrected(0, 5, 50, false) && ledger.corrected(0, 6, 60, true), "the outcomes differ");
+        assert_eq!(ledger.generations(0, 10)[0].records, [(6, 60)]);
         assert_eq!(ledger.aborted_of(0), BTreeSet::from([50]));
     }
 }

@@ -4,7 +4,7 @@
 //! The program exits with 0 only if every planned fault happened, each committed record was written once and
 //! in order, no partition stalled, and the controls wrote duplicates.
 
-mod arena;
+mod controls;
 mod database;
 mod fault;
 mod ledger;
@@ -13,10 +13,10 @@ mod outbox;
 mod positions;
 mod producers;
 mod report;
-mod rivals;
 mod run;
 mod schedule;
 mod settings;
+mod testbed;
 mod verdict;
 mod watch;
 
@@ -31,13 +31,13 @@ use oncesink_test_support::SeededRandom;
 use oncesink_test_support::control;
 use oncesink_test_support::events::usual;
 
-use crate::arena::Arena;
 use crate::fault::{Fault, KINDS, StepError};
 use crate::outbox::Outbox;
 use crate::producers::Producers;
 use crate::report::Report;
 use crate::run::{Direction, Mode, Protocol, Run, Target};
-use crate::schedule::{Blow, Planned, Schedule};
+use crate::schedule::{Injection, Planned, Schedule};
+use crate::testbed::Testbed;
 
 #[derive(Parser)]
 #[command(after_help = kinds())]
@@ -88,18 +88,20 @@ pub fn main() -> ExitCode {
         Some(Role::Usual(usual)) => return usual.run(),
         None => {}
     }
+
     let Arguments { direction, target, mode, protocol, minutes, connections, seed, ref only, .. } = arguments;
     let now = || SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let seed = seed.unwrap_or_else(now);
     let run = Run { direction, target, mode, protocol, minutes, connections };
     let schedule = match run.checked().and_then(|run| chosen(only, run)) {
         Ok(chosen) if chosen.is_empty() => Schedule::new(seed, run, KINDS),
-        Ok(chosen) => Schedule::one_after_the_other(SeededRandom::new(seed), &chosen),
+        Ok(chosen) => Schedule::sequential(SeededRandom::new(seed), &chosen),
         Err(why) => {
             eprintln!("{why}");
             return ExitCode::from(2);
         }
     };
+
     println!("schedule: {schedule}");
     eprintln!("seed {seed}: the same again with --seed {seed}");
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
@@ -113,106 +115,110 @@ fn kinds() -> String {
 }
 
 /// Looks up the faults of `--only`, and checks that they apply to this run.
-fn chosen(names: &[String], run: Run) -> Result<Vec<Blow>, String> {
+fn chosen(names: &[String], run: Run) -> Result<Vec<Injection>, String> {
     let kind = |name: &str| {
         let found = KINDS.iter().copied().find(|kind| kind.name() == name);
-        let found = found.ok_or_else(|| format!("{name} is no kind of fault. {}", kinds()))?;
+        let found = found.ok_or_else(|| format!("{name} is not a kind of fault. {}", kinds()))?;
         let Run { direction, target, protocol, .. } = run;
         let fits = found.is_possible(run).then_some(found);
         fits.ok_or_else(|| {
             format!(
-                "{name} cannot strike with direction {direction}, target {target} and protocol {protocol}"
+                "{name} cannot be injected with direction {direction}, target {target} and protocol {protocol}"
             )
         })
     };
-    let blow = |names: &String| {
+    let injection = |names: &String| {
         let Some((lasting, brief)) = names.split_once('+') else {
-            return Ok(Blow { kind: kind(names)?, meanwhile: None });
+            return Ok(Injection { kind: kind(names)?, overlap: None });
         };
         let (lasting, brief) = (kind(lasting)?, kind(brief)?);
         if !lasting.lasts() || !brief.is_brief() {
-            return Err(format!("{} cannot strike while {} is in force", brief.name(), lasting.name()));
+            return Err(format!("{} cannot be injected during {}", brief.name(), lasting.name()));
         }
-        Ok(Blow { kind: lasting, meanwhile: Some(brief) })
+        Ok(Injection { kind: lasting, overlap: Some(brief) })
     };
-    names.iter().map(blow).collect()
+    names.iter().map(injection).collect()
 }
 
 async fn torture(schedule: Schedule, mut report: Report) -> ExitCode {
-    let mut arena = match caught(async { Ok(Arena::open(report.run).await) }).await {
-        Ok(arena) => arena,
-        Err(missed) => {
-            report.failed(format!("the servers or the instances did not start: {missed}"));
+    let mut testbed = match catch_panic(async { Ok(Testbed::open(report.run).await) }).await {
+        Ok(testbed) => testbed,
+        Err(error) => {
+            report.failed(format!("the servers or the instances did not start: {error}"));
             return report.end();
         }
     };
+
     let producers =
-        arena.outbox.is_none().then(|| Producers::start(arena.kafka.bootstrap(), arena.ledgers()));
-    let extra = if report.is_whole { schedule.extra_freezes() } else { Vec::new() };
+        testbed.outbox.is_none().then(|| Producers::start(testbed.kafka.bootstrap(), testbed.ledgers()));
+    let extra = if report.has_all_common_faults { schedule.extra_freezes() } else { Vec::new() };
     for (index, planned) in schedule.0.iter().chain(&extra).enumerate() {
         if index >= schedule.0.len() {
-            let Some(control) = arena.rivals.without_duplicate_rows().await else { break };
-            arena.say(&format!("the control {control} has no duplicates yet, so the freeze is repeated"));
+            let Some(control) = testbed.controls.without_duplicate_rows().await else { break };
+            testbed.log(&format!("the control {control} has no duplicates yet, so the freeze is repeated"));
         }
-        tokio::time::sleep(planned.at.saturating_sub(arena.elapsed())).await;
-        arena.outbox.iter().for_each(Outbox::burst);
-        let blow = planned.blow;
-        match carry_out(planned, &mut arena).await {
-            Ok(()) => blow.kinds().for_each(|kind| report.carried_out(kind.name())),
-            Err(missed) => report.failed(format!("the planned {blow} was not carried out: {missed}")),
+        tokio::time::sleep(planned.at.saturating_sub(testbed.elapsed())).await;
+        testbed.outbox.iter().for_each(Outbox::burst);
+        let injection = planned.injection;
+        match run_fault(planned, &mut testbed).await {
+            Ok(()) => injection.kinds().for_each(|kind| report.carried_out(kind.name())),
+            Err(error) => report.failed(format!("the planned {injection} was not carried out: {error}")),
         }
-        if let Err(missed) = caught(arena.all_written()).await {
-            report.failed(format!("after {blow}: {missed}"));
+        if let Err(error) = catch_panic(testbed.wait_until_all_written()).await {
+            report.failed(format!("after {injection}: {error}"));
             break;
         }
     }
+
     if let Some(producers) = producers
         && let Err(error) = producers.end().await
     {
         report.failed(error);
     }
-    report.judge(arena).await;
+    report.check(testbed).await;
     report.end()
 }
 
 /// Runs all steps of a fault, and of the one that overlaps it. Both are healed even if a step fails.
-async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), StepError> {
-    let (Blow { kind, meanwhile }, mut dice) = (planned.blow, planned.dice.clone());
-    let mut fault = kind.make(dice.clone());
-    let Some(brief) = meanwhile else {
-        let done = begin(&mut *fault, arena).await;
-        return done.and(caught(fault.heal(arena)).await);
+async fn run_fault(planned: &Planned, testbed: &mut Testbed) -> Result<(), StepError> {
+    let (Injection { kind, overlap }, mut random) = (planned.injection, planned.random.clone());
+    let mut fault = kind.make(random.clone());
+    let Some(brief) = overlap else {
+        let result = inject_and_wait(&mut *fault, testbed).await;
+        return result.and(catch_panic(fault.heal(testbed)).await);
     };
-    let place = arena.pick(&mut dice).await?;
-    arena.marked = Some(arena.holding(place).await);
-    let mut brief = brief.make(dice);
-    let mut done = begin(&mut *fault, arena).await;
-    if done.is_ok() {
-        done = caught(brief.strike(arena)).await;
+
+    let place = testbed.pick(&mut random).await?;
+    testbed.overlap_target = Some(testbed.snapshot(place).await);
+    let mut brief = brief.make(random);
+    let mut result = inject_and_wait(&mut *fault, testbed).await;
+    if result.is_ok() {
+        result = catch_panic(brief.inject(testbed)).await;
     }
-    done = done.and(caught(fault.heal(arena)).await);
-    if done.is_ok() {
-        done = caught(brief.seen(arena)).await;
+    result = result.and(catch_panic(fault.heal(testbed)).await);
+    if result.is_ok() {
+        result = catch_panic(brief.wait_for_effect(testbed)).await;
     }
-    done = done.and(caught(brief.heal(arena)).await);
-    arena.marked = None;
-    done
+    result = result.and(catch_panic(brief.heal(testbed)).await);
+
+    testbed.overlap_target = None;
+    result
 }
 
 /// Injects a fault, and waits until it has had its effect.
-async fn begin(fault: &mut dyn Fault, arena: &mut Arena) -> Result<(), StepError> {
-    caught(fault.strike(arena)).await?;
-    caught(fault.seen(arena)).await
+async fn inject_and_wait(fault: &mut dyn Fault, testbed: &mut Testbed) -> Result<(), StepError> {
+    catch_panic(fault.inject(testbed)).await?;
+    catch_panic(fault.wait_for_effect(testbed)).await
 }
 
 /// Turns a panic in a test helper into a missed step, so that the run still ends with a report.
-async fn caught<T>(step: impl Future<Output = Result<T, StepError>>) -> Result<T, StepError> {
-    let words = |panic: Box<dyn Any + Send>| {
+async fn catch_panic<T>(step: impl Future<Output = Result<T, StepError>>) -> Result<T, StepError> {
+    let message = |panic: Box<dyn Any + Send>| {
         let text = panic.downcast_ref::<String>().cloned();
         text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string)).unwrap_or_default()
     };
     match AssertUnwindSafe(step).catch_unwind().await {
-        Ok(done) => done,
-        Err(panic) => Err(StepError(words(panic))),
+        Ok(result) => result,
+        Err(panic) => Err(StepError(message(panic))),
     }
 }

@@ -6,9 +6,9 @@ use oncesink_test_support::driver::faults;
 use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point};
 
-use crate::arena::Arena;
 use crate::fault::StepError;
 use crate::run::Direction;
+use crate::testbed::Testbed;
 
 /// A moment in the life of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,12 +45,12 @@ impl Moment {
     ];
 
     /// Chooses a moment at random. During another fault, an instance might never reach a particular one.
-    pub(crate) fn choose(arena: &Arena, dice: &mut SeededRandom) -> Self {
-        match arena.run.direction {
-            _ if arena.marked.is_some() => Self::Any,
-            Direction::Sink | Direction::Inbox => dice.choose(Self::IN_DATABASE),
-            Direction::Outbox => dice.choose(&[Self::IN_DATABASE, Self::OF_RELAY].concat()),
-            Direction::Kafka => dice.choose(Self::OF_COPY),
+    pub(crate) fn choose(testbed: &Testbed, random: &mut SeededRandom) -> Self {
+        match testbed.run.direction {
+            _ if testbed.overlap_target.is_some() => Self::Any,
+            Direction::Sink | Direction::Inbox => random.choose(Self::IN_DATABASE),
+            Direction::Outbox => random.choose(&[Self::IN_DATABASE, Self::OF_RELAY].concat()),
+            Direction::Kafka => random.choose(Self::OF_COPY),
         }
     }
 
@@ -65,26 +65,30 @@ impl Moment {
         }
     }
 
-    /// Waits until an instance has come to this moment, where it stays until [`Moment::over`].
-    pub(crate) async fn reached(self, arena: &Arena, place: usize) -> Result<(), StepError> {
+    /// Waits until an instance has come to this moment, where it stays until [`Moment::release`].
+    pub(crate) async fn wait_until_reached(self, testbed: &Testbed, place: usize) -> Result<(), StepError> {
         let what = format!("instance {place} is at {self:?}");
         if let Self::Request(api) = self {
-            let instance = &arena.crew.running[place];
-            let snare = arena.kafka.network().hold(&instance.client, api);
-            instance.held.set(Some(snare.clone()));
-            return arena.until(&what, async || snare.is_caught()).await.inspect_err(|_| snare.release());
+            let instance = &testbed.instances.running[place];
+            let fault = testbed.kafka.network().hold(&instance.client, api);
+            instance.held.set(Some(fault.clone()));
+            return testbed
+                .wait_until(&what, async || fault.is_caught())
+                .await
+                .inspect_err(|_| fault.release());
         }
-        let Some(proxy) = &arena.crew.running[place].proxy else { return Ok(()) };
-        let Some((point, action)) = self.fault(arena.writing()) else { return Ok(()) };
-        faults::inject(proxy, point, action).await.map_err(|missed| StepError(format!("{missed} ({what})")))
+
+        let Some(proxy) = &testbed.instances.running[place].proxy else { return Ok(()) };
+        let Some((point, action)) = self.fault(testbed.writing()) else { return Ok(()) };
+        faults::inject(proxy, point, action).await.map_err(|error| StepError(format!("{error} ({what})")))
     }
 
     /// Releases the held message, and closes a stalled session.
-    pub(crate) fn over(self, arena: &Arena, place: usize) {
-        if let Some(snare) = arena.crew.running[place].held.take() {
-            snare.release();
+    pub(crate) fn release(self, testbed: &Testbed, place: usize) {
+        if let Some(fault) = testbed.instances.running[place].held.take() {
+            fault.release();
         }
-        let Some(proxy) = &arena.crew.running[place].proxy else { return };
+        let Some(proxy) = &testbed.instances.running[place].proxy else { return };
         proxy.release();
         if self == Self::Committed {
             proxy.cut_sessions();

@@ -7,11 +7,11 @@ use oncesink_test_support::kafka::Kafka;
 
 /// The relay's table.
 pub(crate) const TABLE: &str = "oncesink_outbox";
-/// Where the events go.
+/// The topic to which the events are published.
 pub(crate) const EVENTS: &str = "order.events";
-/// The topic whose one partition the instances share out: who has it publishes.
+/// The relay's ledger topic. The instance that owns its only partition publishes the events.
 pub(crate) const RELAY_LEDGER: &str = "oncesink.relay.orders";
-/// Events of a burst: several batches.
+/// The number of events in a burst, which fills several batches.
 const BURST: i64 = 1_500;
 
 pub(crate) struct Outbox {
@@ -21,19 +21,19 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    /// The relay's table and the control's must be there.
+    /// Starts the application and the reader. The outbox tables of the relay and of the control must exist.
     pub(crate) async fn start(kafka: &Kafka, url: &str) -> Self {
         let quota = Arc::new(Quota::new(i64::MAX));
         let application = Application::start(url, &[TABLE, usual::OUTBOX], &quota).await;
         Self { application, follower: Follower::start(kafka, EVENTS), quota }
     }
 
-    /// Many events at once.
+    /// Makes the application write many events at once.
     pub(crate) fn burst(&self) {
         self.quota.burst_until(self.quota.taken() + BURST);
     }
 
-    /// Ends the application.
+    /// Stops the application.
     pub(crate) async fn close(&mut self) {
         self.quota.close();
         self.application.wait_until_finished().await;

@@ -1,4 +1,4 @@
-//! How far the instances have stored each partition: in the database, or with their group in Kafka.
+//! Reads the stored offsets from the database, or from the consumer group if the target is Kafka.
 
 use oncesink_test_support::database::Database;
 use oncesink_test_support::driver::sql;
@@ -13,7 +13,7 @@ pub(crate) enum Positions {
 }
 
 impl Positions {
-    /// Partition and stored offset; none while their keeper does not answer.
+    /// Returns each partition with its stored offset, or `None` while the server does not respond.
     pub(crate) async fn of(&self, ledger: &Ledger) -> Option<Vec<[i64; 2]>> {
         match self {
             Self::Table(database) => database.try_table(&sql::stored(ledger.topic)).await.ok(),

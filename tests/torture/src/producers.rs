@@ -1,8 +1,10 @@
-//! Who writes the topics, all the time: plain records with now and then a burst, transactions that commit or abort, and some that are left open; to the small topic
-//! plain ones only, and none while somebody holds its ledger's pen.
+//! The producers, which write throughout a run. The main topic receives plain records with occasional bursts,
+//! and transactions that commit, abort or stay open. The small topic receives only plain records, and none
+//! while its ledger is paused.
 //!
-//! Where a partition had no leader, the brokers may leave a transaction open that has ended (see [`Broker::ended`](oncesink_test_support::kafka::Broker::ended)), and nothing
-//! behind it can be read until its producer ends another one there. Whoever writes transactions does so before he goes, as a producer does that comes back.
+//! If a partition had no leader, the brokers may leave a finished transaction open there. Later records
+//! cannot be read until the same producer ends another transaction in that partition. Each transactional
+//! producer therefore does so before it stops, as a restarted producer would.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,17 +18,19 @@ use oncesink_test_support::kafka::{Kafka, Outcome, Producer, Record};
 use crate::ledger::Ledger;
 use crate::run::Direction;
 
-/// All brokers may be down for a while.
-const PATIENCE: Duration = Duration::from_secs(180);
+/// This is long, because all brokers may be down for a while.
+const TIMEOUT: Duration = Duration::from_secs(180);
 const TICK: Duration = Duration::from_millis(100);
-/// Records of a partition in a tick, and in a tick with a burst, of which a backlog comes that fills batches.
+/// The number of records for each partition in an ordinary tick.
 const STEADY: i64 = 3;
+/// The number in a burst, whose backlog fills whole batches.
 const BURST: i64 = 300;
 const BURST_EVERY: u32 = 50;
-/// A transaction that is left open keeps everything behind it from being read for so long.
-const HANGS: Duration = Duration::from_secs(4);
-const HANG_EVERY: Duration = Duration::from_secs(20);
-/// For an inbox one plain record in so many is sent again, so many ticks later, and another one to two partitions at once.
+/// How long an abandoned transaction blocks the records after it.
+const ABANDONED_TIMEOUT: Duration = Duration::from_secs(4);
+const ABANDON_EVERY: Duration = Duration::from_secs(20);
+/// For an inbox, one in this many plain records is sent again `REPEAT_AFTER` ticks later. Another one is sent
+/// to two partitions at once.
 const REPEAT_ONE_IN: i64 = 20;
 const REPEAT_AFTER: usize = 60;
 const FILLER: &str =
@@ -38,9 +42,9 @@ pub(crate) struct Producers {
     threads: Vec<JoinHandle<()>>,
 }
 
-/// What each of them works with.
+/// The state that the producers share.
 #[derive(Clone)]
-struct Desk {
+struct Shared {
     kafka: Arc<Kafka>,
     ledger: Arc<Ledger>,
     second: Arc<Ledger>,
@@ -51,32 +55,36 @@ impl Producers {
     pub(crate) fn start(bootstrap: &str, [ledger, second]: [Arc<Ledger>; 2]) -> Self {
         let stop = Arc::<AtomicBool>::default();
         let kafka = Arc::new(Kafka::connect(bootstrap));
-        let desk = Desk { kafka, ledger, second, stop: Arc::clone(&stop) };
-        let work: [fn(&Desk); 4] = [plain, small, transactions, hanging];
+        let shared = Shared { kafka, ledger, second, stop: Arc::clone(&stop) };
+
+        let work: [fn(&Shared); 4] =
+            [produce_plain, produce_to_small_topic, produce_transactions, abandon_transactions];
         let threads = work.into_iter().map(|work| {
-            let desk = desk.clone();
-            thread::spawn(move || work(&desk))
+            let shared = shared.clone();
+            thread::spawn(move || work(&shared))
         });
         Self { threads: threads.collect(), stop }
     }
 
-    /// Ends them; every record's fate is known then.
+    /// Stops the producers. Afterwards, the ledger has the outcome of every record.
     ///
     /// # Errors
-    /// When one of them had given up.
+    /// Fails if a producer has panicked.
     pub(crate) async fn end(self) -> Result<(), String> {
         self.stop.store(true, Ordering::SeqCst);
         let join = || self.threads.into_iter().filter_map(|thread| thread.join().err()).count();
         match tokio::task::spawn_blocking(join).await.expect("joining the producers") {
             0 => Ok(()),
-            failed => Err(format!("{failed} producers gave up, see above: the ledger is not whole")),
+            failed => {
+                Err(format!("{failed} producers failed with the errors above, so the ledger is incomplete"))
+            }
         }
     }
 }
 
-impl Desk {
-    /// Sleeps in small steps; false when it is time to end.
-    fn goes_on(&self, pause: Duration) -> bool {
+impl Shared {
+    /// Sleeps in short steps. Returns `false` as soon as the producer should stop.
+    fn sleep_unless_stopped(&self, pause: Duration) -> bool {
         let mut left = pause;
         while !left.is_zero() && !self.stop.load(Ordering::SeqCst) {
             let step = left.min(TICK);
@@ -87,18 +95,18 @@ impl Desk {
     }
 }
 
-/// New records of a partition, with their numbers.
+/// Creates records for a partition, and returns each with its partition and sequence number.
 pub(crate) fn records(ledger: &Ledger, partition: i32, count: i64) -> Vec<(i32, i64, Record)> {
     let numbers = ledger.numbers(partition, count);
     numbers.map(|seq| (partition, seq, record(ledger, partition, seq, partition))).collect()
 }
 
-/// A partition's record, to be sent to that partition or another.
+/// Creates a record that belongs to `partition`, and is sent to the partition `to`.
 fn record(ledger: &Ledger, partition: i32, seq: i64, to: i32) -> Record {
     let record = Record::to(to).value(value(partition, seq));
     match ledger.direction {
         Direction::Inbox => record.key(format!("{}/{partition}/{seq}", ledger.topic)),
-        // One key a partition: its copies stay together, and have an order.
+        // All records of a partition share a key, so their copies stay in one partition and in order.
         Direction::Kafka => record.key(partition.to_string()),
         Direction::Sink | Direction::Outbox => record,
     }
@@ -113,130 +121,141 @@ fn value(partition: i32, seq: i64) -> String {
     )
 }
 
-/// How far from the end of the record's value the last digit of its number is.
-pub(crate) fn behind_the_number(partition: i32, seq: i64) -> u64 {
+/// Returns the distance of the sequence number's last digit from the end of the record's value.
+pub(crate) fn sequence_digit_from_end(partition: i32, seq: i64) -> u64 {
     let value = value(partition, seq);
-    let end = value.find(",\"customer\"").expect("the field behind the number");
+    let end = value.find(",\"customer\"").expect("the field after the sequence number");
     (value.len() - end + 1) as u64
 }
 
-fn plain(desk: &Desk) {
-    let producer = desk.kafka.producer(PATIENCE);
+fn produce_plain(shared: &Shared) {
+    let producer = shared.kafka.producer(TIMEOUT);
     let (mut tick, mut later) = (0, VecDeque::new());
-    while desk.goes_on(TICK) {
+    while shared.sleep_unless_stopped(TICK) {
         tick += 1;
         let count = if tick % BURST_EVERY == 0 { BURST } else { STEADY };
-        let made = for_all(&desk.ledger, count);
+        let batch = records_for_all_partitions(&shared.ledger, count);
+
         let mut repeats = Vec::new();
-        if desk.ledger.direction == Direction::Inbox {
-            repeats = again(&desk.ledger, &made, 1);
-            later.push_back(again(&desk.ledger, &made, 0));
+        if shared.ledger.direction == Direction::Inbox {
+            repeats = duplicates(&shared.ledger, &batch, 1);
+            later.push_back(duplicates(&shared.ledger, &batch, 0));
             repeats.extend(later.drain(..later.len().saturating_sub(REPEAT_AFTER)).flatten());
         }
-        write(&producer, &desk.ledger, &made, repeats);
+        write(&producer, &shared.ledger, &batch, repeats);
     }
 }
 
-fn small(desk: &Desk) {
+fn produce_to_small_topic(shared: &Shared) {
     let mut producer = None;
-    while desk.goes_on(2 * TICK) {
-        let Some(_pen) = desk.second.pen() else {
-            // The topic may be made anew: whoever has seen that it was gone refuses its records for a while.
+    while shared.sleep_unless_stopped(2 * TICK) {
+        let Some(_guard) = shared.second.write_lock() else {
+            // The topic may be recreated. A producer that has seen it missing rejects its records for a
+            // while.
             producer = None;
             continue;
         };
         write(
-            producer.get_or_insert_with(|| desk.kafka.producer(PATIENCE)),
-            &desk.second,
-            &for_all(&desk.second, 1),
+            producer.get_or_insert_with(|| shared.kafka.producer(TIMEOUT)),
+            &shared.second,
+            &records_for_all_partitions(&shared.second, 1),
             Vec::new(),
         );
     }
 }
 
-/// So many records for each partition.
-fn for_all(ledger: &Ledger, count: i64) -> Vec<(i32, i64, Record)> {
+/// Creates `count` records for each partition.
+fn records_for_all_partitions(ledger: &Ledger, count: i64) -> Vec<(i32, i64, Record)> {
     (0..ledger.partitions()).flat_map(|partition| records(ledger, partition, count)).collect()
 }
 
-/// Some of these once more, each for the partition so many behind its own.
-fn again(ledger: &Ledger, made: &[(i32, i64, Record)], behind: i32) -> Vec<Record> {
-    let some = made.iter().filter(|(_, seq, _)| seq % REPEAT_ONE_IN == i64::from(behind));
+/// Duplicates some of the records. Each duplicate goes to the partition that is `shift` after its own.
+fn duplicates(ledger: &Ledger, batch: &[(i32, i64, Record)], shift: i32) -> Vec<Record> {
+    let some = batch.iter().filter(|(_, seq, _)| seq % REPEAT_ONE_IN == i64::from(shift));
     let repeat = |&(partition, seq, _): &(i32, i64, Record)| {
         ledger.repeated(partition, seq);
-        record(ledger, partition, seq, (partition + behind) % ledger.partitions())
+        record(ledger, partition, seq, (partition + shift) % ledger.partitions())
     };
     some.map(repeat).collect()
 }
 
-fn write(producer: &Producer, ledger: &Ledger, made: &[(i32, i64, Record)], repeats: Vec<Record>) {
-    let records: Vec<Record> = made.iter().map(|(.., record)| record.clone()).chain(repeats).collect();
-    for ((partition, seq, _), offset) in made.iter().zip(producer.send(ledger.topic, &records)) {
-        ledger.committed(*partition, offset.expect("a record that is sent until it is there"), *seq);
+fn write(producer: &Producer, ledger: &Ledger, batch: &[(i32, i64, Record)], repeats: Vec<Record>) {
+    let records: Vec<Record> = batch.iter().map(|(.., record)| record.clone()).chain(repeats).collect();
+    for ((partition, seq, _), offset) in batch.iter().zip(producer.send(ledger.topic, &records)) {
+        ledger.committed(*partition, offset.expect("a record should be retried until it is delivered"), *seq);
     }
 }
 
-fn transactions(desk: &Desk) {
-    let producer = desk.kafka.transactional("steady", PATIENCE, PATIENCE);
-    let mut dice = SeededRandom::new(1);
-    while desk.goes_on(TICK) {
+fn produce_transactions(shared: &Shared) {
+    let producer = shared.kafka.transactional("steady", TIMEOUT, TIMEOUT);
+    let mut random = SeededRandom::new(1);
+    while shared.sleep_unless_stopped(TICK) {
         producer.begin().expect("beginning a transaction");
         let mut sent = Vec::new();
-        for _ in 0..dice.within(1..4) {
-            let partition = dice.index(desk.ledger.partitions() as usize) as i32;
-            let made = records(&desk.ledger, partition, dice.within(1..20) as i64);
-            let records: Vec<Record> = made.iter().map(|(.., record)| record.clone()).collect();
-            let offsets = producer.send(desk.ledger.topic, &records);
+        for _ in 0..random.within(1..4) {
+            let partition = random.index(shared.ledger.partitions() as usize) as i32;
+            let batch = records(&shared.ledger, partition, random.within(1..20) as i64);
+            let records: Vec<Record> = batch.iter().map(|(.., record)| record.clone()).collect();
+            let offsets = producer.send(shared.ledger.topic, &records);
             sent.extend(
-                made.iter().zip(offsets).map(|((partition, seq, _), offset)| (*partition, *seq, offset)),
+                batch.iter().zip(offsets).map(|((partition, seq, _), offset)| (*partition, *seq, offset)),
             );
-            desk.goes_on(Duration::from_millis(dice.within(0..200)));
+            shared.sleep_unless_stopped(Duration::from_millis(random.within(0..200)));
         }
-        let wanted = if dice.index(3) == 0 { Outcome::Aborted } else { Outcome::Committed };
+
+        let wanted = if random.index(3) == 0 { Outcome::Aborted } else { Outcome::Committed };
         let outcome = producer.end(wanted).expect("the end of a transaction");
         for (partition, seq, offset) in sent {
             match (outcome, offset) {
                 (Outcome::Committed, offset) => {
-                    desk.ledger.committed(partition, offset.expect("an offset of what was committed"), seq);
+                    shared.ledger.committed(
+                        partition,
+                        offset.expect("a committed record should have an offset"),
+                        seq,
+                    );
                 }
-                (Outcome::Aborted, _) => desk.ledger.aborted(partition, seq),
+                (Outcome::Aborted, _) => shared.ledger.aborted(partition, seq),
             }
         }
     }
-    end_all(desk, &producer);
+
+    end_open_transactions(shared, &producer);
 }
 
-/// An aborted transaction with a record for each partition: whatever this producer had left open there ends with it.
-fn end_all(desk: &Desk, producer: &Producer) {
+/// Aborts a transaction with a record in each partition, which ends whatever this producer has left open
+/// there.
+fn end_open_transactions(shared: &Shared, producer: &Producer) {
     producer.begin().expect("beginning a transaction");
-    for partition in 0..desk.ledger.partitions() {
-        send_in_vain(desk, producer, partition, 1);
+    for partition in 0..shared.ledger.partitions() {
+        send_uncommitted(shared, producer, partition, 1);
     }
     producer.end(Outcome::Aborted).expect("the end of a transaction");
 }
 
-/// Records that never count, whether they arrive or not.
-fn send_in_vain(desk: &Desk, producer: &Producer, partition: i32, count: i64) {
-    let made = records(&desk.ledger, partition, count);
-    for (partition, seq, _) in &made {
-        desk.ledger.aborted(*partition, *seq);
+/// Sends records that will never be committed, so it does not matter whether they arrive.
+fn send_uncommitted(shared: &Shared, producer: &Producer, partition: i32, count: i64) {
+    let batch = records(&shared.ledger, partition, count);
+    for (partition, seq, _) in &batch {
+        shared.ledger.aborted(*partition, *seq);
     }
-    let records: Vec<Record> = made.into_iter().map(|(.., record)| record).collect();
-    let _ = producer.send(desk.ledger.topic, &records);
+
+    let records: Vec<Record> = batch.into_iter().map(|(.., record)| record).collect();
+    let _ = producer.send(shared.ledger.topic, &records);
 }
 
-/// As a producer leaves them that is killed again and again.
-fn hanging(desk: &Desk) {
-    let mut dice = SeededRandom::new(2);
+/// Leaves transactions open, like a producer that is killed repeatedly.
+fn abandon_transactions(shared: &Shared) {
+    let mut random = SeededRandom::new(2);
     loop {
-        let goes_on = desk.goes_on(HANG_EVERY);
-        end_all(desk, &desk.kafka.transactional("hanging", PATIENCE, PATIENCE));
-        if !goes_on {
+        let is_running = shared.sleep_unless_stopped(ABANDON_EVERY);
+        end_open_transactions(shared, &shared.kafka.transactional("hanging", TIMEOUT, TIMEOUT));
+        if !is_running {
             return;
         }
-        let producer = desk.kafka.transactional("hanging", HANGS, PATIENCE);
+
+        let producer = shared.kafka.transactional("hanging", ABANDONED_TIMEOUT, TIMEOUT);
         producer.begin().expect("beginning a transaction");
-        let partition = dice.index(desk.ledger.partitions() as usize) as i32;
-        send_in_vain(desk, &producer, partition, 5);
+        let partition = random.index(shared.ledger.partitions() as usize) as i32;
+        send_uncommitted(shared, &producer, partition, 5);
     }
 }

@@ -8,7 +8,7 @@ pub(crate) enum Direction {
     /// From topics into tables.
     #[default]
     Sink,
-    /// The same with `dedupe`, of topics that repeat some records.
+    /// From topics with duplicate records into tables, with `dedupe`.
     Inbox,
     /// From an application's outbox table to a topic.
     Outbox,
@@ -50,14 +50,14 @@ pub(crate) enum Mode {
 /// The rebalance protocol of the consumer group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Protocol {
-    /// The classic one, with cooperative-sticky.
+    /// The classic protocol with the cooperative-sticky assignor.
     #[default]
     Cooperative,
-    /// KIP-848.
+    /// The consumer protocol of KIP-848.
     Consumer,
 }
 
-/// A run.
+/// The options of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) direction: Direction,
@@ -77,7 +77,7 @@ impl Run {
         if (direction == Direction::Kafka) != (target == Target::Kafka)
             || (direction, target) == (Direction::Outbox, Target::Sqlite)
         {
-            return Err(format!("--direction {direction} does not go with --target {target}"));
+            return Err(format!("--direction {direction} cannot be used with --target {target}"));
         }
         if Direction::TO_KAFKA.contains(&direction) && mode != Mode::Insert {
             return Err(format!("--direction {direction} writes no table: leave --mode out"));

@@ -8,9 +8,9 @@ use oncesink_test_support::postgres::{address, with_address};
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::proxy::Proxy;
 
-use crate::arena::{COPY, SECOND, TOPIC};
 use crate::outbox;
 use crate::run::{Direction, Mode, Protocol, Run, Target};
+use crate::testbed::{COPY, SECOND, TOPIC};
 
 /// How long a dead or frozen member keeps its partitions. It is short, but longer than a busy machine delays a
 /// heartbeat. The brokers use the same timeout for KIP-848.
@@ -66,12 +66,14 @@ impl Settings {
             Protocol::Consumer => "group.protocol = 'consumer'".to_owned(),
         };
         let kafka = format!("client.id = {client:?}\ntopic.metadata.refresh.interval.ms = 2000\n{protocol}");
+
         let url = match &self.second_host {
             Some(host) => with_address(url, &format!("{},{host}", address(url))),
             None => url.to_owned(),
         };
         let durability = if self.is_asynchronous { ", durability = 'asynchronous'" } else { "" };
         let database = format!("kind = '{}', url = {url:?}{durability}", self.run.target);
+
         let launch = oncesink(&self.brokers, name, &kafka, &section(self.run, GROUP, &database));
         match &self.disk_library {
             Some(library) => launch.env("LD_PRELOAD", library),
@@ -100,6 +102,7 @@ pub(crate) fn section(run: Run, group: &str, database: &str) -> String {
     if let Some(connections) = run.connections {
         sink += &format!("connections = {connections}\n");
     }
+
     let mode = if run.mode == Mode::Upsert { sql::UPSERT_OPTIONS } else { "" };
     let tables =
         format!("target = {{ {database} }}\n\n[sinks.orders.table]\n{mode}columns.place = 'offset'\n");

@@ -1,4 +1,4 @@
-//! Rows against the ledger, one partition at a time. Pure.
+//! Compares the rows of one partition with the ledger. This module performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,38 +11,39 @@ pub(crate) struct Row {
     pub(crate) times: i64,
 }
 
-/// What is known of a partition.
+/// The expected records and the actual rows of a partition.
 #[derive(Debug, Clone)]
-pub(crate) struct Books {
+pub(crate) struct Comparison {
     pub(crate) topic: &'static str,
     pub(crate) partition: i32,
     pub(crate) stored: i64,
-    /// Offsets and numbers of the records that count, below the stored offset.
+    /// The offsets and sequence numbers of the committed records below the stored offset.
     pub(crate) records: Vec<(i64, i64)>,
     pub(crate) aborted: BTreeSet<i64>,
-    /// In the order in which they were written.
+    /// The rows in the order in which they were written.
     pub(crate) rows: Vec<Row>,
-    /// Whether that is to be the order of the records: by key, a batch is sorted by the key.
+    /// Whether the rows must be in the order of their records. Upserts are not, because a batch is sorted by
+    /// key.
     pub(crate) ordered: bool,
 }
 
 /// What is wrong with a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wrong {
+pub(crate) enum RowError {
     Lost,
-    /// Written so often.
-    Doubled(i64),
-    /// Of a transaction that was aborted.
+    /// The record was written this many times.
+    Duplicated(i64),
+    /// The row belongs to an aborted transaction.
     Aborted,
-    /// Of no record that counts below the stored offset.
+    /// The row belongs to no committed record below the stored offset.
     Stray,
-    /// Another record's content.
-    Exchanged,
-    /// Written behind a later record.
-    Late,
+    /// The row has the content of another record.
+    WrongContent,
+    /// The row was written after that of a later record.
+    OutOfOrder,
 }
 
-/// All that is wrong with a partition.
+/// The errors that were found in a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Verdict {
     pub(crate) records: usize,
@@ -50,52 +51,54 @@ pub(crate) struct Verdict {
     pub(crate) doubled: usize,
     /// Rows that are wrong in another way.
     pub(crate) others: usize,
-    /// Those of them that stand behind a later one.
+    /// How many of those rows are out of order.
     pub(crate) late: usize,
-    /// The lowest offset with a fault, and its words.
+    /// The lowest offset that has an error, and a description of the error.
     pub(crate) first: Option<(i64, String)>,
 }
 
-impl fmt::Display for Wrong {
+impl fmt::Display for RowError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lost => f.write_str("lost: it has no row"),
-            Self::Doubled(times) => write!(f, "doubled: written {times} times"),
+            Self::Duplicated(times) => write!(f, "doubled: written {times} times"),
             Self::Aborted => f.write_str("a row of an aborted transaction"),
             Self::Stray => f.write_str("a row of no record below the stored offset"),
-            Self::Exchanged => f.write_str("a row with the content of another record"),
-            Self::Late => f.write_str("written after a later record"),
+            Self::WrongContent => f.write_str("a row with the content of another record"),
+            Self::OutOfOrder => f.write_str("written after a later record"),
         }
     }
 }
 
-impl Books {
-    pub(crate) fn judge(&self) -> Verdict {
-        let wrong = self.wrong();
-        let count = |kind: fn(&Wrong) -> bool| wrong.values().flatten().filter(|one| kind(one)).count();
-        let (lost, doubled) = (count(|w| *w == Wrong::Lost), self.doubled(&wrong));
-        let others = count(|w| !matches!(w, Wrong::Lost | Wrong::Doubled(_)));
-        let first = wrong.first_key_value().map(|(offset, what)| (*offset, self.describe(*offset, what)));
+impl Comparison {
+    pub(crate) fn check(&self) -> Verdict {
+        let errors = self.errors();
+        let count = |kind: fn(&RowError) -> bool| errors.values().flatten().filter(|one| kind(one)).count();
+        let (lost, doubled) = (count(|w| *w == RowError::Lost), self.doubled(&errors));
+        let others = count(|w| !matches!(w, RowError::Lost | RowError::Duplicated(_)));
+        let first = errors.first_key_value().map(|(offset, what)| (*offset, self.describe(*offset, what)));
+
         Verdict {
             records: self.records.len(),
             lost,
             doubled,
             others,
-            late: count(|w| *w == Wrong::Late),
+            late: count(|w| *w == RowError::OutOfOrder),
             first,
         }
     }
 
-    /// Parts the records that were sent twice from the rest. Either copy may have won, so their rows tell neither offset nor order.
-    pub(crate) fn apart(self, repeated: &BTreeSet<i64>) -> [Self; 2] {
+    /// Separates the records that were sent twice from the rest. Either copy may have been written, so the
+    /// offsets and the order of their rows are not checked.
+    pub(crate) fn split_repeated(self, repeated: &BTreeSet<i64>) -> [Self; 2] {
         let (records, other_records) = self.records.iter().partition(|(_, seq)| repeated.contains(seq));
         let (rows, other_rows) = self.rows.iter().partition(|row| repeated.contains(&row.seq));
         let twice = Self { records, rows, ordered: false, aborted: self.aborted.clone(), ..self };
-        [twice.by_numbers(), Self { records: other_records, rows: other_rows, ..self }]
+        [twice.match_by_sequence_number(), Self { records: other_records, rows: other_rows, ..self }]
     }
 
-    /// Gives each row the offset of the record with its number.
-    pub(crate) fn by_numbers(mut self) -> Self {
+    /// Gives each row the offset of the record that has its sequence number.
+    pub(crate) fn match_by_sequence_number(mut self) -> Self {
         let offsets: BTreeMap<i64, i64> = self.records.iter().map(|(offset, seq)| (*seq, *offset)).collect();
         for row in &mut self.rows {
             row.offset = offsets.get(&row.seq).copied().unwrap_or(-1);
@@ -103,53 +106,61 @@ impl Books {
         self
     }
 
-    /// Rows too many.
-    fn doubled(&self, wrong: &BTreeMap<i64, Vec<Wrong>>) -> usize {
-        let extra = |one: &Wrong| if let Wrong::Doubled(times) = one { *times as usize - 1 } else { 0 };
-        wrong.values().flatten().map(extra).sum()
+    /// Returns the number of surplus rows.
+    fn doubled(&self, errors: &BTreeMap<i64, Vec<RowError>>) -> usize {
+        let extra =
+            |one: &RowError| if let RowError::Duplicated(times) = one { *times as usize - 1 } else { 0 };
+        errors.values().flatten().map(extra).sum()
     }
 
-    /// Faults by offsets.
-    fn wrong(&self) -> BTreeMap<i64, Vec<Wrong>> {
+    /// Returns the errors by offset.
+    fn errors(&self) -> BTreeMap<i64, Vec<RowError>> {
         let records: BTreeMap<i64, i64> = self.records.iter().copied().collect();
         let mut times = BTreeMap::<i64, i64>::new();
-        let mut wrong = BTreeMap::<i64, Vec<Wrong>>::new();
+        let mut errors = BTreeMap::<i64, Vec<RowError>>::new();
         let mut highest = i64::MIN;
+
         for row in &self.rows {
             let seen = times.entry(row.offset).or_default();
-            let again = *seen > 0;
+            let is_duplicate = *seen > 0;
             *seen += row.times;
             let fault = match records.get(&row.offset) {
-                _ if self.aborted.contains(&row.seq) => Some(Wrong::Aborted),
-                None => Some(Wrong::Stray),
-                Some(seq) if *seq != row.seq => Some(Wrong::Exchanged),
-                // A second row of a record is late by nature.
-                Some(_) if self.ordered && row.offset < highest && !again => Some(Wrong::Late),
+                _ if self.aborted.contains(&row.seq) => Some(RowError::Aborted),
+                None => Some(RowError::Stray),
+                Some(seq) if *seq != row.seq => Some(RowError::WrongContent),
+                // A duplicate is not also reported as out of order.
+                Some(_) if self.ordered && row.offset < highest && !is_duplicate => {
+                    Some(RowError::OutOfOrder)
+                }
                 Some(_) => None,
             };
             if let Some(fault) = fault {
-                wrong.entry(row.offset).or_default().push(fault);
+                errors.entry(row.offset).or_default().push(fault);
             }
             highest = highest.max(row.offset);
         }
+
         for offset in records.keys() {
             match times.get(offset).copied().unwrap_or(0) {
-                0 => wrong.entry(*offset).or_default().push(Wrong::Lost),
+                0 => errors.entry(*offset).or_default().push(RowError::Lost),
                 1 => {}
-                times => wrong.entry(*offset).or_default().push(Wrong::Doubled(times)),
+                times => errors.entry(*offset).or_default().push(RowError::Duplicated(times)),
             }
         }
-        wrong
+        errors
     }
 
-    /// The record, what is wrong with it, and its neighbours in the log and in the table.
-    fn describe(&self, offset: i64, wrong: &[Wrong]) -> String {
-        let words: Vec<String> = wrong.iter().map(Wrong::to_string).collect();
-        let mut text = format!("{}/{} offset {offset}: {}", self.topic, self.partition, words.join("; "));
+    /// Describes the errors of a record, and lists its neighbours in the log and in the table.
+    fn describe(&self, offset: i64, errors: &[RowError]) -> String {
+        let description: Vec<String> = errors.iter().map(RowError::to_string).collect();
+        let mut text =
+            format!("{}/{} offset {offset}: {}", self.topic, self.partition, description.join("; "));
+
         let near = |other: i64| (offset - 3..=offset + 3).contains(&other);
         let records = self.records.iter().filter(|(other, _)| near(*other));
         let records: Vec<String> = records.map(|(offset, seq)| format!("{offset} (seq {seq})")).collect();
         text += &format!("\n  records there: {}", records.join(", "));
+
         let places = self.rows.iter().enumerate().filter(|(_, row)| row.offset == offset);
         for (place, _) in places {
             let around = &self.rows[place.saturating_sub(3)..(place + 4).min(self.rows.len())];
@@ -165,11 +176,12 @@ impl Books {
 mod tests {
     use super::*;
 
-    /// Records at offsets 0, 1, 3 and 4; number 9 was aborted at 2.
-    fn books(rows: &[(i64, i64)]) -> Books {
+    /// Expects records at offsets 0, 1, 3 and 4. The record at offset 2 has the sequence number 9, and was
+    /// aborted.
+    fn comparison(rows: &[(i64, i64)]) -> Comparison {
         let rows = rows.iter().map(|&(offset, seq)| Row { offset, seq, times: 1 }).collect();
         let records = vec![(0, 0), (1, 1), (3, 2), (4, 3)];
-        Books {
+        Comparison {
             topic: "orders",
             partition: 5,
             stored: 5,
@@ -180,18 +192,18 @@ mod tests {
         }
     }
 
-    fn judged(rows: &[(i64, i64)]) -> Verdict {
-        books(rows).judge()
+    fn verdict_for(rows: &[(i64, i64)]) -> Verdict {
+        comparison(rows).check()
     }
 
     #[test]
-    fn exactly_the_records_that_count_in_their_order_are_right() {
+    fn committed_records_in_order_have_no_errors() {
         let right = Verdict { records: 4, ..Verdict::default() };
-        assert_eq!(judged(&[(0, 0), (1, 1), (3, 2), (4, 3)]), right);
+        assert_eq!(verdict_for(&[(0, 0), (1, 1), (3, 2), (4, 3)]), right);
     }
 
     #[test]
-    fn whatever_else_is_there_is_found_and_the_first_is_named() {
+    fn each_kind_of_error_is_counted_and_the_first_is_described() {
         type Case = (&'static [(i64, i64)], [usize; 3], &'static str);
         let cases: &[Case] = &[
             (&[(0, 0), (3, 2), (4, 3)], [1, 0, 0], "orders/5 offset 1: lost"),
@@ -213,35 +225,36 @@ mod tests {
             ),
             (&[(0, 0), (3, 2), (1, 1), (4, 3)], [0, 0, 1], "orders/5 offset 1: written after a later record"),
         ];
-        for (rows, [lost, doubled, others], words) in cases {
-            let verdict = judged(rows);
+
+        for (rows, [lost, doubled, others], description) in cases {
+            let verdict = verdict_for(rows);
             assert_eq!(
                 [verdict.lost, verdict.doubled, verdict.others],
                 [*lost, *doubled, *others],
                 "{rows:?}"
             );
-            let (_, first) = verdict.first.expect("a first one");
-            assert!(first.starts_with(words), "{first}");
+            let (_, first) = verdict.first.expect("an error");
+            assert!(first.starts_with(description), "{first}");
         }
     }
 
     #[test]
-    fn of_a_record_that_was_sent_twice_either_copy_may_have_a_row_but_not_both() {
-        let wrong = |rows: &[(i64, i64)]| {
-            books(rows)
-                .apart(&BTreeSet::from([1]))
-                .map(|books| books.judge())
+    fn record_that_was_sent_twice_must_have_exactly_one_row() {
+        let errors = |rows: &[(i64, i64)]| {
+            comparison(rows)
+                .split_repeated(&BTreeSet::from([1]))
+                .map(|comparison| comparison.check())
                 .map(|of| [of.lost, of.doubled, of.others])
         };
-        assert_eq!(wrong(&[(77, 1), (0, 0), (3, 2), (4, 3)]), [[0; 3]; 2]);
-        assert_eq!(wrong(&[(77, 1), (0, 0), (1, 1), (4, 3)]), [[0, 1, 0], [1, 0, 0]]);
+        assert_eq!(errors(&[(77, 1), (0, 0), (3, 2), (4, 3)]), [[0; 3]; 2]);
+        assert_eq!(errors(&[(77, 1), (0, 0), (1, 1), (4, 3)]), [[0, 1, 0], [1, 0, 0]]);
     }
 
     #[test]
-    fn a_row_that_was_replaced_counts_as_often_as_it_was_written() {
+    fn upserted_row_counts_once_for_each_write() {
         let rows = vec![Row { offset: 0, seq: 0, times: 3 }];
         let aborted = BTreeSet::new();
-        let books = Books {
+        let comparison = Comparison {
             topic: "orders",
             partition: 0,
             stored: 1,
@@ -250,6 +263,6 @@ mod tests {
             rows,
             ordered: false,
         };
-        assert_eq!(books.judge().doubled, 2);
+        assert_eq!(comparison.check().doubled, 2);
     }
 }

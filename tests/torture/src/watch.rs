@@ -1,7 +1,7 @@
-//! Looks all the time whether a partition stands still although records wait for it.
+//! Detects partitions that make no progress although they have records to write.
 //!
-//! A partition's clock runs while its stored offset does not move and a record that counts, and that Kafka gives out, lies behind it; not while a fault keeps everything
-//! from flowing, which says so by [`Watch::excuse`].
+//! A partition counts as stalled while its stored offset stays the same and a readable, committed record
+//! follows it. Time does not count during an outage that a fault has announced with [`StallWatcher::expect_outage`].
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -15,133 +15,147 @@ use crate::ledger::Ledger;
 use crate::positions::Positions;
 use crate::run::Direction;
 
-/// Longer than any takeover: the session timeout, five seconds for a frozen holder, and several times that for a busy machine.
+/// The longest acceptable stall. A takeover needs the session timeout, plus five seconds if the owner is
+/// frozen. This allows several times as much for a busy machine.
 pub(crate) const BOUND: Duration = Duration::from_secs(45);
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-const CALL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 struct State {
-    excuses: AtomicUsize,
+    outages: AtomicUsize,
     ended: AtomicBool,
-    found: Mutex<Found>,
+    stalls: Mutex<Stalls>,
 }
 
-/// What was seen.
+/// The stalls that were observed.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Found {
-    /// Partitions that stood still beyond the bound, each time.
+pub(crate) struct Stalls {
+    /// A message for each stall that exceeded the bound.
     pub(crate) idle: Vec<String>,
-    /// The longest time that one stood still.
+    /// The duration of the longest stall.
     pub(crate) longest: Duration,
 }
 
-/// The one who looks.
-pub(crate) struct Watch {
+/// The tasks that watch for stalls.
+pub(crate) struct StallWatcher {
     state: Arc<State>,
     tasks: Vec<JoinHandle<()>>,
 }
 
-/// While it lives, nobody is expected to move.
-pub(crate) struct Excuse(Arc<State>);
+/// While this guard exists, no partition is expected to advance.
+pub(crate) struct OutageGuard(Arc<State>);
 
-impl Drop for Excuse {
+impl Drop for OutageGuard {
     fn drop(&mut self) {
-        self.0.excuses.fetch_sub(1, Ordering::SeqCst);
+        self.0.outages.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
-/// One partition's clock.
+/// Measures the current stall of one partition.
 #[derive(Debug, Default, Clone, Copy)]
 struct Clock {
     stored: i64,
-    still: Duration,
+    stalled_for: Duration,
 }
 
 impl Clock {
-    /// Time has passed; gives how long the partition has stood still.
-    fn tick(&mut self, stored: i64, waits: bool, passed: Duration, excused: bool) -> Duration {
-        if stored != self.stored || !waits {
-            *self = Self { stored, still: Duration::ZERO };
-        } else if !excused {
-            self.still += passed;
+    /// Accounts for the time that has passed, and returns how long the partition has been stalled.
+    fn tick(&mut self, stored: i64, has_work: bool, passed: Duration, in_outage: bool) -> Duration {
+        if stored != self.stored || !has_work {
+            *self = Self { stored, stalled_for: Duration::ZERO };
+        } else if !in_outage {
+            self.stalled_for += passed;
         }
-        self.still
+        self.stalled_for
     }
 }
 
-impl Watch {
-    /// Looks at the topics of these ledgers.
+impl StallWatcher {
+    /// Starts watching the topics of these ledgers.
     pub(crate) fn start(kafka: &Kafka, positions: &Positions, ledgers: &[&Arc<Ledger>]) -> Self {
         let state = Arc::<State>::default();
         let mut config = kafka.client_config();
         let consumer: BaseConsumer =
             config.set("isolation.level", "read_committed").create().expect("making a consumer");
         let consumer = Arc::new(consumer);
-        let look = |ledger: &&Arc<Ledger>| {
-            tokio::spawn(look(
+
+        let watch_topic = |ledger: &&Arc<Ledger>| {
+            tokio::spawn(watch_topic(
                 Arc::clone(&state),
                 Arc::clone(&consumer),
                 positions.clone(),
                 Arc::clone(ledger),
             ))
         };
-        Self { tasks: ledgers.iter().map(look).collect(), state }
+        Self { tasks: ledgers.iter().map(watch_topic).collect(), state }
     }
 
-    /// Stops all clocks for as long as what is returned lives.
-    pub(crate) fn excuse(&self) -> Excuse {
-        self.state.excuses.fetch_add(1, Ordering::SeqCst);
-        Excuse(Arc::clone(&self.state))
+    /// Stops all clocks until the returned guard is dropped.
+    pub(crate) fn expect_outage(&self) -> OutageGuard {
+        self.state.outages.fetch_add(1, Ordering::SeqCst);
+        OutageGuard(Arc::clone(&self.state))
     }
 
-    /// Looks no more; gives what was seen.
-    pub(crate) async fn end(&mut self) -> Found {
+    /// Stops watching, and returns the observed stalls.
+    pub(crate) async fn end(&mut self) -> Stalls {
         self.state.ended.store(true, Ordering::SeqCst);
         for task in self.tasks.drain(..) {
             task.await.expect("the watch");
         }
-        self.state.found.lock().expect("the watch's lock").clone()
+        self.state.stalls.lock().expect("the watch's lock").clone()
     }
 }
 
-async fn look(state: Arc<State>, consumer: Arc<BaseConsumer>, positions: Positions, ledger: Arc<Ledger>) {
+async fn watch_topic(
+    state: Arc<State>,
+    consumer: Arc<BaseConsumer>,
+    positions: Positions,
+    ledger: Arc<Ledger>,
+) {
     let topic = ledger.topic;
     let (mut clocks, mut stable) = (Vec::new(), Vec::new());
     let mut last = Instant::now();
+
     while !state.ended.load(Ordering::SeqCst) {
-        // Before the questions, which may wait for whatever the excuse was for.
-        let excused = state.excuses.load(Ordering::SeqCst) > 0;
-        tokio::time::sleep(LOOK_EVERY).await;
-        // Topics grow.
+        // This is read before the requests, because they may block until the outage is over.
+        let in_outage = state.outages.load(Ordering::SeqCst) > 0;
+        tokio::time::sleep(POLL_INTERVAL).await;
+
+        // The topic may have gained partitions.
         clocks.resize(ledger.partitions() as usize, Clock::default());
         stable.resize(clocks.len(), 0);
         stable = stable_ends(Arc::clone(&consumer), topic, stable).await;
-        // A database that does not answer is looked at again.
+        // If the database does not respond, the next round tries again.
         let Some(stored) = positions.of(&ledger).await else { continue };
-        let (passed, excused) = (last.elapsed(), excused || state.excuses.load(Ordering::SeqCst) > 0);
+        let (passed, in_outage) = (last.elapsed(), in_outage || state.outages.load(Ordering::SeqCst) > 0);
         last = Instant::now();
+
         for [partition, stored] in stored {
             let Some(clock) = clocks.get_mut(partition as usize) else { continue };
-            // An application writes all the time.
-            let waits = ledger.direction == Direction::Outbox
+            // An outbox always has work, because the application writes continuously.
+            let has_work = ledger.direction == Direction::Outbox
                 || ledger.has(partition as i32, stored..stable[partition as usize]);
-            let before = clock.still;
-            let still = clock.tick(stored, waits, passed, excused);
-            let mut found = state.found.lock().expect("the watch's lock");
-            found.longest = found.longest.max(still);
-            if before < BOUND && still >= BOUND {
-                found.idle.push(format!("{topic}/{partition} stood still at {stored} for {still:.0?}"));
+            let before = clock.stalled_for;
+            let stalled_for = clock.tick(stored, has_work, passed, in_outage);
+
+            let mut stalls = state.stalls.lock().expect("the watch's lock");
+            stalls.longest = stalls.longest.max(stalled_for);
+            if before < BOUND && stalled_for >= BOUND {
+                stalls
+                    .idle
+                    .push(format!("{topic}/{partition} was stalled at {stored} for {stalled_for:.0?}"));
             }
         }
     }
 }
 
-/// Where each partition ends for readers of committed records; as before where its leader does not answer.
+/// Returns the last stable offset of each partition. It keeps the previous value if the leader does not
+/// respond.
 async fn stable_ends(consumer: Arc<BaseConsumer>, topic: &'static str, before: Vec<i64>) -> Vec<i64> {
     let ask = move || {
         let end = |(partition, before)| {
-            consumer.fetch_watermarks(topic, partition, CALL).map_or(before, |(_, stable)| stable)
+            consumer.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map_or(before, |(_, stable)| stable)
         };
         (0..).zip(before).map(end).collect()
     };
@@ -153,14 +167,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_partition_that_stands_still_with_work_and_without_excuse_is_idle() {
+    fn stall_time_counts_only_with_waiting_records_and_outside_outages() {
         let second = Duration::from_secs(1);
         let mut clock = Clock::default();
         assert_eq!(clock.tick(0, true, second, false), second);
-        assert_eq!(clock.tick(0, true, second, true), second, "excused");
+        assert_eq!(clock.tick(0, true, second, true), second, "an outage does not count");
         assert_eq!(clock.tick(0, true, second, false), 2 * second);
-        assert_eq!(clock.tick(0, false, second, false), Duration::ZERO, "nothing waits");
+        assert_eq!(clock.tick(0, false, second, false), Duration::ZERO, "no record is waiting");
         assert_eq!(clock.tick(0, true, second, false), second);
-        assert_eq!(clock.tick(5, true, second, false), Duration::ZERO, "it moved");
+        assert_eq!(clock.tick(5, true, second, false), Duration::ZERO, "the offset has advanced");
     }
 }

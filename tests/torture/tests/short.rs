@@ -1,12 +1,12 @@
-//! Three minutes of the harness, as a part of all tests: the common kinds of faults, by a schedule that stays the same.
+//! Injects the common kinds of fault for three minutes, with a fixed seed.
 
 use std::process::Command;
 
 use oncesink_test_support::process::sibling;
 
-/// Needs the command to be built beside it, as a build of the workspace does.
+/// The command must already be built, as it is after a build of the workspace.
 #[test]
-fn three_minutes_of_faults_lose_and_double_nothing_and_the_controls_fail() {
+fn three_minutes_of_faults_harm_only_the_controls() {
     let status = Command::new(sibling("examples/torture")).args(["--minutes", "3", "--seed", "8"]).status();
     assert!(status.expect("running the harness").success(), "see the lines above");
 }

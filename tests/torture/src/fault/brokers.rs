@@ -5,40 +5,40 @@ use futures_util::future::join_all;
 use tokio::net::TcpStream;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::Arena;
-use crate::watch::Excuse;
+use crate::testbed::Testbed;
+use crate::watch::OutageGuard;
 
 pub(crate) const KIND: Kind =
-    Kind::new("brokers_restarted", 40, |_| Box::new(Brokers { excuse: None })).at_least_minutes(10).lasting();
+    Kind::new("brokers_restarted", 40, |_| Box::new(Brokers { outage: None })).at_least_minutes(10).lasting();
 
 struct Brokers {
-    excuse: Option<Excuse>,
+    outage: Option<OutageGuard>,
 }
 
 #[async_trait(?Send)]
 impl Fault for Brokers {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.excuse = Some(arena.watch.excuse());
-        arena.say("killing all brokers");
-        for broker in arena.kafka.brokers() {
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.outage = Some(testbed.watch.expect_outage());
+        testbed.log("killing all brokers");
+        for broker in testbed.kafka.brokers() {
             broker.kill9();
         }
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        for broker in arena.kafka.brokers() {
-            let silent = async || TcpStream::connect(broker.address()).await.is_err();
-            arena.until("nobody answers there", silent).await?;
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        for broker in testbed.kafka.brokers() {
+            let is_down = async || TcpStream::connect(broker.address()).await.is_err();
+            testbed.wait_until("the server refuses connections", is_down).await?;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        // Together: one alone is no quorum.
-        join_all(arena.kafka.brokers().iter().map(|broker| broker.restart())).await;
-        arena.say("the brokers are back");
-        self.excuse = None;
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        // The brokers start together, because one alone has no quorum.
+        join_all(testbed.kafka.brokers().iter().map(|broker| broker.restart())).await;
+        testbed.log("the brokers are back");
+        self.outage = None;
         Ok(())
     }
 }

@@ -1,5 +1,5 @@
-//! The request that ends a Kafka transaction loses its connection, and the client sends it again without a word. The first copy is lost, was carried
-//! out, or reaches the broker when the next transaction is half written.
+//! Cuts the connection of the request that ends a Kafka transaction, which the client then silently repeats.
+//! The original request is lost, has been applied, or reaches the broker during the next transaction.
 
 use std::time::Duration;
 
@@ -8,65 +8,72 @@ use oncesink_test_support::SeededRandom;
 use oncesink_test_support::kafka::{Cut, Late, RequestFault};
 
 use super::{Fault, Kind, StepError};
-use crate::arena::Arena;
 use crate::run::Direction;
+use crate::testbed::Testbed;
 
 pub(crate) const DELAYED: Kind =
-    Kind::new("endtxn_delayed", 10, |dice| EndTxn::of(true, dice)).going(Direction::TO_KAFKA);
+    Kind::new("endtxn_delayed", 10, |random| EndTxn::of(true, random)).in_directions(Direction::TO_KAFKA);
 pub(crate) const CUT: Kind =
-    Kind::new("endtxn_cut", 6, |dice| EndTxn::of(false, dice)).going(Direction::TO_KAFKA);
+    Kind::new("endtxn_cut", 6, |random| EndTxn::of(false, random)).in_directions(Direction::TO_KAFKA);
 
 struct EndTxn {
     is_late: bool,
-    dice: SeededRandom,
-    snares: Vec<RequestFault>,
+    random: SeededRandom,
+    faults: Vec<RequestFault>,
 }
 
 impl EndTxn {
-    fn of(is_late: bool, dice: SeededRandom) -> Box<dyn Fault> {
-        Box::new(Self { is_late, dice, snares: Vec::new() })
+    fn of(is_late: bool, random: SeededRandom) -> Box<dyn Fault> {
+        Box::new(Self { is_late, random, faults: Vec::new() })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for EndTxn {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let place = arena.pick(&mut self.dice).await?;
-        let (network, client) = (arena.kafka.network(), &arena.crew.running[place].client);
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let place = testbed.pick(&mut self.random).await?;
+        let (network, client) = (testbed.kafka.network(), &testbed.instances.running[place].client);
+
         if self.is_late {
-            let by = Late::By(Duration::from_millis(self.dice.within(600..1_600)));
+            let by = Late::By(Duration::from_millis(self.random.within(600..1_600)));
             for late in [Late::InNextTransaction, by] {
-                self.snares.push(network.delay_end(client, late));
-                // Or the next snare would catch the second copy of the same request.
-                arena
-                    .until("a late EndTxn has arrived", async || {
-                        self.snares.iter().all(RequestFault::is_complete)
+                self.faults.push(network.delay_end(client, late));
+                // Without this wait, the next fault would catch the retry of the same request.
+                testbed
+                    .wait_until("a late EndTxn has arrived", async || {
+                        self.faults.iter().all(RequestFault::is_complete)
                     })
                     .await?;
             }
         } else {
             let mut cuts = [Cut::BeforeBroker, Cut::AfterBroker];
-            self.dice.shuffle(&mut cuts);
-            self.snares.extend(cuts.map(|cut| network.cut_end(client, cut)));
+            self.random.shuffle(&mut cuts);
+            self.faults.extend(cuts.map(|cut| network.cut_end(client, cut)));
         }
-        arena.say(&format!(
+
+        testbed.log(&format!(
             "EndTxn of instance {place} is {} twice",
             if self.is_late { "late" } else { "cut" }
         ));
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
         let mut answers = Vec::new();
-        for snare in &self.snares {
-            answers.extend(snare.wait_until_complete().await);
+        for fault in &self.faults {
+            answers.extend(fault.wait_until_complete().await);
         }
-        arena.say(&format!("the broker answered with the error codes {answers:?}"));
-        if answers.is_empty() { Err(StepError("no first copy reached a broker".into())) } else { Ok(()) }
+
+        testbed.log(&format!("the broker answered with the error codes {answers:?}"));
+        if answers.is_empty() {
+            Err(StepError("no original request reached a broker".into()))
+        } else {
+            Ok(())
+        }
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
-        self.snares.iter().for_each(RequestFault::release);
+    async fn heal(&mut self, _: &mut Testbed) -> Result<(), StepError> {
+        self.faults.iter().for_each(RequestFault::release);
         Ok(())
     }
 }

@@ -1,6 +1,7 @@
-//! The primary dies, and a standby that lacks its last commits takes its place; later the former primary, by then a copy of the new one, takes it back.
+//! The primary is killed, and a standby that lacks its last commits is promoted. The former primary then
+//! becomes a copy of the new one, and is promoted again.
 //!
-//! So the rows that are judged in the end have been through both servers.
+//! The rows that are checked at the end have therefore passed through both servers.
 
 use std::collections::BTreeMap;
 
@@ -9,68 +10,71 @@ use oncesink_test_support::database::Database;
 use oncesink_test_support::postgres::{PostgresServer, with_address};
 
 use super::{Fault, Kind, StepError};
-use crate::arena::{Arena, Server};
 use crate::run::{Direction, Target};
-use crate::watch::Excuse;
+use crate::testbed::{Server, Testbed};
+use crate::watch::OutageGuard;
 
 pub(crate) const KIND: Kind = Kind::new("failover", 30, |_| {
-    Box::new(Failover { excuse: None, standby: None, lost: Vec::new(), owners: BTreeMap::new() })
+    Box::new(Failover { outage: None, standby: None, lost: Vec::new(), owners: BTreeMap::new() })
 })
 .at_least_minutes(10)
-.going(Direction::TO_TABLES)
-.on(&[Target::Postgres]);
+.in_directions(Direction::TO_TABLES)
+.on_targets(&[Target::Postgres]);
 
 struct Failover {
-    excuse: Option<Excuse>,
+    outage: Option<OutageGuard>,
     standby: Option<PostgresServer>,
-    /// Partitions, and where they stood when the primary died.
+    /// The partitions with their offsets before the primary was killed.
     lost: Vec<(i64, i64)>,
-    /// Whose they were.
+    /// The process id of each partition's owner at that time.
     owners: BTreeMap<i64, u32>,
 }
 
-fn server(arena: &Arena) -> Result<&PostgresServer, StepError> {
-    match &arena.server {
+fn server(testbed: &Testbed) -> Result<&PostgresServer, StepError> {
+    match &testbed.server {
         Server::Postgres(server) => Ok(server),
-        _ => Err(StepError("not on this server".into())),
+        _ => Err(StepError("this fault needs Postgres".into())),
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Failover {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let standby = self.standby.insert(server(arena)?.standby().await);
-        arena.crew.launcher.second_host = Some(standby.address().to_owned());
-        arena.crew.restart_all().await?;
-        arena.all_owned().await?;
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let standby = self.standby.insert(server(testbed)?.standby().await);
+        testbed.instances.launcher.second_host = Some(standby.address().to_owned());
+        testbed.instances.restart_all().await?;
+        testbed.wait_until_all_owned().await?;
+
         standby.fall_behind().await;
-        // What every partition writes now is lost.
-        arena.all_go_on().await?;
-        self.lost = (0..).zip(arena.all_go_on().await?).collect();
-        self.owners = arena.owners().await;
-        self.excuse = Some(arena.watch.excuse());
-        server(arena)?.kill9();
+        // Everything that is written from now on will be lost.
+        testbed.wait_until_all_advance().await?;
+        self.lost = (0..).zip(testbed.wait_until_all_advance().await?).collect();
+        self.owners = testbed.owners().await;
+
+        self.outage = Some(testbed.watch.expect_outage());
+        server(testbed)?.kill9();
         standby.promote().await;
-        arena.say(&format!("the primary died at {:?}, a lagging standby took its place", self.lost));
+        testbed.log(&format!("the primary died at {:?}, a lagging standby took its place", self.lost));
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
         let Some(standby) = &self.standby else { return Ok(()) };
-        let there = Database::connect(&with_address(&arena.admin, standby.address())).await;
-        arena.told(&there, &self.lost, &self.owners).await
+        let database = Database::connect(&with_address(&testbed.admin, standby.address())).await;
+        testbed.wait_for_rewind_events(&database, &self.lost, &self.owners).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
         if let Some(standby) = self.standby.take() {
-            let former = server(arena)?;
+            let former = server(testbed)?;
             former.follow(&standby).await;
             standby.stop_fast().await;
             former.promote().await;
-            arena.say("the former primary has taken its place back");
+            testbed.log("the former primary has taken its place back");
         }
-        self.excuse = None;
-        arena.crew.launcher.second_host = None;
-        arena.crew.restart_all().await
+
+        self.outage = None;
+        testbed.instances.launcher.second_host = None;
+        testbed.instances.restart_all().await
     }
 }

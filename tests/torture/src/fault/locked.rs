@@ -1,4 +1,5 @@
-//! Somebody else holds a lock for longer than the command waits: the offset's row of a partition, one table of two, or a whole SQLite file.
+//! Another session holds a lock for longer than the command waits. It locks a partition's offset row, one of
+//! the two tables, or the whole SQLite file.
 
 use std::time::Duration;
 
@@ -7,92 +8,97 @@ use oncesink_test_support::SeededRandom;
 use oncesink_test_support::database::Session;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::{Arena, SECOND};
 use crate::run::{Direction, Target};
+use crate::testbed::{SECOND, Testbed};
 
-pub(crate) const ROW: Kind = Kind::new("row_locked", 10, |dice| Box::new(Locked::new(What::Row, dice)))
-    .at_least_minutes(10)
-    .on(&[Target::Postgres, Target::Mysql]);
+pub(crate) const ROW: Kind =
+    Kind::new("row_locked", 10, |random| Box::new(Locked::new(LockScope::Row, random)))
+        .at_least_minutes(10)
+        .on_targets(&[Target::Postgres, Target::Mysql]);
 
-pub(crate) const TABLE: Kind = Kind::new("table_locked", 10, |dice| Box::new(Locked::new(What::Table, dice)))
-    .at_least_minutes(10)
-    .going(Direction::TO_TABLES)
-    .on(&[Target::Postgres, Target::Mysql]);
+pub(crate) const TABLE: Kind =
+    Kind::new("table_locked", 10, |random| Box::new(Locked::new(LockScope::Table, random)))
+        .at_least_minutes(10)
+        .in_directions(Direction::TO_TABLES)
+        .on_targets(&[Target::Postgres, Target::Mysql]);
 
-pub(crate) const FILE: Kind = Kind::new("file_locked", 10, |dice| Box::new(Locked::new(What::File, dice)))
-    .at_least_minutes(10)
-    .on(&[Target::Sqlite]);
+pub(crate) const FILE: Kind =
+    Kind::new("file_locked", 10, |random| Box::new(Locked::new(LockScope::File, random)))
+        .at_least_minutes(10)
+        .on_targets(&[Target::Sqlite]);
 
-/// The words of an instance that sets a partition aside for its offset's row.
+/// The message of an instance that postpones a partition because its offset row is locked.
 const CONTENDED: &str = "its offset row is locked by another transaction";
-/// Of a file nobody says that he waits: nothing moves for so long.
+/// No message reports the wait for a file, so the fault checks that no offset advances for this long.
 const FILE_HELD: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum What {
+enum LockScope {
     Row,
     Table,
     File,
 }
 
 struct Locked {
-    what: What,
-    dice: SeededRandom,
+    scope: LockScope,
+    random: SeededRandom,
     holder: Option<Session>,
-    /// What the instances had said and counted before.
+    /// The numbers of such messages and of retries before the fault.
     before: (usize, f64),
 }
 
 impl Locked {
-    fn new(what: What, dice: SeededRandom) -> Self {
-        Self { what, dice, holder: None, before: (0, 0.0) }
+    fn new(scope: LockScope, random: SeededRandom) -> Self {
+        Self { scope, random, holder: None, before: (0, 0.0) }
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Locked {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.before = (arena.crew.count_lines(CONTENDED), arena.retries("sick_object").await);
-        let partition = self.dice.index(arena.ledger.partitions() as usize);
-        let topic = arena.ledger.topic;
-        let lock = match (self.what, arena.run.target) {
-            (What::Row, _) => format!(
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.before = (testbed.instances.count_lines(CONTENDED), testbed.retries("sick_object").await);
+        let partition = self.random.index(testbed.ledger.partitions() as usize);
+        let topic = testbed.ledger.topic;
+        let lock = match (self.scope, testbed.run.target) {
+            (LockScope::Row, _) => format!(
                 "BEGIN; SELECT last_offset FROM kafka_offsets WHERE topic = '{topic}' AND partition_id = {partition} FOR UPDATE"
             ),
-            (What::Table, Target::Mysql) => format!("LOCK TABLES {SECOND} WRITE"),
-            (What::Table, _) => format!("BEGIN; LOCK TABLE {SECOND} IN ACCESS EXCLUSIVE MODE"),
-            (What::File, _) => "BEGIN IMMEDIATE".to_owned(),
+            (LockScope::Table, Target::Mysql) => format!("LOCK TABLES {SECOND} WRITE"),
+            (LockScope::Table, _) => format!("BEGIN; LOCK TABLE {SECOND} IN ACCESS EXCLUSIVE MODE"),
+            (LockScope::File, _) => "BEGIN IMMEDIATE".to_owned(),
         };
-        let mut session = arena.foreign().await?;
+
+        let mut session = testbed.open_session().await?;
         session.execute(&lock).await.map_err(|error| StepError(format!("{lock}: {error}")))?;
-        arena.say(&lock);
+        testbed.log(&lock);
         self.holder = Some(session);
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        if self.what == What::File {
-            let before = arena.stored().await;
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        if self.scope == LockScope::File {
+            let before = testbed.stored().await;
             tokio::time::sleep(FILE_HELD).await;
-            let held = arena.stored().await == before;
-            return if held { Ok(()) } else { Err(StepError("rows were written past the lock".into())) };
+            let held = testbed.stored().await == before;
+            return if held { Ok(()) } else { Err(StepError("rows were written despite the lock".into())) };
         }
-        let gave_up = async || match self.what {
-            What::Row => arena.crew.count_lines(CONTENDED) > self.before.0,
-            _ => arena.retries("sick_object").await > self.before.1,
+
+        let gave_up = async || match self.scope {
+            LockScope::Row => testbed.instances.count_lines(CONTENDED) > self.before.0,
+            _ => testbed.retries("sick_object").await > self.before.1,
         };
-        arena.until("an instance has given up waiting for the lock", gave_up).await?;
-        if self.what == What::Table {
-            // The other table's rows flow on meanwhile.
-            arena.all_go_on().await?;
+        testbed.wait_until("an instance has given up waiting for the lock", gave_up).await?;
+        if self.scope == LockScope::Table {
+            // The other table must still receive rows.
+            testbed.wait_until_all_advance().await?;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
-        // With the session its locks end.
+    async fn heal(&mut self, _: &mut Testbed) -> Result<(), StepError> {
+        // Closing the session releases its locks.
         if let Some(session) = self.holder.take() {
-            session.close().await.map_err(|error| StepError(format!("letting go: {error}")))?;
+            session.close().await.map_err(|error| StepError(format!("releasing the lock: {error}")))?;
         }
         Ok(())
     }

@@ -1,24 +1,31 @@
-//! The kinds of faults, a file each.
+//! The kinds of fault.
 //!
-//! To add one, write `fault/NAME.rs` and a line for it in [`KINDS`] and in the list of modules; nothing else needs to know it. The file holds
+//! To add one, write `fault/NAME.rs`, and add it to [`KINDS`] and to the list of modules. The file has two
+//! parts:
 //!
-//! - `pub(crate) const KIND: Kind = Kind::new("name", seconds, |dice| Box::new(..))`: its name in `schedule:` and `faults:`; how many seconds it takes on a busy
-//!   machine from its blow until records flow again; how one is made. Where it does not fit every run, that follows: `.at_least_minutes(10)` (all kinds but the
-//!   common ones: a short run has no room for them), `.going(&[Direction::Outbox])`, `.on(&[Target::Postgres])`, `.by(&[Protocol::Cooperative])`.
-//! - a struct that keeps what one fault has to remember between its steps, and the steps themselves, [`Fault`]: the blow, how it is *seen* to have happened (in the
-//!   database, in Kafka, in what an instance says or how it ended; never only by having called something), and how it is taken back.
+//! - A constant `Kind::new("name", seconds, |random| Box::new(..))`. The name appears in the lines
+//!   `schedule:` and `faults:`. The seconds are the time from the injection until records flow again on a
+//!   busy machine. The methods of [`Kind`] restrict the fault to certain runs. All but the common kinds use
+//!   `.at_least_minutes(10)`, because a short run has no time for them.
+//! - A struct that implements [`Fault`], and keeps the state between its steps. It must observe the effect in
+//!   the database, in Kafka, or in an instance's log or exit code. A successful call is not evidence.
 //!
 //! A fault takes every random choice, such as the instance and the moment, from its [`SeededRandom`]. The
 //! same seed therefore repeats the same choices.
-//! Every wait goes by [`Arena::until`], which has a deadline and says what was waited for. A step that fails, or panics, makes the run a failure ("a planned fault was not
-//! carried out"); `heal` is called all the same. After it the arena waits until every record of before is written, so a fault need not do that.
 //!
-//! Faults overlap in long runs: a kind that is `.lasting()` may be in force, seen and not yet taken back, when one strikes that is `.brief()`; then the lasting one is taken
-//! back, and only then the brief one is seen. Both befall the instance that [`Arena::pick`] gives. So a lasting one waits for nothing of an instance when it is taken back, and
-//! a brief one asks neither the database nor an instance for anything when it strikes, but through [`Arena::pick`], [`Arena::holding`] and [`Moment::choose`](crate::moment::Moment::choose).
+//! Wait with [`Testbed::wait_until`], which has a deadline and reports what it waited for. If a step fails or
+//! panics, the run fails, but `heal` is still called. The run then waits until all earlier records are
+//! written, so a fault need not do that.
 //!
-//! A fault that keeps records from flowing for a while (a database that is down) holds [`Watch::excuse`](crate::watch::Watch::excuse) meanwhile, or its partitions count as
-//! idle. One that is done to instances is done to the controls as well ([`Arena::rivals`]): they have to fail under it.
+//! In long runs, a `.brief()` fault may be injected after a `.lasting()` one has taken effect. The lasting
+//! fault is healed before the effect of the brief one is awaited. Both affect the instance that
+//! [`Testbed::pick`] returns. A lasting fault must therefore not wait for an instance in `heal`. In `inject`, a
+//! brief fault may query the database and the instances only through [`Testbed::pick`], [`Testbed::snapshot`] and
+//! [`Moment::choose`](crate::moment::Moment::choose).
+//!
+//! A fault that stops all writes must hold the guard of
+//! [`StallWatcher::expect_outage`](crate::watch::StallWatcher::expect_outage), or the partitions count as stalled. A fault
+//! that affects instances must also affect [`Testbed::controls`], which have to write duplicates under it.
 
 mod broker;
 mod brokers;
@@ -53,10 +60,10 @@ use async_trait::async_trait;
 use oncesink_test_support::SeededRandom;
 pub(crate) use oncesink_test_support::driver::StepError;
 
-use crate::arena::Arena;
 use crate::run::{Direction, Protocol, Run, Target};
+use crate::testbed::Testbed;
 
-/// All kinds.
+/// All kinds of fault.
 #[rustfmt::skip]
 pub(crate) const KINDS: &[&Kind] = &[
     &broker::COORDINATOR,
@@ -102,23 +109,23 @@ pub(crate) const KINDS: &[&Kind] = &[
     &twin::KIND,
 ];
 
-/// One fault, from its blow to its end.
+/// The steps of one fault.
 #[async_trait(?Send)]
 pub(crate) trait Fault {
-    /// The blow.
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError>;
+    /// Injects the fault.
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError>;
 
-    /// Waits until it is seen to have happened.
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError>;
+    /// Waits until the effect of the fault is observed.
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError>;
 
-    /// Takes it back, also when a step before has failed half-way.
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError>;
+    /// Removes the fault. This is also called if an earlier step has failed halfway.
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError>;
 }
 
-/// A kind of fault, and the runs that it fits.
+/// A kind of fault, and the runs to which it applies.
 pub(crate) struct Kind {
     name: &'static str,
-    room: Duration,
+    duration: Duration,
     minutes: u32,
     directions: &'static [Direction],
     targets: &'static [Target],
@@ -129,7 +136,7 @@ pub(crate) struct Kind {
 }
 
 impl Kind {
-    /// A kind that fits every run.
+    /// Creates a kind that applies to every run.
     pub(crate) const fn new(
         name: &'static str,
         seconds: u64,
@@ -137,7 +144,7 @@ impl Kind {
     ) -> Self {
         Self {
             name,
-            room: Duration::from_secs(seconds),
+            duration: Duration::from_secs(seconds),
             minutes: 0,
             directions: Direction::ALL,
             targets: &[Target::Postgres, Target::Mysql, Target::Sqlite, Target::Kafka],
@@ -148,37 +155,37 @@ impl Kind {
         }
     }
 
-    /// Only in runs of at least so many minutes.
+    /// Restricts the fault to runs of at least this many minutes.
     pub(crate) const fn at_least_minutes(mut self, minutes: u32) -> Self {
         self.minutes = minutes;
         self
     }
 
-    /// Only in these directions.
-    pub(crate) const fn going(mut self, directions: &'static [Direction]) -> Self {
+    /// Restricts the fault to these directions.
+    pub(crate) const fn in_directions(mut self, directions: &'static [Direction]) -> Self {
         self.directions = directions;
         self
     }
 
-    /// Only on these targets.
-    pub(crate) const fn on(mut self, targets: &'static [Target]) -> Self {
+    /// Restricts the fault to these targets.
+    pub(crate) const fn on_targets(mut self, targets: &'static [Target]) -> Self {
         self.targets = targets;
         self
     }
 
-    /// Only by these protocols.
-    pub(crate) const fn by(mut self, protocols: &'static [Protocol]) -> Self {
+    /// Restricts the fault to these group protocols.
+    pub(crate) const fn with_protocols(mut self, protocols: &'static [Protocol]) -> Self {
         self.protocols = protocols;
         self
     }
 
-    /// Others may strike while it is in force.
+    /// Allows a brief fault to be injected while this one is active.
     pub(crate) const fn lasting(mut self) -> Self {
         self.lasts = true;
         self
     }
 
-    /// May strike while another is in force.
+    /// Allows this fault to be injected while a lasting one is active.
     pub(crate) const fn brief(mut self) -> Self {
         self.is_brief = true;
         self
@@ -188,8 +195,8 @@ impl Kind {
         self.name
     }
 
-    pub(crate) fn room(&self) -> Duration {
-        self.room
+    pub(crate) fn duration(&self) -> Duration {
+        self.duration
     }
 
     pub(crate) fn minutes(&self) -> u32 {
@@ -204,19 +211,19 @@ impl Kind {
         self.is_brief
     }
 
-    /// Whether it belongs into a run of this length.
+    /// Returns whether the fault is possible in this run, and the run is long enough for it.
     pub(crate) fn fits(&self, run: Run) -> bool {
         run.minutes >= self.minutes && self.is_possible(run)
     }
 
-    /// Whether it can strike there at all.
+    /// Returns whether the run's direction, target and protocol allow the fault.
     pub(crate) fn is_possible(&self, run: Run) -> bool {
         self.directions.contains(&run.direction)
             && self.targets.contains(&run.target)
             && self.protocols.contains(&run.protocol)
     }
 
-    pub(crate) fn make(&self, dice: SeededRandom) -> Box<dyn Fault> {
-        (self.make)(dice)
+    pub(crate) fn make(&self, random: SeededRandom) -> Box<dyn Fault> {
+        (self.make)(random)
     }
 }

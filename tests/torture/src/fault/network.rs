@@ -1,4 +1,5 @@
-//! The way between an instance and its database: every byte vanishes for a while, or every COMMIT is late.
+//! Disturbs the network between an instance and its database. It drops all bytes for a while, or delays each
+//! COMMIT.
 
 use std::time::Duration;
 
@@ -7,72 +8,78 @@ use oncesink_test_support::SeededRandom;
 use oncesink_test_support::proxy::{Action, Point};
 
 use super::{Fault, Kind, StepError};
-use crate::arena::Arena;
 use crate::run::Target;
+use crate::testbed::Testbed;
 
-pub(crate) const BLACK_HOLE: Kind = Kind::new("black_hole", 25, |dice| Way::of(true, dice))
+pub(crate) const BLACK_HOLE: Kind = Kind::new("black_hole", 25, |random| NetworkFault::of(true, random))
     .at_least_minutes(10)
-    .on(&[Target::Postgres, Target::Mysql])
+    .on_targets(&[Target::Postgres, Target::Mysql])
     .lasting();
 
-pub(crate) const SLOW: Kind = Kind::new("slow_network", 10, |dice| Way::of(false, dice))
+pub(crate) const SLOW: Kind = Kind::new("slow_network", 10, |random| NetworkFault::of(false, random))
     .at_least_minutes(10)
-    .on(&[Target::Postgres, Target::Mysql]);
+    .on_targets(&[Target::Postgres, Target::Mysql]);
 
-const LATE: Duration = Duration::from_millis(400);
-const LATE_TIMES: u32 = 20;
+const DELAY: Duration = Duration::from_millis(400);
+const DELAYED_COMMITS: u32 = 20;
 
-struct Way {
-    swallows: bool,
-    dice: SeededRandom,
+struct NetworkFault {
+    drops_bytes: bool,
+    random: SeededRandom,
     place: usize,
-    /// COMMITs before.
+    /// The number of commits before the fault.
     before: u64,
 }
 
-impl Way {
-    fn of(swallows: bool, dice: SeededRandom) -> Box<dyn Fault> {
-        Box::new(Self { swallows, dice, place: 0, before: 0 })
+impl NetworkFault {
+    fn of(drops_bytes: bool, random: SeededRandom) -> Box<dyn Fault> {
+        Box::new(Self { drops_bytes, random, place: 0, before: 0 })
     }
 }
 
 #[async_trait(?Send)]
-impl Fault for Way {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.place = arena.pick(&mut self.dice).await?;
-        let Some(proxy) = &arena.crew.running[self.place].proxy else {
+impl Fault for NetworkFault {
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.place = testbed.pick(&mut self.random).await?;
+        let Some(proxy) = &testbed.instances.running[self.place].proxy else {
             return Err(StepError("no proxy".into()));
         };
+
         self.before = proxy.seen().commits_applied;
-        if self.swallows {
+        if self.drops_bytes {
             proxy.black_hole();
         } else {
-            proxy.arm_times(LATE_TIMES, Point::Commit, Action::Delay(LATE));
+            proxy.arm_times(DELAYED_COMMITS, Point::Commit, Action::Delay(DELAY));
         }
-        arena.say(&format!(
+
+        testbed.log(&format!(
             "instance {}: {}",
             self.place,
-            if self.swallows { "a black hole" } else { "slow" }
+            if self.drops_bytes { "a black hole" } else { "slow" }
         ));
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let instance = &arena.crew.running[self.place];
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let instance = &testbed.instances.running[self.place];
         let Some(proxy) = &instance.proxy else { return Ok(()) };
-        if self.swallows {
-            // It has timers of its own: nobody tells it.
-            let said = instance.process.lines().len();
-            let noticed =
-                async || instance.process.lines()[said..].iter().any(|line| line.text.contains("WARN"));
-            return arena.until("the instance notices that nothing comes back", noticed).await;
+        if self.drops_bytes {
+            // The instance receives no error, so it must rely on its own timeouts.
+            let earlier_lines = instance.process.lines().len();
+            let noticed = async || {
+                instance.process.lines()[earlier_lines..].iter().any(|line| line.text.contains("WARN"))
+            };
+            return testbed
+                .wait_until("the instance notices that the database does not respond", noticed)
+                .await;
         }
-        let late = async || proxy.seen().commits_applied >= self.before + u64::from(LATE_TIMES);
-        arena.until("late COMMITs are done", late).await
+
+        let late = async || proxy.seen().commits_applied >= self.before + u64::from(DELAYED_COMMITS);
+        testbed.wait_until("the delayed COMMITs are applied", late).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let Some(proxy) = &arena.crew.running[self.place].proxy else { return Ok(()) };
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let Some(proxy) = &testbed.instances.running[self.place].proxy else { return Ok(()) };
         proxy.disarm();
         proxy.pass();
         Ok(())

@@ -1,36 +1,36 @@
-//! The database goes down and comes back: killed, so that it has to recover, or stopped as an administrator does it.
+//! Restarts the database. It is either killed, so that it must recover, or shut down cleanly.
 
 use async_trait::async_trait;
 use tokio::net::TcpStream;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::{Arena, Server};
 use crate::run::Target;
-use crate::watch::Excuse;
+use crate::testbed::{Server, Testbed};
+use crate::watch::OutageGuard;
 
 pub(crate) const KILLED: Kind =
-    Kind::new("database_killed", 15, |_| Box::new(Outage { kills: true, excuse: None }))
+    Kind::new("database_killed", 15, |_| Box::new(Outage { kills: true, outage: None }))
         .at_least_minutes(10)
-        .on(&[Target::Postgres, Target::Mysql])
+        .on_targets(&[Target::Postgres, Target::Mysql])
         .lasting();
 
 pub(crate) const RESTARTED: Kind =
-    Kind::new("database_restarted", 12, |_| Box::new(Outage { kills: false, excuse: None }))
+    Kind::new("database_restarted", 12, |_| Box::new(Outage { kills: false, outage: None }))
         .at_least_minutes(10)
-        .on(&[Target::Postgres, Target::Mysql])
+        .on_targets(&[Target::Postgres, Target::Mysql])
         .lasting();
 
 struct Outage {
     kills: bool,
-    excuse: Option<Excuse>,
+    outage: Option<OutageGuard>,
 }
 
 #[async_trait(?Send)]
 impl Fault for Outage {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.excuse = Some(arena.watch.excuse());
-        arena.say(if self.kills { "killing the database" } else { "stopping the database" });
-        match (&arena.server, self.kills) {
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.outage = Some(testbed.watch.expect_outage());
+        testbed.log(if self.kills { "killing the database" } else { "stopping the database" });
+        match (&testbed.server, self.kills) {
             (Server::Postgres(server), true) => server.kill9(),
             (Server::Postgres(server), false) => server.stop_fast().await,
             (Server::Mysql(server), true) => server.kill9(),
@@ -40,19 +40,21 @@ impl Fault for Outage {
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let address = arena.server.address().unwrap_or_default();
-        arena.until("nobody answers there", async || TcpStream::connect(address).await.is_err()).await
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let address = testbed.server.address().unwrap_or_default();
+        testbed
+            .wait_until("the server refuses connections", async || TcpStream::connect(address).await.is_err())
+            .await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        match &arena.server {
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        match &testbed.server {
             Server::Postgres(server) => server.restart().await,
             Server::Mysql(server) => server.restart().await,
             Server::Sqlite(_) | Server::None => {}
         }
-        arena.say("the database is back");
-        self.excuse = None;
+        testbed.log("the database is back");
+        self.outage = None;
         Ok(())
     }
 }

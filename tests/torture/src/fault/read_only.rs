@@ -1,25 +1,25 @@
-//! The database may only be read for a while.
+//! The database is read-only for a while.
 
 use async_trait::async_trait;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::Arena;
 use crate::run::{Direction, Target};
-use crate::watch::Excuse;
+use crate::testbed::Testbed;
+use crate::watch::OutageGuard;
 
 pub(crate) const KIND: Kind =
-    Kind::new("read_only", 10, |_| Box::new(ReadOnly { excuse: None, before: 0.0 }))
+    Kind::new("read_only", 10, |_| Box::new(ReadOnly { outage: None, before: 0.0 }))
         .at_least_minutes(10)
-        .going(Direction::TO_TABLES)
-        .on(&[Target::Postgres, Target::Mysql]);
+        .in_directions(Direction::TO_TABLES)
+        .on_targets(&[Target::Postgres, Target::Mysql]);
 
 struct ReadOnly {
-    excuse: Option<Excuse>,
+    outage: Option<OutageGuard>,
     before: f64,
 }
 
-/// Our own session may change it back, whatever the default is.
-fn order(target: Target, read_only: bool) -> Vec<String> {
+/// Returns the statements that switch the mode. They also work in a session that is read-only by default.
+fn statements(target: Target, read_only: bool) -> Vec<String> {
     if target == Target::Mysql {
         return vec![format!("SET GLOBAL read_only = {}", i32::from(read_only))];
     }
@@ -28,9 +28,9 @@ fn order(target: Target, read_only: bool) -> Vec<String> {
     vec!["SET default_transaction_read_only = off".into(), set, "SELECT pg_reload_conf()".into()]
 }
 
-async fn tell(arena: &Arena, read_only: bool) -> Result<(), StepError> {
-    let mut session = arena.foreign().await?;
-    for statement in order(arena.run.target, read_only) {
+async fn set_read_only(testbed: &Testbed, read_only: bool) -> Result<(), StepError> {
+    let mut session = testbed.open_session().await?;
+    for statement in statements(testbed.run.target, read_only) {
         session.execute(&statement).await.map_err(|error| StepError(format!("{statement}: {error}")))?;
     }
     Ok(())
@@ -38,21 +38,21 @@ async fn tell(arena: &Arena, read_only: bool) -> Result<(), StepError> {
 
 #[async_trait(?Send)]
 impl Fault for ReadOnly {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.before = arena.retries("wrong_server").await;
-        self.excuse = Some(arena.watch.excuse());
-        arena.say("the database may only be read");
-        tell(arena, true).await
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.before = testbed.retries("wrong_server").await;
+        self.outage = Some(testbed.watch.expect_outage());
+        testbed.log("the database is read-only");
+        set_read_only(testbed, true).await
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let left = async || arena.retries("wrong_server").await >= self.before + 2.0;
-        arena.until("instances have left a server that may not be written", left).await
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let left = async || testbed.retries("wrong_server").await >= self.before + 2.0;
+        testbed.wait_until("instances have left the read-only server", left).await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        tell(arena, false).await?;
-        self.excuse = None;
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        set_read_only(testbed, false).await?;
+        self.outage = None;
         Ok(())
     }
 }

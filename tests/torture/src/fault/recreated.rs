@@ -1,70 +1,77 @@
-//! The small topic is deleted and made again, while the instances run or while none does. They stop its partitions and ask for a person, whose part is played here.
+//! Deletes and recreates the small topic, while the instances are running or stopped. They stop its
+//! partitions and ask for a reset, which this fault then runs.
 
 use async_trait::async_trait;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::{Arena, SECOND, STEP_TIMEOUT};
 use crate::run::Direction;
+use crate::testbed::{SECOND, STEP_TIMEOUT, Testbed};
 
 pub(crate) const RUNNING: Kind = Kind::new("topic_recreated", 20, |_| Recreated::of(false))
     .at_least_minutes(10)
-    .going(Direction::TO_TABLES);
+    .in_directions(Direction::TO_TABLES);
 pub(crate) const STOPPED: Kind = Kind::new("topic_recreated_while_stopped", 25, |_| Recreated::of(true))
     .at_least_minutes(10)
-    .going(Direction::TO_TABLES);
+    .in_directions(Direction::TO_TABLES);
 
-/// What is said to whoever has to decide.
-const ASKS: &str = "oncesink reset orders refunds";
+/// The command that the log suggests to the operator.
+const RESET_HINT: &str = "oncesink reset orders refunds";
 
 struct Recreated {
     stops: bool,
-    /// How often they had asked before.
-    asked: usize,
+    /// How often it had been suggested before the fault.
+    earlier_hints: usize,
 }
 
 impl Recreated {
     fn of(stops: bool) -> Box<dyn Fault> {
-        Box::new(Self { stops, asked: 0 })
+        Box::new(Self { stops, earlier_hints: 0 })
     }
 }
 
 #[async_trait(?Send)]
 impl Fault for Recreated {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let ledger = arena.ledgers()[1].clone();
-        ledger.hold();
-        arena.all_written().await?;
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let ledger = testbed.ledgers()[1].clone();
+        ledger.pause();
+        testbed.wait_until_all_written().await?;
+
         if self.stops {
-            for place in 0..arena.crew.running.len() {
-                arena.crew.stop(place).await?;
+            for place in 0..testbed.instances.running.len() {
+                testbed.instances.stop(place).await?;
             }
         } else {
-            // Before: they notice while the topic is still being made.
-            self.asked = arena.crew.count_lines(ASKS);
+            // This is counted first, because the instances notice the change while the topic is being
+            // created.
+            self.earlier_hints = testbed.instances.count_lines(RESET_HINT);
         }
-        arena.say(&format!("{SECOND} is deleted and made again"));
-        arena.kafka.delete_topic(SECOND).await;
-        arena.kafka.create_topic(SECOND, ledger.partitions(), &[]).await;
-        ledger.begin_again();
+
+        testbed.log(&format!("{SECOND} is deleted and recreated"));
+        testbed.kafka.delete_topic(SECOND).await;
+        testbed.kafka.create_topic(SECOND, ledger.partitions(), &[]).await;
+        ledger.start_generation();
+
         if self.stops {
-            for place in 0..arena.crew.running.len() {
-                arena.crew.restart(place);
+            for place in 0..testbed.instances.running.len() {
+                testbed.instances.restart(place);
             }
         }
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        arena
-            .until("the instances ask for a person", async || arena.crew.count_lines(ASKS) > self.asked)
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        testbed
+            .wait_until("the instances ask for a reset", async || {
+                testbed.instances.count_lines(RESET_HINT) > self.earlier_hints
+            })
             .await
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let reason = ["orders", SECOND, "--to", "earliest", "--reason", "made again"];
-        let reset = arena.crew.launcher.operator(&arena.admin).arg("reset").args(reason);
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let arguments = ["orders", SECOND, "--to", "earliest", "--reason", "made again"];
+        let reset = testbed.instances.launcher.operator(&testbed.admin).arg("reset").args(arguments);
         let (code, lines) = reset.run(STEP_TIMEOUT).await;
-        arena.ledgers()[1].release();
+        testbed.ledgers()[1].resume();
         match code {
             0 => Ok(()),
             code => Err(StepError(format!("the reset ended with {code}: {lines:?}"))),

@@ -3,38 +3,38 @@
 use async_trait::async_trait;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::Arena;
 use crate::run::Target;
+use crate::testbed::Testbed;
 
 pub(crate) const KIND: Kind =
     Kind::new("sessions_ended", 8, |_| Box::new(SessionsEnded { opened: Vec::new() }))
         .at_least_minutes(10)
-        .on(&[Target::Postgres, Target::Mysql]);
+        .on_targets(&[Target::Postgres, Target::Mysql]);
 
 struct SessionsEnded {
     /// How many sessions each instance had opened before.
     opened: Vec<u64>,
 }
 
-/// Sessions that each instance has opened so far.
-fn opened(arena: &Arena) -> Vec<u64> {
-    arena.crew.proxies().map(|proxy| proxy.seen().sessions).collect()
+/// Returns the number of sessions that each instance has opened so far.
+fn opened(testbed: &Testbed) -> Vec<u64> {
+    testbed.instances.proxies().map(|proxy| proxy.seen().sessions).collect()
 }
 
 #[async_trait(?Send)]
 impl Fault for SessionsEnded {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        self.opened = opened(arena);
-        let database = arena.database();
-        let ended = if arena.run.target == Target::Mysql {
-            // The accounts of the controls and ours have other databases, or more rights.
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        self.opened = opened(testbed);
+        let database = testbed.database();
+        let ended = if testbed.run.target == Target::Mysql {
+            // The controls use other databases, and this program connects as root.
             let sessions = database
                 .integers(
                     "SELECT CAST(id AS SIGNED) FROM information_schema.processlist WHERE db = DATABASE() AND user <> 'root'",
                 )
                 .await;
             for session in &sessions {
-                // It may have gone meanwhile.
+                // The session may already have ended.
                 let _ = database.try_execute(&format!("KILL {session}")).await;
             }
             sessions.len()
@@ -42,20 +42,21 @@ impl Fault for SessionsEnded {
             let end = "SELECT CAST(pg_terminate_backend(pid) AS int) FROM pg_stat_activity WHERE application_name LIKE 'oncesink%'";
             database.integers(end).await.len()
         };
-        arena.say(&format!("ended {ended} sessions"));
+
+        testbed.log(&format!("ended {ended} sessions"));
         if ended > 0 { Ok(()) } else { Err(StepError("the command has no session".into())) }
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        // A relay that stands by needs none.
-        let working = if arena.outbox.is_some() { 1 } else { self.opened.len() };
-        let others = async || {
-            opened(arena).iter().zip(&self.opened).filter(|(now, before)| now > before).count() >= working
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        // A relay on standby needs no session.
+        let working = if testbed.outbox.is_some() { 1 } else { self.opened.len() };
+        let have_reconnected = async || {
+            opened(testbed).iter().zip(&self.opened).filter(|(now, before)| now > before).count() >= working
         };
-        arena.until("every instance at work has opened another session", others).await
+        testbed.wait_until("every active instance has opened another session", have_reconnected).await
     }
 
-    async fn heal(&mut self, _: &mut Arena) -> Result<(), StepError> {
+    async fn heal(&mut self, _: &mut Testbed) -> Result<(), StepError> {
         Ok(())
     }
 }

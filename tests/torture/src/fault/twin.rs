@@ -1,53 +1,55 @@
-//! A replacement comes under the name of an instance that was taken for dead and is not.
+//! Starts a replacement with the `group.instance.id` of an instance that is still running.
 //!
-//! The group gives the newcomer the partitions at once; the old one goes on with them until its next heartbeat tells it, and only the fence keeps the two apart.
+//! The group gives the partitions to the new instance immediately. The old one learns of this at its next
+//! heartbeat, and until then only the fence stops it.
 
 use async_trait::async_trait;
 use oncesink_test_support::SeededRandom;
 
 use super::{Fault, Kind, StepError};
-use crate::arena::{Arena, STEP_TIMEOUT};
 use crate::run::{Protocol, Target};
+use crate::testbed::{STEP_TIMEOUT, Testbed};
 
-/// Under KIP-848 the group refuses the newcomer instead.
-pub(crate) const KIND: Kind = Kind::new("twin", 12, |dice| Box::new(Twin { dice, twins: None }))
-    .on(&[Target::Postgres, Target::Mysql, Target::Kafka])
-    .by(&[Protocol::Cooperative]);
+/// With KIP-848, the group rejects the new instance instead.
+pub(crate) const KIND: Kind = Kind::new("twin", 12, |random| Box::new(Twin { random, twins: None }))
+    .on_targets(&[Target::Postgres, Target::Mysql, Target::Kafka])
+    .with_protocols(&[Protocol::Cooperative]);
 
 struct Twin {
-    dice: SeededRandom,
-    /// The old one and the new one.
+    random: SeededRandom,
+    /// The indices of the old and the new instance.
     twins: Option<(usize, usize)>,
 }
 
 #[async_trait(?Send)]
 impl Fault for Twin {
-    async fn strike(&mut self, arena: &mut Arena) -> Result<(), StepError> {
-        let running = arena.crew.running.iter().enumerate();
+    async fn inject(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
+        let running = testbed.instances.running.iter().enumerate();
         let named: Vec<usize> =
             running.filter(|(_, one)| !one.name.is_empty()).map(|(place, _)| place).collect();
-        let old = self.dice.choose(&named);
-        arena.owns_some(old).await?;
-        let name = arena.crew.running[old].name;
-        arena.say(&format!("a second instance called {name}"));
-        self.twins = Some((old, arena.crew.start(name)));
+        let old = self.random.choose(&named);
+        testbed.wait_for_assignment(old).await?;
+
+        let name = testbed.instances.running[old].name;
+        testbed.log(&format!("a second instance called {name}"));
+        self.twins = Some((old, testbed.instances.start(name)));
         Ok(())
     }
 
-    async fn seen(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+    async fn wait_for_effect(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
         let Some((old, new)) = self.twins else { return Ok(()) };
-        arena.owns_some(new).await?;
-        match arena.crew.running[old].process.wait_exit(STEP_TIMEOUT).await {
+        testbed.wait_for_assignment(new).await?;
+        match testbed.instances.running[old].process.wait_exit(STEP_TIMEOUT).await {
             4 => Ok(()),
-            code => Err(StepError(format!("the one who was replaced ended with {code}, not with 4"))),
+            code => Err(StepError(format!("the replaced instance exited with {code}, not with 4"))),
         }
     }
 
-    async fn heal(&mut self, arena: &mut Arena) -> Result<(), StepError> {
+    async fn heal(&mut self, testbed: &mut Testbed) -> Result<(), StepError> {
         let Some((old, _)) = self.twins else { return Ok(()) };
-        // The newcomer moves to the end of the line; names do not depend on places.
-        arena.crew.running[old].process.kill9();
-        arena.crew.remove_exited(old);
-        arena.all_owned().await
+        // Removing the old instance changes the indices, but not the names.
+        testbed.instances.running[old].process.kill9();
+        testbed.instances.remove_exited(old);
+        testbed.wait_until_all_owned().await
     }
 }

@@ -16,15 +16,15 @@ use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::sqlite::File;
 
+use crate::controls::Controls;
 use crate::database::{self, Dialect, dialect};
 use crate::fault::StepError;
 use crate::ledger::Ledger;
 use crate::outbox::{EVENTS, Outbox, RELAY_LEDGER};
 use crate::positions::Positions;
-use crate::rivals::Rivals;
 use crate::run::{Direction, Run, Target};
 use crate::settings::{GROUP, SESSION, Settings};
-use crate::watch::Watch;
+use crate::watch::StallWatcher;
 
 /// The main topic, and the name of its table.
 pub(crate) const TOPIC: &str = "orders";
@@ -44,20 +44,20 @@ const POSTGRES: [(&str, &str); 2] = [("deadlock_timeout", "600ms"), ("wal_buffer
 
 /// A snapshot of an instance's partitions and of all stored offsets.
 #[derive(Default, Clone)]
-pub(crate) struct Holding {
+pub(crate) struct InstanceSnapshot {
     place: usize,
     pub(crate) partitions: Vec<i64>,
     stored: Vec<i64>,
     /// The number of lines that the instance had logged.
-    pub(crate) said: usize,
+    pub(crate) logged_lines: usize,
 }
 
 /// The state of a run.
-pub(crate) struct Arena {
+pub(crate) struct Testbed {
     pub(crate) run: Run,
-    pub(crate) crew: InstanceGroup<Settings>,
-    pub(crate) rivals: Rivals,
-    pub(crate) watch: Watch,
+    pub(crate) instances: InstanceGroup<Settings>,
+    pub(crate) controls: Controls,
+    pub(crate) watch: StallWatcher,
     /// The ledger of [`TOPIC`]. With an outbox, [`RELAY_LEDGER`] replaces that topic everywhere, and
     /// [`SECOND`] has no partitions.
     pub(crate) ledger: Arc<Ledger>,
@@ -75,7 +75,7 @@ pub(crate) struct Arena {
     pub(crate) kafka: KafkaCluster,
     /// The instance that overlapping faults hit. The snapshot is taken beforehand, because the database may
     /// be unavailable during the faults.
-    pub(crate) marked: Option<Holding>,
+    pub(crate) overlap_target: Option<InstanceSnapshot>,
     begin: Instant,
 }
 
@@ -88,7 +88,7 @@ async fn start_server(target: Target, disk: &Disk) -> Server {
     }
 }
 
-impl Arena {
+impl Testbed {
     /// Starts everything except the producers.
     pub(crate) async fn open(run: Run) -> Self {
         let disk = Disk::new(dialect(run.target).map_or("", |dialect| dialect.files));
@@ -100,13 +100,15 @@ impl Arena {
         let Urls { ordinary: url, admin } =
             server.create("torture", run.direction == Direction::Outbox).await;
         let database = tables(run, &admin).await;
+
         // The producers and the observers connect directly, so network faults do not affect them.
         let brokers = kafka.network().bootstrap();
         let settings = Settings::new(run, &brokers, &url, &disk);
         driver::migrate(settings.operator(&url)).await;
+
         let positions = match database.as_ref().zip(dialect(run.target)) {
             Some((database, dialect)) => {
-                database.execute(dialect.witness).await;
+                database.execute(dialect.rewind_trigger).await;
                 Positions::Table(database.clone())
             }
             None => Positions::Group(kafka.group_offsets(GROUP)),
@@ -115,15 +117,17 @@ impl Arena {
             Direction::Outbox => Some(Outbox::start(&kafka, &admin).await),
             _ => None,
         };
-        let rivals = Rivals::start(run, &brokers, &server, &admin).await;
+
+        let controls = Controls::start(run, &brokers, &server, &admin).await;
         let names = settings.names();
-        let crew = InstanceGroup::new(settings, names);
-        let watch = Watch::start(&kafka, &positions, &[&ledger, &second]);
+        let instances = InstanceGroup::new(settings, names);
+        let watch = StallWatcher::start(&kafka, &positions, &[&ledger, &second]);
         let begin = Instant::now();
-        let arena = Self {
+
+        let testbed = Self {
             run,
-            crew,
-            rivals,
+            instances,
+            controls,
             watch,
             ledger,
             second,
@@ -134,11 +138,11 @@ impl Arena {
             server,
             disk,
             kafka,
-            marked: None,
+            overlap_target: None,
             begin,
         };
-        arena.all_owned().await.unwrap_or_else(|missed| panic!("{missed}"));
-        Self { begin: Instant::now(), ..arena }
+        testbed.wait_until_all_owned().await.unwrap_or_else(|error| panic!("{error}"));
+        Self { begin: Instant::now(), ..testbed }
     }
 
     pub(crate) fn database(&self) -> &Database {
@@ -164,19 +168,23 @@ impl Arena {
     }
 
     /// Prints a progress message.
-    pub(crate) fn say(&self, text: &str) {
+    pub(crate) fn log(&self, text: &str) {
         eprintln!("{:6.1} s  {text}", self.elapsed().as_secs_f64());
     }
 
-    /// Waits until something holds.
-    pub(crate) async fn until(&self, what: &str, holds: impl AsyncFn() -> bool) -> Result<(), StepError> {
+    /// Waits until a condition holds. After the deadline, it returns an error that includes `what`.
+    pub(crate) async fn wait_until(
+        &self,
+        what: &str,
+        holds: impl AsyncFn() -> bool,
+    ) -> Result<(), StepError> {
         driver::until(what, PAUSE, holds).await
     }
 
     /// Returns how many attempts of the current processes have failed with this class of error.
     pub(crate) async fn retries(&self, class: &str) -> f64 {
         let mut sum = 0.0;
-        for process in self.crew.processes().filter(|process| process.is_running()) {
+        for process in self.instances.processes().filter(|process| process.is_running()) {
             let scrape = async { Http::of(process).await.scrape().await };
             // A frozen process accepts the connection, but does not respond.
             if let Ok(scrape) = tokio::time::timeout(Duration::from_secs(2), scrape).await {
@@ -187,13 +195,13 @@ impl Arena {
     }
 
     /// Opens a session that acts as another user of the command's tables.
-    pub(crate) async fn foreign(&self) -> Result<Session, StepError> {
+    pub(crate) async fn open_session(&self) -> Result<Session, StepError> {
         Session::open(&self.admin)
             .await
-            .map_err(|error| StepError(format!("a session of somebody else: {error}")))
+            .map_err(|error| StepError(format!("cannot open another session: {error}")))
     }
 
-    /// Both ledgers.
+    /// Returns the ledgers of both topics.
     pub(crate) fn ledgers(&self) -> [Arc<Ledger>; 2] {
         [Arc::clone(&self.ledger), Arc::clone(&self.second)]
     }
@@ -217,7 +225,7 @@ impl Arena {
 
     /// Reads the owner from the offset rows or, without a database, from the instance's metrics.
     async fn owned_of(&self, topic: &str, place: usize) -> Vec<i64> {
-        let process = &self.crew.running[place].process;
+        let process = &self.instances.running[place].process;
         let Some(database) = &self.database else {
             let Some(scrape) = Http::try_scrape(process).await else { return Vec::new() };
             let labels = [("topic", topic), ("state", "running")];
@@ -229,35 +237,42 @@ impl Arena {
     }
 
     /// Waits until an instance owns a partition of either topic. A relay may be on standby instead.
-    pub(crate) async fn owns_some(&self, place: usize) -> Result<(), StepError> {
+    pub(crate) async fn wait_for_assignment(&self, place: usize) -> Result<(), StepError> {
         if self.outbox.is_some() {
-            self.is_member(place).await?;
-            return self.all_owned().await;
+            self.wait_for_membership(place).await?;
+            return self.wait_until_all_owned().await;
         }
         let some =
             async || !self.owned(place).await.is_empty() || !self.owned_of(SECOND, place).await.is_empty();
-        self.until("an instance has partitions", some).await
+        self.wait_until("an instance has partitions", some).await
     }
 
-    async fn is_member(&self, place: usize) -> Result<(), StepError> {
-        let sent = |api| self.kafka.network().requests(&self.crew.running[place].client, api);
-        let beats = || sent(ApiKey::Heartbeat) + sent(ApiKey::ConsumerGroupHeartbeat);
+    async fn wait_for_membership(&self, place: usize) -> Result<(), StepError> {
+        let sent = |api| self.kafka.network().requests(&self.instances.running[place].client, api);
+        let heartbeats = || sent(ApiKey::Heartbeat) + sent(ApiKey::ConsumerGroupHeartbeat);
         // The first heartbeat may belong to an expired membership.
-        let wanted = beats() + 2;
-        self.until("an instance is in the group", async || beats() >= wanted).await
+        let wanted = heartbeats() + 2;
+        self.wait_until("an instance is in the group", async || heartbeats() >= wanted).await
     }
 
     /// Returns a snapshot for an instance.
-    pub(crate) async fn holding(&self, place: usize) -> Holding {
-        if let Some(marked) = self.marked.as_ref().filter(|marked| marked.place == place) {
-            return marked.clone();
+    pub(crate) async fn snapshot(&self, place: usize) -> InstanceSnapshot {
+        if let Some(overlap_target) =
+            self.overlap_target.as_ref().filter(|overlap_target| overlap_target.place == place)
+        {
+            return overlap_target.clone();
         }
-        let said = self.crew.running[place].process.lines().len();
-        Holding { place, partitions: self.owned(place).await, stored: self.stored().await, said }
+        let logged_lines = self.instances.running[place].process.lines().len();
+        InstanceSnapshot {
+            place,
+            partitions: self.owned(place).await,
+            stored: self.stored().await,
+            logged_lines,
+        }
     }
 
     /// Waits until other instances make progress with the partitions of an unresponsive one.
-    pub(crate) async fn taken_over(&self, before: &Holding) -> Result<(), StepError> {
+    pub(crate) async fn wait_for_takeover(&self, before: &InstanceSnapshot) -> Result<(), StepError> {
         if self.run.target == Target::Sqlite {
             // There is no other instance. This one reports its expired session when it reaches the group
             // again.
@@ -266,27 +281,31 @@ impl Arena {
         }
         if self.run.target == Target::Kafka {
             // The unresponsive instance cannot report its partitions.
-            self.all_owned_without(Some(before.place)).await?;
-            return self.all_go_on().await.map(drop);
+            self.wait_until_all_owned_without(Some(before.place)).await?;
+            return self.wait_until_all_advance().await.map(drop);
         }
+
         let taken_over = async || {
             let now = self.stored().await;
             let moved =
                 |partition: &i64| now.get(*partition as usize) > before.stored.get(*partition as usize);
             before.partitions.iter().all(moved) && self.owned(before.place).await.is_empty()
         };
-        self.until("others go on with the partitions of an instance that is silent", taken_over).await
+        self.wait_until("other instances advance the partitions of the unresponsive one", taken_over).await
     }
 
     /// Chooses an instance that owns a partition of [`TOPIC`]. Some may own only those of the second topic.
-    pub(crate) async fn pick(&self, dice: &mut SeededRandom) -> Result<usize, StepError> {
-        if let Some(marked) = &self.marked {
-            return Ok(marked.place);
+    pub(crate) async fn pick(&self, random: &mut SeededRandom) -> Result<usize, StepError> {
+        if let Some(overlap_target) = &self.overlap_target {
+            return Ok(overlap_target.place);
         }
-        let first = dice.index(self.crew.running.len());
+
+        let first = random.index(self.instances.running.len());
         let begin = Instant::now();
         while begin.elapsed() < STEP_TIMEOUT {
-            for place in (0..self.crew.running.len()).map(|step| (first + step) % self.crew.running.len()) {
+            for place in
+                (0..self.instances.running.len()).map(|step| (first + step) % self.instances.running.len())
+            {
                 if !self.owned(place).await.is_empty() {
                     return Ok(place);
                 }
@@ -297,36 +316,36 @@ impl Arena {
     }
 
     /// Waits until each partition belongs to a running instance.
-    pub(crate) async fn all_owned(&self) -> Result<(), StepError> {
-        self.all_owned_without(None).await
+    pub(crate) async fn wait_until_all_owned(&self) -> Result<(), StepError> {
+        self.wait_until_all_owned_without(None).await
     }
 
-    async fn all_owned_without(&self, silent: Option<usize>) -> Result<(), StepError> {
+    async fn wait_until_all_owned_without(&self, unresponsive: Option<usize>) -> Result<(), StepError> {
         let all = async || {
             let mut owned = 0;
-            for place in (0..self.crew.running.len()).filter(|place| Some(*place) != silent) {
+            for place in (0..self.instances.running.len()).filter(|place| Some(*place) != unresponsive) {
                 owned += self.owned(place).await.len();
             }
             owned == self.ledger.partitions() as usize
         };
-        self.until("every partition has a running owner", all).await
+        self.wait_until("every partition has a running owner", all).await
     }
 
     /// Waits until every partition of [`TOPIC`] has advanced. Returns the earlier offsets, which their owners
     /// then know to be committed.
-    pub(crate) async fn all_go_on(&self) -> Result<Vec<i64>, StepError> {
+    pub(crate) async fn wait_until_all_advance(&self) -> Result<Vec<i64>, StepError> {
         let before = self.stored().await;
-        let more = async || {
+        let has_advanced = async || {
             let now = self.stored().await;
             !now.is_empty() && now.iter().zip(&before).all(|(now, before)| now > before)
         };
-        self.until("all partitions go on", more).await.map(|()| before)
+        self.wait_until("all partitions advance", has_advanced).await.map(|()| before)
     }
 
     /// Returns the process id of the owner of each partition of [`TOPIC`].
     pub(crate) async fn owners(&self) -> BTreeMap<i64, u32> {
         let mut owners = BTreeMap::new();
-        for (place, instance) in self.crew.running.iter().enumerate() {
+        for (place, instance) in self.instances.running.iter().enumerate() {
             let pid = instance.process.pid();
             owners.extend(self.owned(place).await.into_iter().map(|partition| (partition, pid)));
         }
@@ -335,44 +354,46 @@ impl Arena {
 
     /// Waits until the event log records a rewind for each partition in `lost`, from at least the given
     /// offset. A reassigned partition is exempt, because its new owner never knew the higher offset.
-    pub(crate) async fn told(
+    pub(crate) async fn wait_for_rewind_events(
         &self,
         database: &Database,
         lost: &[(i64, i64)],
         owners: &BTreeMap<i64, u32>,
     ) -> Result<(), StepError> {
-        let told = async || {
-            let events = database.try_table::<3>(&database::told(TOPIC)).await.unwrap_or_default();
+        let all_logged = async || {
+            let events = database.try_table::<3>(&database::logged_rewinds(TOPIC)).await.unwrap_or_default();
             for (partition, was) in lost {
-                let tells = events.iter().any(|[of, from, _]| of == partition && from >= was);
+                let is_logged = events.iter().any(|[of, from, _]| of == partition && from >= was);
                 let owner = owners.get(partition).copied().unwrap_or_default();
                 let still = database.try_table::<1>(&sql::owned_by(TOPIC, owner)).await;
-                if !tells && still.is_ok_and(|still| still.contains(&[*partition])) {
+                if !is_logged && still.is_ok_and(|still| still.contains(&[*partition])) {
                     return false;
                 }
             }
             !events.is_empty()
         };
-        self.until("events tell of every offset that went back", told).await
+        self.wait_until("the event log records every rewind", all_logged).await
     }
 
     /// Waits until all records that have been committed so far are written.
-    pub(crate) async fn all_written(&self) -> Result<(), StepError> {
+    pub(crate) async fn wait_until_all_written(&self) -> Result<(), StepError> {
         if let Some(outbox) = &self.outbox {
             let versions = outbox.application.versions().await;
             return self
-                .until("all events of before are read", async || outbox.follower.has_reached(&versions))
+                .wait_until("all earlier events are read", async || outbox.follower.has_reached(&versions))
                 .await;
         }
+
         for ledger in self.ledgers() {
             let ends = ledger.ends();
-            let there = async || {
+            let is_written = async || {
                 let stored = self.stored_of(ledger.topic).await;
                 stored.len() == ends.len() && stored.iter().zip(&ends).all(|(stored, end)| stored >= end)
             };
-            if let Err(StepError(what)) = self.until("all records of before are written", there).await {
+            if let Err(StepError(what)) = self.wait_until("all earlier records are written", is_written).await
+            {
                 let (topic, stored) = (ledger.topic, self.stored_of(ledger.topic).await);
-                return Err(StepError(format!("{what}: {topic} stored {stored:?}, to be {ends:?}")));
+                return Err(StepError(format!("{what}: {topic} stored {stored:?}, expected {ends:?}")));
             }
         }
         Ok(())
@@ -389,6 +410,7 @@ async fn topics(kafka: &KafkaCluster, direction: Direction) -> [Arc<Ledger>; 2] 
         kafka.create_topic(EVENTS, OUTPUT_PARTITIONS, &[]).await;
         return [(RELAY_LEDGER, 1), (SECOND, 0)].map(ledger);
     }
+
     let read = [(TOPIC, PARTITIONS), (SECOND, SECOND_PARTITIONS)];
     for (topic, partitions) in read {
         kafka.create_topic(topic, partitions, &[]).await;
@@ -406,6 +428,7 @@ pub(crate) async fn tables(run: Run, url: &str) -> Option<Database> {
     if run.target == Target::Sqlite {
         database.execute("PRAGMA journal_mode = WAL").await;
     }
+
     if run.direction == Direction::Outbox {
         database.execute(usual::TABLE).await;
     } else {
