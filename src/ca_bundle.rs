@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_is_left_out_only_where_the_folder_has_all_of_it() {
+    fn bundle_is_skipped_only_if_the_directory_has_all_its_certificates() {
         let (folder, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let write = |path: PathBuf, names: &[&str]| {
             let one =

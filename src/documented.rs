@@ -8,7 +8,7 @@ use oncesink_test_support::documents;
 use crate::arguments::CliArguments;
 
 #[test]
-fn every_command_of_the_documents_is_one() {
+fn every_documented_command_line_parses() {
     let mut names = std::collections::BTreeSet::new();
     for page in documents::pages() {
         let commands = page.commands().into_iter().filter(|words| words[0] == "oncesink" && words.len() > 1);

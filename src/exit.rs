@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn codes_are_a_contract() {
+    fn exit_codes_are_stable() {
         let codes = [
             (Exit::Done, 0),
             (Exit::Refused, 1),

@@ -203,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gap_is_told_in_the_form_of_the_log() {
+    fn dropped_lines_are_reported_in_the_configured_log_format() {
         let line: serde_json::Value = serde_json::from_slice(&json_gap_warning(7)).unwrap();
         assert!(line["message"].as_str().unwrap().starts_with("7 lines of this log are missing"), "{line}");
         assert!(line["timestamp"].as_str().unwrap().ends_with('Z'), "{line}");
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_filter_is_named() {
+    fn invalid_log_filter_is_rejected() {
         assert!(filter("debug").is_ok());
         assert!(filter("oncesink=trace,sqlx=debug").is_ok());
         assert!(filter("oncesink=loud").is_err());

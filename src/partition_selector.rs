@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn places() {
+    fn valid_selectors_are_parsed() {
         for (words, sink, topic, partition) in [
             ("orders/3", None, "orders", Some(3)),
             ("shop orders/0", Some("shop"), "orders", Some(0)),
@@ -177,10 +177,10 @@ mod tests {
     }
 
     #[test]
-    fn several_places_of_a_sink() {
+    fn several_selectors_resolve_to_one_sink() {
         let one = config(&[("orders", "[\"orders\", \"refunds\"]")]);
         let two = config(&[("shop", "[\"orders\"]"), ("web", "[\"clicks\"]")]);
-        let told = |config: &Config, words: &str| {
+        let resolve = |config: &Config, words: &str| {
             let words: Vec<String> = words.split_whitespace().map(ToOwned::to_owned).collect();
             parse_selectors(&words, config)
                 .map(|(sink, places)| {
@@ -198,14 +198,14 @@ mod tests {
             (&two, "shop", "shop: "),
             (&two, "web clicks/0 clicks/1", "web: clicks/0 clicks/1"),
         ] {
-            assert_eq!(told(config, words).as_deref(), Ok(expected), "{words}");
+            assert_eq!(resolve(config, words).as_deref(), Ok(expected), "{words}");
         }
         for (config, words, expected) in [
             (&one, "x orders", "there is no sink \"x\". The configured sinks are: orders"),
             (&two, "", "there are several sinks. Give one of them as the first argument: shop, web"),
             (&two, "orders/0 orders/1", "there are several sinks"),
         ] {
-            let refused = told(config, words).unwrap_err();
+            let refused = resolve(config, words).unwrap_err();
             assert!(refused.starts_with(expected), "{words}: {refused}");
         }
     }
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn no_places() {
+    fn invalid_selectors_are_rejected() {
         for words in
             ["", "/3", "orders/", "orders/x", "orders/-1", "orders/+1", "orders/2147483648", "a/b/3", "a b c"]
         {

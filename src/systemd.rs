@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn the_watchdog_is_fed_by_who_waits_and_not_by_who_hangs() {
+    fn watchdog_is_notified_for_a_waiting_sink_but_not_for_a_hung_one() {
         assert_eq!(
             message(&UnreadySink { hangs: false }, false),
             "READY=1\nWATCHDOG=1\nSTATUS=no table; no topic\n"

@@ -11,12 +11,12 @@ fn parse(line: &str) -> Result<CliArguments, clap::Error> {
 }
 
 #[test]
-fn the_definition_is_sound() {
+fn argument_definitions_are_consistent() {
     CliArguments::command().debug_assert();
 }
 
 #[test]
-fn good_lines() {
+fn valid_command_lines_are_accepted() {
     for line in [
         "oncesink run",
         "oncesink --config a.toml run --until-end",
@@ -52,7 +52,7 @@ fn good_lines() {
 }
 
 #[test]
-fn bad_lines_exit_2() {
+fn invalid_command_lines_exit_with_code_2() {
     for line in [
         "oncesink",
         "oncesink rnu",
@@ -79,7 +79,7 @@ fn bad_lines_exit_2() {
 }
 
 #[test]
-fn targets() {
+fn reset_positions_are_parsed() {
     assert_eq!(parse_position("0"), Ok(ResetPosition::Offset(0)));
     assert_eq!(parse_position("stored"), Ok(ResetPosition::Stored));
     assert_eq!(parse_position("latest"), Ok(ResetPosition::Policy(StartPolicy::Latest)));

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_between_the_new_place_and_the_stored_offset_is_written_again() {
+    fn records_between_the_new_and_the_stored_offset_count_as_rewritten() {
         let ends =
             PartitionBounds { log_start: 10, high_watermark: 100, last_stable: 90, leader_epoch: None };
         let mine = |offset| Some(row(offset, Some("id")));

@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moves_read_as_sentences() {
+    fn offset_moves_are_described() {
         let moved = |old, new| moved_line(&OffsetMove { place: TopicPartition::new("t", 1), old, new });
         assert_eq!(moved(Some(1), Some(2)), "t/1: from offset 1 to 2");
         assert_eq!(moved(Some(2), Some(2)), "t/1: stays at offset 2");

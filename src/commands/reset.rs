@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_offset_leaves_the_policy() {
+    fn reset_to_an_offset_keeps_the_start_policy() {
         assert_eq!(policy(ResetPosition::Offset(5), StartPolicy::Latest), StartPolicy::Latest);
         assert_eq!(
             policy(ResetPosition::Policy(StartPolicy::Earliest), StartPolicy::Latest),

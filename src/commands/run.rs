@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sink_that_ended_by_itself_counts_also_beside_one_that_did_its_work() {
+    fn failed_sink_determines_the_exit_code_even_if_another_succeeded() {
         let refused = || SinkOutcome::Refused(Failure::fatal("no table"));
         let fatal = || SinkOutcome::Fatal(Failure::fatal("fenced"));
         let short = || SinkOutcome::Short(Vec::new());

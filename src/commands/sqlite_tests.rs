@@ -109,7 +109,7 @@ impl CommandFixture {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sqlite_file_is_made_checked_and_looked_at() {
+async fn migrate_check_and_status_work_on_a_new_sqlite_file() {
     let fixture = CommandFixture::new("commands_sqlite_new");
     for command in ["status", "skip t/0 --expect 0 --reason x"] {
         let failed = fixture.run(command).await.unwrap_err();
@@ -179,7 +179,7 @@ async fn skip_resume_and_reset_work_on_a_sqlite_file_beside_a_running_sink() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_recipes_table_in_a_sqlite_file_is_adopted() {
+async fn legacy_offsets_table_in_a_sqlite_file_is_adopted() {
     let fixture = CommandFixture::new("commands_sqlite_adopt");
     fixture
         .file

@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_are_well_only_where_a_broker_may_be_lost() {
+    fn replication_passes_only_if_it_survives_the_loss_of_a_broker() {
         let of = |replicas, in_sync, min_isr| ReplicaCounts { replicas, in_sync, min_isr }.verdict("", "");
         assert!(matches!(of(3, 3, Some(2)), Pass(_)));
         assert!(matches!(of(3, 1, Some(2)), Fix(_)));

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_and_what_is_doubled_do_not_make_up_for_each_other() {
+    fn missing_and_duplicate_rows_do_not_cancel_out() {
         assert_eq!(RowTally::from_ids(&ids(0..10), 10), RowTally { rows: 10, missing: 0, duplicates: 0 });
         assert_eq!(
             RowTally::from_ids(&ids((0..9).chain([4])), 10),
@@ -131,13 +131,13 @@ mod tests {
         assert_eq!(
             RowTally::from_ids(&ids(0..11), 10),
             RowTally { rows: 11, missing: 0, duplicates: 1 },
-            "of no order"
+            "a row that belongs to no order is surplus"
         );
         assert_eq!(RowTally::from_ids(&["x".into()], 1), RowTally { rows: 1, missing: 1, duplicates: 1 });
     }
 
     #[test]
-    fn the_table_has_its_shape() {
+    fn result_table_is_formatted() {
         assert_eq!(
             outcome().table(),
             "              rows   missing  duplicates\n\
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_lost_or_doubled_is_a_failure_and_so_is_a_run_that_shows_nothing() {
+    fn demo_fails_if_rows_are_wrong_or_the_kills_prove_nothing() {
         let schedule = KillSchedule::new(60_000, 9);
         let verdict = |change: fn(&mut DemoResult)| {
             let mut outcome = outcome();

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_order_is_a_small_object_with_an_id_that_tells_its_number() {
+    fn orders_have_all_fields_and_an_id_with_their_number() {
         for this in [0, 1, 12_345, 59_999, 199_999] {
             let object: serde_json::Value = serde_json::from_str(&order(this)).unwrap();
             assert_eq!(number(object["order_id"].as_str().unwrap()), Some(this));

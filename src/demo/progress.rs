@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bars_have_their_shape() {
+    fn progress_bars_are_formatted() {
         let board = ProgressDisplay::default();
         let schedule = KillSchedule::new(60_000, 9);
         board.once.rows(60_000);

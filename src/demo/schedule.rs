@@ -54,11 +54,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kills_come_all_along_the_way_and_then_closer_until_it_is_shown() {
+    fn kills_are_spread_over_the_load_and_continue_until_conclusive() {
         let killed = |kills| KillCounts { kills, inside: 9 };
         for kills in KILLS_MIN..=50 {
             let schedule = KillSchedule::new(60_000, kills);
-            let next = |done| schedule.next(killed(done), true).expect("also when enough was shown");
+            let next = |done| {
+                schedule
+                    .next(killed(done), true)
+                    .expect("planned kills should happen even after a conclusive result")
+            };
             let steps: Vec<i64> = (0..kills).map(next).collect();
             let way: i64 = steps.iter().sum();
             assert!((45_000..60_000).contains(&way), "{kills}: {steps:?}");

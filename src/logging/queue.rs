@@ -249,25 +249,25 @@ mod tests {
     const LONG: Duration = Duration::from_secs(60);
 
     #[test]
-    fn what_a_full_disk_did_not_take_is_counted_where_it_is_missing() {
+    fn lines_lost_to_a_full_disk_are_counted_at_the_gap() {
         let disk = LimitedDisk::default();
         let queue = queue(disk.clone());
-        let say = |text: &str| {
+        let log = |text: &str| {
             queue.push(text.as_bytes());
             queue.finish(LONG);
         };
         disk.free(8);
         for text in ["one\n", "second\n", "third\n"] {
-            say(text);
+            log(text);
         }
         disk.free(1000);
-        say("four\n");
-        say("five\n");
+        log("four\n");
+        log("five\n");
         assert_eq!(disk.text(), "one\nseco\n(2 missing)\nfour\nfive\n");
     }
 
     #[test]
-    fn where_nobody_reads_lines_are_dropped_and_nobody_waits() {
+    fn blocked_output_drops_lines_instead_of_blocking() {
         let (read, reads) = mpsc::channel();
         let disk = LimitedDisk::default();
         disk.free(usize::MAX);

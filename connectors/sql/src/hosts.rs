@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_is_one_for_each_host() {
+    fn url_is_split_into_one_url_per_host() {
         for (url, expected) in [
             ("postgres://u@h/d", vec!["postgres://u@h/d"]),
             (
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_server_that_took_writes_last_is_asked_first_and_the_others_after_it() {
+    async fn last_known_primary_is_tried_first() {
         let primary = CurrentPrimary::default();
         let connect = |takes: &'static [usize]| {
             move |server: usize, _: ()| async move {

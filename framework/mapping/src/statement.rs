@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_one_statement_with_named_parameters_is_refused() {
+    fn only_a_single_statement_with_named_parameters_is_accepted() {
         for (dialect, text, expected) in [
             (&POSTGRES, "UPDATE t SET a = :a; COMMIT", "more than one"),
             (&MYSQL, "TRUNCATE t", "must begin with"),

@@ -316,7 +316,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_compared_as_often_as_they_are_there() {
+    fn row_comparison_counts_duplicates() {
         let rows = |text: &str| text.chars().map(String::from).collect::<Vec<_>>();
         assert!(same_rows(&rows("aabc"), &rows("aabc"), "x").is_ok());
         let finding = same_rows(&rows("aabc"), &rows("abcd"), "x").unwrap_err();

@@ -25,7 +25,7 @@ fn imported(more: &str) -> Result<(String, String), String> {
 }
 
 #[test]
-fn what_has_no_like_is_refused_by_name() {
+fn settings_without_an_equivalent_are_rejected_by_name() {
     for (more, says) in [
         ("hibernate.jdbc.time_zone=CET", "is not supported. The connector passes it to Hibernate"),
         (
@@ -129,7 +129,7 @@ fn what_has_no_like_is_refused_by_name() {
 }
 
 #[test]
-fn settings_become_their_lines_and_secrets_are_not_printed() {
+fn settings_are_translated_and_secrets_are_not_printed() {
     let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
     for (more, line) in [
         ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\"\nmirror_offsets = true"),
@@ -317,7 +317,7 @@ fn a_filter_of_tombstones_turns_off_the_deletes_that_it_would_drop() {
 }
 
 #[test]
-fn converters_with_a_registry_become_its_section() {
+fn registry_converters_produce_a_schema_registry_section() {
     let with = |more: &str| {
         let lines = format!(
             "~=io.confluent.connect.avro.AvroConverter\n~.schema.registry.url=https://a,https://b\n{more}"
@@ -364,7 +364,7 @@ fn converters_with_a_registry_become_its_section() {
 }
 
 #[test]
-fn the_worker_says_what_the_connector_does_not() {
+fn connector_inherits_settings_from_the_worker() {
     let with_worker = |more: &str| {
         let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
         let mut settings = read::text(&format!("{BASE}{more}"), "c", ConnectFileRole::Connector).unwrap();
@@ -479,7 +479,7 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_is_named() {
+fn unreadable_connector_file_is_reported() {
     for (text, says) in [
         ("{\"a\": 1,}", "line 1"),
         ("apiVersion: v1\nkind: Secret", "or Connector, but found 0. The file has: Secret"),

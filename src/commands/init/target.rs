@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_taken_out_wherever_it_stands() {
+    fn password_is_removed_from_any_part_of_a_url() {
         for (url, bare) in [
             (
                 "postgres://app:a:b@c@db:5432/shop?sslmode=require",

@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accounts_are_quoted_as_grant_takes_them() {
+    fn accounts_are_quoted_for_grant_statements() {
         assert_eq!(quoted("app@%"), "'app'@'%'");
         assert_eq!(quoted("o'b@a@10.0.0.%"), "'o''b@a'@'10.0.0.%'");
     }

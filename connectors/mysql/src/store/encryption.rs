@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_files_are_those_of_the_url() {
+    fn tls_files_are_read_from_the_url() {
         let url = "mysql://u:p@h/d?ssl-mode=VERIFY_CA&ssl-ca=%2Fa%20b.pem&ssl-cert=/c.pem&ssl-key=/k.pem";
         let files = files(&MySqlConnectOptions::from_str(url).unwrap());
         let path = |path: &str| Some(PathBuf::from(path));
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_greeting_says_whether_the_server_has_tls() {
+    fn tls_support_is_read_from_the_server_greeting() {
         let mut packet = b"\x0a10.11.19\0".to_vec();
         packet.extend([1, 0, 0, 0]);
         packet.extend(b"abcdefgh\0");
@@ -231,15 +231,23 @@ mod tests {
     }
 
     #[test]
-    fn what_helps_on_a_local_socket_depends_on_the_server() {
-        let helps = |version: &str, flags: u16, is_disabled| {
+    fn advice_for_a_unix_socket_depends_on_the_server() {
+        let advice = |version: &str, flags: u16, is_disabled| {
             let mut greeting = format!("\n{version}\0\u{1}\0\0\0abcdefgh\0").into_bytes();
             greeting.extend(flags.to_le_bytes());
             socket_fix(&greeting, is_disabled).map(|way| &way[..10])
         };
-        assert_eq!(helps("8.4.2", CAN_TLS, true), Some("Remove ssl"));
-        assert_eq!(helps("8.4.2", CAN_TLS, false), None, "it was sent by TLS, and is wrong");
-        assert_eq!([true, false].map(|mode| helps("8.4.2", 0, mode)), [Some("Use host a"); 2]);
-        assert_eq!(helps("5.5.5-10.11.19-MariaDB", 0, true), None, "MariaDB asks for no password in plain");
+        assert_eq!(advice("8.4.2", CAN_TLS, true), Some("Remove ssl"));
+        assert_eq!(
+            advice("8.4.2", CAN_TLS, false),
+            None,
+            "the password was sent over TLS, so it is simply wrong"
+        );
+        assert_eq!([true, false].map(|mode| advice("8.4.2", 0, mode)), [Some("Use host a"); 2]);
+        assert_eq!(
+            advice("5.5.5-10.11.19-MariaDB", 0, true),
+            None,
+            "MariaDB does not ask for a cleartext password"
+        );
     }
 }

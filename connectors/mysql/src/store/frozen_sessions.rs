@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_one_transaction_that_stays_is_taken_for_frozen() {
+    fn lock_holder_counts_as_frozen_only_if_its_transaction_stays_the_same() {
         let lock_holders = RowLockHolders::default();
         let place = TopicPartition::new("t", 0);
         assert!(!lock_holders.has_held_for(&place, Some("a#1"), FROZEN_AFTER));

@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_word_is_found_and_no_other() {
+    fn ignore_is_detected_only_as_a_keyword() {
         for sql in
             ["INSERT IGNORE INTO t VALUES (1)", "update\nignore t", "SELECT 1; insert Ignore t", "ignore"]
         {
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_duplicate_and_what_is_no_data_pass_and_no_value_is_quoted() {
+    fn data_warnings_other_than_duplicates_fail_without_quoting_values() {
         assert!([1062, 1169, 1586, 1287, 1681].into_iter().all(|number| hidden(number, "x").is_none()));
         let cut = hidden(1265, "Data truncated for column 'taken' at row 1").unwrap().failure();
         assert_eq!((cut.class, cut.data.unwrap().column.as_deref()), (Class::BadRecord, Some("taken")));

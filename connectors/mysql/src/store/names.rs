@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_quoted_and_never_cut() {
+    fn names_are_quoted_and_invalid_names_are_rejected() {
         let names = parse(None, Some("od`d")).unwrap();
         assert_eq!(names.offsets, "`od``d`.`kafka_offsets`");
         assert_eq!(parse(Some("ops.o"), Some("shop")).unwrap().display(), "ops.o");

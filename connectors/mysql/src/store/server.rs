@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn old_servers_are_refused_by_name() {
+    fn server_version_is_recognized_and_old_versions_are_rejected() {
         for (version, expected) in [
             ("10.11.19-MariaDB-0+deb12u1", true),
             ("5.5.5-10.11.6-MariaDB-log", true),

@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_read_back_are_compared_by_what_they_mean() {
+    fn equivalent_spellings_of_a_setting_are_equal() {
         for (wanted, actual) in
             [("0", "OFF"), ("1", "ON"), ("30", "30.000000"), ("A,B", "B,A"), ("+00:00", "+00:00")]
         {
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_of_a_second_are_rounded_up_and_nothing_means_one() {
+    fn timeouts_are_rounded_up_to_at_least_one_second() {
         for (duration, expected) in [(0, 1), (1, 1), (999, 1), (1000, 1), (1001, 2), (30_000, 30)] {
             assert_eq!(seconds(Duration::from_millis(duration)), expected);
         }

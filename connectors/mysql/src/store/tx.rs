@@ -378,14 +378,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_servers_own_verdicts_are_rollbacks() {
+    fn only_definite_errors_prove_a_rollback() {
         assert!([1213, 1614, 1305].into_iter().all(is_rollback));
         // A timeout, a KILL, a shutdown or a read-only server does not prove a rollback.
         assert!(![1205, 1317, 1969, 1180, 1053, 1927, 4031, 1290, 1062].into_iter().any(is_rollback));
     }
 
     #[test]
-    fn a_server_without_xa_is_told_from_one_in_trouble() {
+    fn missing_xa_support_is_distinguished_from_other_errors() {
         assert!([1064, 1235].into_iter().all(refuses_xa));
         assert!(![1213, 1040, 1399, 1400, 4031, 1290].into_iter().any(refuses_xa));
     }

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_misspelt_parameter_is_refused_by_name_without_its_value() {
+    fn unknown_parameter_is_reported_without_its_value() {
         let config = MysqlConfig::new("mysql://u@h/d?ssl-mode=REQUIRED&ssl-cca=hunter2");
         let failure = servers(&config).unwrap_err();
         assert!(failure.message.contains("\"ssl-cca\""), "{failure}");
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn both_schemes_and_all_parameters_are_taken() {
+    fn supported_schemes_and_parameters_are_accepted() {
         for url in [
             "mysql://u:p@h:3307/d?ssl-mode=VERIFY_IDENTITY&ssl-ca=/ca.pem&ssl-cert=/c.pem&ssl-key=/k.pem",
             "mariadb://u@h/d",

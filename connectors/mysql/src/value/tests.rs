@@ -13,7 +13,7 @@ fn text(kind: &ColumnType, raw: &str) -> String {
 }
 
 #[test]
-fn decimals_have_one_form() {
+fn decimals_are_normalized() {
     let bounds = DecimalBounds { precision: 10, scale: 3 };
     for (raw, unsigned, expected) in [
         ("1.50", false, "1.5"),
@@ -33,7 +33,7 @@ fn decimals_have_one_form() {
 }
 
 #[test]
-fn documents_are_as_they_were_and_mysql_gets_none_whose_numbers_it_would_change() {
+fn json_is_unchanged_and_numbers_that_mysql_would_alter_are_rejected() {
     for (raw, native) in [
         (r#"{"a":[1,-2.5,1e3],"b":"12345678901234567890123"}"#, None),
         ("18446744073709551615", None),
@@ -60,7 +60,7 @@ fn documents_are_as_they_were_and_mysql_gets_none_whose_numbers_it_would_change(
 }
 
 #[test]
-fn whole_numbers_and_bits_sort_as_they_count() {
+fn encoded_integers_and_bits_sort_numerically() {
     let cell = |kind: &ColumnType, raw: &str| {
         let mut out = Vec::new();
         encode(kind, Cell::Json(raw), &ColumnReadOptions::default(), &mut out).map(|()| out)
@@ -82,7 +82,7 @@ fn whole_numbers_and_bits_sort_as_they_count() {
 }
 
 #[test]
-fn zeros_of_either_sign_are_one_key() {
+fn positive_and_negative_zero_are_the_same_key() {
     for kind in [
         ColumnType::Double { bounds: None, unsigned: false },
         ColumnType::Float { bounds: None, unsigned: false },

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_day_is_written_as_the_calendar_has_it() {
+    fn dates_match_the_calendar_for_years_1_to_9999() {
         let first = -719_162; // 0001-01-01
         let last = 2_932_896; // 9999-12-31
         let mut text = Vec::new();
@@ -110,7 +110,7 @@ mod reports {
     use super::*;
 
     #[test]
-    fn instants_end_where_the_server_ends_them() {
+    fn timestamps_are_limited_to_the_servers_range() {
         for (until_2106, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
             let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
             let mut text = Vec::new();

@@ -337,7 +337,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_state_has_its_class() {
+    fn sql_states_are_classified() {
         let table = [
             (Class::Transient, "08006 08P01 40001 40P01 53100 53300 57P01 57P02 57P03 57P05 58030 XX000"),
             (Class::WrongServer, "25006"),
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn the_context_of_a_copy_gives_its_place_and_no_value() {
+    fn copy_context_is_parsed_without_the_value() {
         let location = |column: Option<&str>| {
             Some(ErrorLocation { table: Some("orders".into()), column: column.map(str::to_owned) })
         };

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn statements_are_bounded_in_bytes_and_letters_and_a_letter_is_never_cut() {
+    fn dead_letters_are_chunked_by_size_and_count() {
         assert_eq!(chunks(&[10; 3]), [3]);
         assert_eq!(chunks(&[0; 2500]), [1000, 1000, 500]);
         assert_eq!(chunks(&[3 * CHUNK_BYTES, 1, CHUNK_BYTES / 2, CHUNK_BYTES / 2, 5]), [1, 2, 2]);

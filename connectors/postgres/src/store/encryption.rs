@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_files_are_those_of_the_url() {
+    fn tls_files_are_read_from_the_url() {
         let url =
             "postgres://u:p@h/d?sslmode=verify-full&sslrootcert=%2Fa%20b.pem&sslcert=/c.pem&sslkey=/k.pem";
         let files = files(&PgConnectOptions::from_str(url).unwrap());

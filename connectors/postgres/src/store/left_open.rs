@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_shell_decides_is_told_with_its_variable() {
+    fn settings_from_the_environment_are_reported_with_their_variable() {
         let shell = [("PGDATABASE", "other"), ("PGHOST", "db2"), ("PGPASSWORD", "hunter2")];
         let shell = shell.map(|(name, value)| (name.to_owned(), value.to_owned())).into_iter().collect();
         let none = Environment::default();

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_quoted_and_never_cut() {
+    fn names_are_quoted_and_invalid_names_are_rejected() {
         let names = OwnTableNames::new(&DIALECT, "Od\"d", "kafka_offsets");
         assert_eq!(names.offsets, "\"Od\"\"d\".\"kafka_offsets\"");
         assert!(OffsetsTableName::parse(Some("a.b.c")).is_err());

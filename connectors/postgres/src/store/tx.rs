@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_servers_own_verdicts_are_rollbacks() {
+    fn only_definite_errors_prove_a_rollback() {
         let states = ["23505", "23503", "40001", "40P01", "P0001"];
         assert!(states.iter().all(|state| is_rollback(state)));
         let doubts = ["08006", "57P01", "57014", "40003", "25P02", "XX000", "53100", "P0002"];

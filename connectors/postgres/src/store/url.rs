@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_misspelt_parameter_is_refused_by_name_without_its_value() {
+    fn unknown_parameter_is_reported_without_its_value() {
         let config = PostgresConfig::new("postgres://u@h/d?sslmode=require&sslrootcret=hunter2");
         let failure = servers(&config, "g").unwrap_err();
         assert!(failure.message.contains("\"sslrootcret\""), "{failure}");
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn several_servers_are_taken_in_front_of_the_database_and_only_to_write() {
+    fn multiple_hosts_are_accepted_only_in_the_authority_and_for_writing() {
         let url = "postgres://u:p@h1,h2:5433/d?target_session_attrs=read-write&sslmode=require";
         let servers = servers(&PostgresConfig::new(url), "g").unwrap();
         let addresses: Vec<_> = servers.iter().map(|server| (server.get_host(), server.get_port())).collect();
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn behind_a_pooler_the_settings_of_a_session_are_ours_to_set() {
+    fn session_settings_are_not_sent_as_startup_options_to_a_pooler() {
         let mut config = PostgresConfig::new(
             "postgres://u@h/d?options=-c%20search_path%3Da%5C%20b,c+--work_mem%3D1MB&options[timezone]=UTC&sslmode=disable",
         );

@@ -88,7 +88,7 @@ fn integer_and_bigint() {
 }
 
 #[test]
-fn real_gives_back_what_was_written() {
+fn real_accepts_only_numbers_that_round_trip() {
     for (raw, expected) in [
         ("0", Ok(0.0)),
         ("0.1", Ok(0.1_f32)),
@@ -125,7 +125,7 @@ fn real_gives_back_what_was_written() {
 }
 
 #[test]
-fn double_is_the_nearest() {
+fn double_is_rounded_to_the_nearest_float() {
     for (raw, expected) in [
         ("0.1", Ok(0.1_f64)),
         ("9007199254740993", Ok(9_007_199_254_740_992.0)),
@@ -165,7 +165,7 @@ fn numeric_is_in_groups_of_four_digits() {
 }
 
 #[test]
-fn numeric_keeps_its_bounds() {
+fn numeric_enforces_precision_and_scale() {
     let kind = |precision, scale| ScalarType::Numeric(Some(NumericBounds { precision, scale }));
     let long =
         |integers: usize, fraction: usize| format!("{}.{}", "9".repeat(integers), "9".repeat(fraction));
@@ -328,7 +328,7 @@ fn wall_times_and_days() {
 }
 
 #[test]
-fn unknown_zones_are_named() {
+fn unknown_zones_are_reported() {
     for name in ["Mars/Olympus", "+2", "+25:00", ""] {
         let message = Zone::find(name).unwrap_err();
         assert!(message.contains(&format!("zone = {name:?}")), "{message}");

@@ -331,7 +331,7 @@ mod tests {
     };
 
     #[test]
-    fn placeholders_are_filled_once_whatever_names_hold() {
+    fn placeholders_inside_table_names_are_not_expanded() {
         let names = OwnTableNames::new(&DIALECT, "s", "a$1@now@");
         let filled = fill("UPDATE @offsets@ SET at = @now@, x = $2, y = $10 @lock@", &names, &DIALECT, |n| {
             format!("({n})")
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_as_expected_is_told_without_its_content() {
+    fn unexpected_result_is_reported_without_its_value() {
         let row = ResultRow(vec![
             ResultValue::Text("secret".to_owned()),
             ResultValue::Null,

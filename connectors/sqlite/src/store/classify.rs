@@ -263,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_code_has_its_class() {
+    fn result_codes_are_classified() {
         let cases = [
             (native::SQLITE_BUSY, "database is locked", Class::Transient, "SQLITE_BUSY"),
             (native::SQLITE_BUSY_SNAPSHOT, "database is locked", Class::Transient, "SQLITE_BUSY_SNAPSHOT"),
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_read_and_values_are_not_kept() {
+    fn error_location_is_parsed_without_the_value() {
         let location = |table: &str, column: Option<&str>| ErrorLocation {
             table: Some(table.to_owned()),
             column: column.map(str::to_owned),

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_name_a_file_or_are_refused_with_the_form() {
+    fn url_must_name_a_file() {
         for (url, path) in [
             ("sqlite:///srv/shop.db", "/srv/shop.db"),
             ("sqlite:shop.db", "shop.db"),

@@ -83,15 +83,15 @@ mod tests {
     use crate::store::{Sqlite, SqliteConfig};
 
     #[tokio::test]
-    async fn what_is_our_own_waits_for_the_disk_whatever_is_said_of_rows() {
+    async fn control_transactions_are_durable_even_if_rows_are_asynchronous() {
         let file = File::new("control_durable");
         let mut config = SqliteConfig::new(file.url());
         config.durability = Durability::Asynchronous;
         let store = Sqlite::new(config, "g").unwrap();
         let mut control = store.write(Duration::from_secs(15), true).await.unwrap();
-        let waits: i64 = control.sql().fetch_one("PRAGMA synchronous").await.unwrap().get(0);
+        let synchronous: i64 = control.sql().fetch_one("PRAGMA synchronous").await.unwrap().get(0);
         // The value 2 means FULL.
-        assert_eq!(waits, 2);
+        assert_eq!(synchronous, 2);
         let flushes_the_drive: bool = control.sql().fetch_one("PRAGMA fullfsync").await.unwrap().get(0);
         assert!(flushes_the_drive);
     }

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_kernels_list_names_the_holder_of_the_write_byte() {
+    fn holder_of_the_write_lock_is_parsed_from_proc_locks() {
         let held = |line| holder_in(line, 1234);
         assert_eq!(held("3: POSIX  ADVISORY  WRITE 4711 08:01:1234 120 120"), Some(4711));
         assert_eq!(held("3: POSIX  ADVISORY  WRITE 4711 08:01:1234 120 122"), Some(4711));

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_quoted_and_stand_in_the_file_itself() {
+    fn names_are_quoted_and_must_be_in_the_main_database() {
         assert_eq!(parse(Some("Od\"d")).unwrap().offsets, "\"main\".\"Od\"\"d\"");
         assert_eq!(parse(Some("main.o")).unwrap(), parse(Some("o")).unwrap());
         assert_eq!(parse(None).unwrap().table, "kafka_offsets");

@@ -236,7 +236,7 @@ mod tests {
     use crate::store::session::{SessionOptions, open};
 
     #[tokio::test]
-    async fn a_commit_answered_busy_is_still_open_and_its_rollback_is_a_verdict() {
+    async fn busy_commit_is_rolled_back_and_not_in_doubt() {
         let file = File::new("commit_busy");
         file.execute("CREATE TABLE rows (n bigint)").await;
         let path = file.path();

@@ -29,7 +29,7 @@ fn check(kind: ColumnType, cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn integers_keep_to_their_width() {
+fn integers_must_fit_their_declared_width() {
     check(
         ColumnType::Integer(64),
         &[
@@ -56,7 +56,7 @@ fn integers_keep_to_their_width() {
 }
 
 #[test]
-fn decimals_come_back_as_the_same_number_or_are_bad() {
+fn decimals_are_accepted_only_if_they_round_trip() {
     check(
         ColumnType::Numeric(None),
         &[
@@ -85,7 +85,7 @@ fn decimals_come_back_as_the_same_number_or_are_bad() {
 }
 
 #[test]
-fn reals_are_the_nearest() {
+fn reals_are_rounded_to_the_nearest_float() {
     check(
         ColumnType::Real,
         &[
@@ -101,7 +101,7 @@ fn reals_are_the_nearest() {
 }
 
 #[test]
-fn text_is_kept_to_the_last_character() {
+fn text_is_never_truncated() {
     check(
         ColumnType::Text(Some(3)),
         &[
@@ -120,7 +120,7 @@ fn text_is_kept_to_the_last_character() {
 }
 
 #[test]
-fn times_have_one_form() {
+fn times_are_normalized() {
     check(
         ColumnType::Date,
         &[
@@ -157,7 +157,7 @@ fn times_have_one_form() {
 }
 
 #[test]
-fn the_rest() {
+fn booleans_uuids_json_and_untyped_values_are_encoded() {
     check(
         ColumnType::Boolean,
         &[("true", "1"), ("false", "0"), ("1", "wrong_type"), ("\"true\"", "wrong_type")],
@@ -198,7 +198,7 @@ fn the_rest() {
 }
 
 #[test]
-fn cells_of_integers_sort_as_they_count() {
+fn encoded_integers_sort_numerically() {
     let mut cells: Vec<Vec<u8>> = [3, -1, i64::MAX, 0, i64::MIN]
         .iter()
         .map(|value| {
@@ -216,7 +216,7 @@ mod reports {
     use super::*;
 
     #[test]
-    fn half_of_a_surrogate_pair_in_a_document_is_bad() {
+    fn unpaired_surrogate_in_json_is_rejected() {
         check(
             ColumnType::Json,
             &[

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn what_ends_a_password_too_early_is_seen() {
+    fn unescaped_delimiter_in_a_password_is_detected() {
         let takes = |name: &str| ["user", "sslmode", "sslrootcert"].contains(&name);
         for url in [
             "postgres://app:Wint3r?Sun-and-Rain@localhost/shop",

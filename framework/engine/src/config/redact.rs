@@ -79,7 +79,7 @@ mod tests {
     use crate::config::tests::KINDS;
 
     #[test]
-    fn a_url_of_a_store_that_did_not_say_what_it_holds_may_hold_a_secret() {
+    fn url_of_a_custom_store_is_redacted() {
         let refuses = |_| Some("its store was written without");
         let bucket = SinkKind {
             name: "bucket",
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_shown() {
+    fn secrets_are_redacted_and_other_values_are_shown() {
         let environment = [("PW".to_owned(), "hunter2".to_owned())].into_iter().collect();
         for (key, written, shown) in [
             ("password", "hunter2", "***"),

@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn much_memory_for_one_writer_is_more_than_its_queue_takes() {
+    fn queue_size_is_capped_at_librdkafkas_maximum() {
         let mut settings = SinkSettings::of("s", "127.0.0.1:1", &["t"]);
         (settings.memory, settings.writers) = (32 << 30, 1);
         let settings = SinkConfig::from(settings);

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_utf_8_is_named_with_what_helps() {
+    fn file_that_is_not_utf8_is_reported_with_a_fix() {
         let wide = |text: &str, swap: bool| -> Vec<u8> {
             text.encode_utf16()
                 .flat_map(|unit| if swap { unit.to_be_bytes() } else { unit.to_le_bytes() })
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_looks_right_is_named_with_its_column() {
+    fn lookalike_characters_are_reported_with_their_column() {
         for (text, offset, said) in [
             ("a = 1\nb = \u{201c}x\u{201d}\n", 10, Some("a curly quote \u{201c} at column 5")),
             ("b\u{a0}= 1", 1, Some("a no-break space or a similar character at column 2")),

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_simple_sink_counts_all_and_every_topic_gets_its_share() {
+    fn total_count_must_match_the_batch_and_is_divided_by_topic() {
         let batch = batch(&[("a", 0, 3), ("a", 1, 2), ("b", 0, 4), ("c", 0, 0)]);
         let topic_counts = Written::records(9).reconcile(&batch, OnBadRecord::Stop).unwrap();
         let shares: Vec<_> = topic_counts.iter().map(|of| (&*of.topic, of.read, of.counts)).collect();
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_told_apart_by_topic() {
+    fn skipped_records_are_counted_by_topic() {
         let batch = batch(&[("a", 0, 3), ("b", 0, 4)]);
         let mut written = Written::default();
         *written.topic("a") = counts(2, 1);
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn books_that_balance_in_sum_only_do_not_balance() {
+    fn counts_must_match_for_each_topic() {
         let batch = batch(&[("a", 0, 3), ("b", 0, 4)]);
         let mut written = Written::default();
         *written.topic("a") = counts(4, 0);
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_set_aside_is_accounted_for_by_the_policy() {
+    fn bad_records_are_counted_according_to_the_policy() {
         let batch = with_bad_records();
         let sum = |topic_counts: &[TopicCounts]| {
             topic_counts
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_batch_balances_with_nothing() {
+    fn empty_batch_matches_a_count_of_zero() {
         assert!(Written::default().reconcile(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
         assert!(Written::records(0).reconcile(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
     }

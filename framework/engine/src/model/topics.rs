@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_of_names_and_patterns() {
+    fn topics_are_selected_by_name_or_pattern() {
         let topics = Topics::parse(["shop.orders", "^shop\\.invoice-.*", "^eu\\.[a-z]+$"]).unwrap();
         assert_eq!(topics.names().iter().map(|name| &**name).collect::<Vec<_>>(), ["shop.orders"]);
         for (topic, selected) in [
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_neither_is_told() {
+    fn invalid_and_repeated_names_and_patterns_are_reported() {
         for (listed, expected) in [
             (["t", "t"], "\"t\" is listed twice"),
             (["^t", "^t"], "\"^t\" is listed twice"),

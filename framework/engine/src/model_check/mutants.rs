@@ -140,15 +140,14 @@ const MUTANTS: &[ModelMutant] = &[
 
 #[test]
 #[ignore = "slow"]
-fn every_guarantee_that_is_taken_out_is_missed() {
+fn removing_any_safeguard_violates_an_invariant() {
     let mut unseen = Vec::new();
     for ModelMutant { name, scenario, shows } in MUTANTS {
         let found = search(Scenario { name, ..*scenario }, 1);
         match found.broken {
             Some(broken) if broken.starts_with(shows) => say(&format!("{}: found, {shows}", found.told)),
-            other => {
-                unseen.push(format!("{name}: {}", other.unwrap_or_else(|| "nothing was seen".to_owned())))
-            }
+            other => unseen
+                .push(format!("{name}: {}", other.unwrap_or_else(|| "no violation was found".to_owned()))),
         }
     }
     assert!(unseen.is_empty(), "{}", unseen.join("\n"));

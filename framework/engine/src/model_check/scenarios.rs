@@ -154,7 +154,13 @@ fn commits_whose_outcome_is_unknown() {
 #[ignore = "slow"]
 fn commits_whose_outcome_is_unknown_while_more_is_read() {
     let faults = &[FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::SettleLost, FaultKind::Revoked];
-    holds(Scenario { name: "the same while more is read", faults, budget: 2, reads_ahead: true, ..PLAIN });
+    holds(Scenario {
+        name: "unknown outcomes while more is read",
+        faults,
+        budget: 2,
+        reads_ahead: true,
+        ..PLAIN
+    });
 }
 
 #[test]
@@ -189,10 +195,10 @@ fn processes_that_are_killed() {
 
 #[test]
 #[ignore = "slow"]
-fn processes_that_end_in_order_or_begin_anew() {
+fn processes_that_stop_cleanly_or_renew_their_consumer() {
     let faults = &[FaultKind::Stopped, FaultKind::Renewed, FaultKind::Revoked, FaultKind::AnswerLost];
     holds(Scenario {
-        name: "processes that end in order or begin anew",
+        name: "processes that stop cleanly or renew their consumer",
         faults,
         budget: 2,
         batch: 3,
@@ -262,9 +268,9 @@ fn a_store_that_compares_at_its_commit() {
 
 #[test]
 #[ignore = "slow"]
-fn a_person_who_resets() {
+fn an_operator_who_resets_offsets() {
     let faults = &[FaultKind::Reset, FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::Revoked];
-    holds(Scenario { name: "a person who resets", faults, budget: 2, batch: 2, ..PLAIN });
+    holds(Scenario { name: "an operator who resets offsets", faults, budget: 2, batch: 2, ..PLAIN });
 }
 
 #[test]
@@ -309,8 +315,8 @@ fn records_that_expire() {
 }
 
 #[test]
-fn words_that_take_their_time_within_a_process() {
+fn messages_that_are_delayed_within_a_process() {
     let faults = &[FaultKind::Revoked, FaultKind::AnswerLost, FaultKind::ClaimTwice];
-    let name = "words that take their time within a process";
+    let name = "messages that are delayed within a process";
     holds(Scenario { name, log: ["r", "r"], faults, budget: 1, is_slow: true, ..PLAIN });
 }

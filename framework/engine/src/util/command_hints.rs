@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_quoted_where_a_shell_would_read_more_into_it() {
+    fn paths_with_shell_metacharacters_are_quoted() {
         for (path, expected) in [
             ("/etc/oncesink/shop.toml", "/etc/oncesink/shop.toml"),
             ("my file.toml", "'my file.toml'"),

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_kept_as_it_stands_but_for_what_no_database_takes() {
+    fn stored_names_are_escaped_and_truncated() {
         assert_eq!((kept("Größe"), kept("a\0b\n")), ("Größe".to_owned(), r"a\u{0}b\n".to_owned()));
         assert_eq!(kept(&"é".repeat(1000)).chars().count(), 100);
     }

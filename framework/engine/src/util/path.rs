@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_read() {
+    fn valid_paths_are_parsed() {
         let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         for (text, expected) in [
             ("value", Path::Value(vec![])),
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_in_an_array_is_refused_by_name_and_a_field_that_is_called_so_is_not() {
+    fn array_index_is_rejected_unless_it_is_part_of_a_quoted_name() {
         for (text, array) in [("value.lines[0].qty", "\"value.lines\""), ("key.a.tags[*]", "\"key.a.tags\"")]
         {
             let refusal = Path::parse(text).unwrap_err();
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn others_are_refused() {
+    fn invalid_paths_are_rejected() {
         for text in
             ["", "body.x", "value.", "value..a", ".value", "topic.x", "header", "value.\"a", "Value.a"]
         {

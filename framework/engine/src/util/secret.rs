@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_loses_one_line_end_and_is_read_again() {
+    fn secret_file_is_reread_and_one_trailing_newline_is_removed() {
         let path = std::env::temp_dir().join(format!("oncesink-secret-{}", std::process::id()));
         std::fs::write(&path, "first\n\n").unwrap();
         let secret = Secret::resolve(&format!("<${{file:{}}}>", path.display()), &environment()).unwrap();
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_has_references_for_what_they_stand_for() {
+    fn secrets_in_a_message_are_replaced_by_their_references() {
         let environment = [("PW", "a\"b"), ("HOST", "db"), ("EMPTY", "")];
         let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let environment = environment.into_iter().collect();
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn never_printed() {
+    fn secret_is_never_printed() {
         let secret = Secret::resolve("hunter2", &environment()).unwrap();
         assert!(!format!("{secret} {secret:?} {:#?}", Some(&secret)).contains("hunter2"));
     }

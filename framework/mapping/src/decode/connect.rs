@@ -109,7 +109,7 @@ mod tests {
     use crate::decode::document::DocumentDecoder;
 
     #[test]
-    fn a_schema_is_read_once_and_another_one_is_not_taken_for_it() {
+    fn schema_is_cached_and_not_confused_with_another() {
         let record =
             |kind: &str, payload: &str| format!(r#"{{"schema":{{"type":"{kind}"}},"payload":{payload}}}"#);
         let records = [

@@ -300,14 +300,14 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_the_same_however_it_was_saved() {
+    fn byte_order_mark_line_endings_and_quoting_do_not_change_a_row() {
         for text in ["1,5\" nail", "\u{feff}1,5\" nail\r\n", "\n\"1\",\"5\"\" nail\"\r", "1,5\" nail\n\n"] {
             assert_eq!(read(text, ","), Ok(json!({"id": "1", "note": "5\" nail"})), "{text:?}");
         }
     }
 
     #[test]
-    fn what_could_be_misread_is_refused_with_its_place() {
+    fn ambiguous_csv_is_rejected_with_its_position() {
         for (text, expected) in [
             ("", "row 1 of the CSV has 1 of the 2 values"),
             (
@@ -345,7 +345,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn quoted_values_and_nulls_come_back(
+        fn quoted_values_and_nulls_round_trip(
             rows in prop::collection::vec(prop::array::uniform2(prop::option::of("[a\"\r\n,;§\t ]{0,4}")), 2..4),
             delimiter in "[,;§\t ]",
         ) {

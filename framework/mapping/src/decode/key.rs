@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_lead_below() {
+    fn paths_select_nested_fields_of_a_key() {
         let raw = r#"{"a":{"b":[1],"c":null},"d":2}"#;
         let key = read(raw.as_bytes()).unwrap();
         for (path, expected) in [

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_that_are_not_read_are_named() {
+    fn unsupported_framings_are_identified() {
         for (bytes, expected) in [
             (&b"\x03\x05sixteen bytes id.."[..], "AWS Glue"),
             (b"\0\0\0\0\0\0\0\0\x07a", "eight bytes"),

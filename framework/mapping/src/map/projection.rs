@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_is_named_and_kept_at_any_depth() {
+    fn unmapped_fields_are_listed_and_kept_at_any_depth() {
         let raw =
             r#"{"id":1,"name":"Zoe","address":{"city":"Ulm","geo":{"lat":1,"lon":2}},"tags":[{"a":1}]}"#;
         for (read, places_left, object) in [
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_without_fields_is_left_as_it_is_and_null_leaves_nothing() {
+    fn unmapped_scalar_is_kept_and_null_is_dropped() {
         let used = used(&["a.b"]);
         assert_eq!(used.unmapped("7").unwrap(), Some(UnmappedFieldPart::Whole("7")));
         assert_eq!((used.unmapped("null").unwrap(), used.unmapped("{}").unwrap()), (None, None));
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_places_are_made_than_told() {
+    fn number_of_listed_paths_is_limited() {
         let fields: Vec<String> = (0..1000).map(|nth| format!("\"f{nth}\":0")).collect();
         let raw = format!("{{\"a\":{{{}}}}}", fields.join(","));
         let Some(UnmappedFieldPart::Fields(left)) = Projection::default().unmapped(&raw).unwrap() else {

@@ -266,7 +266,7 @@ fn a_field_without_a_column_or_in_conflict_with_the_key_is_rejected_in_every_for
 }
 
 #[test]
-fn no_record_is_lost_where_decoded_text_is_let_go() {
+fn no_record_is_lost_when_the_arena_is_released() {
     let schema = json!({"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]});
     let schemas = Schemas::fixed([(
         SchemaId::Number(1),
@@ -278,7 +278,7 @@ fn no_record_is_lost_where_decoded_text_is_let_go() {
 }
 
 #[test]
-fn a_key_that_is_taken_as_bytes_names_no_schema() {
+fn key_that_is_read_as_bytes_is_not_checked_for_a_schema_id() {
     let records = [(avro(9, &[0, 0, 0xff]), avro(3, &[0, 2, 2]))];
     let number = json!({"id": {"from": "key", "as": "big-endian"}});
     for (section, row) in [
@@ -309,7 +309,7 @@ async fn the_registry_is_not_asked_about_a_key_that_is_taken_as_bytes() {
 }
 
 #[test]
-fn without_a_registry_a_zero_in_front_names_no_schema() {
+fn leading_zero_byte_is_not_a_schema_id_without_a_registry() {
     let (section, none) = (json!({"columns": {"id": "key"}}), Schemas::default());
     let (outcome, _) = encode(&section, &[(avro(b'x', &[]), Some(br#"{"a":5}"#.to_vec()))], &none);
     assert_eq!(outcome.rows, [r#""\u0000\u0000\u0000\u0000x"|5"#]);

@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_gets_another_database() {
+    fn database_in_a_url_is_replaced() {
         for (url, expected) in [
             ("mysql://u@h", "mysql://u@h/kit"),
             ("mysql://u:p%2Fw@h:3306/shop", "mysql://u:p%2Fw@h:3306/kit"),

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn every_number_has_its_class() {
+fn error_numbers_are_classified() {
     let table: [(Class, &[(u16, &str)]); 7] = [
         (
             Class::Transient,
@@ -120,7 +120,7 @@ fn only_errors_without_a_known_cause_are_suspicious() {
 }
 
 #[test]
-fn places_are_read_and_values_are_not_kept() {
+fn error_location_is_parsed_without_the_value() {
     let location = |table: Option<&str>, column: Option<&str>, constraint: Option<&str>| ErrorLocation {
         table: table.map(str::to_owned),
         column: column.map(str::to_owned),
@@ -171,7 +171,7 @@ fn places_are_read_and_values_are_not_kept() {
 }
 
 #[test]
-fn who_may_not_come_in_is_told_why() {
+fn rejected_login_is_fatal_and_keeps_its_reason() {
     let blocked = "Access denied for user 'app'@'h'. Account is blocked for 1 day(s) (1 day(s) remaining) due to 3 consecutive failed logins.";
     for (number, text, says) in [
         (3118, "Access denied for user 'app'@'h'. Account is locked.", "Account is locked"),
@@ -185,7 +185,7 @@ fn who_may_not_come_in_is_told_why() {
 }
 
 #[test]
-fn a_broken_constraint_is_told_where_a_column_would_be() {
+fn violated_constraint_is_reported_in_place_of_a_column() {
     for (number, state, text, expected) in [
         (1062, "23000", "Duplicate entry 'x' for key 'rows.by_name'", "by_name"),
         (3819, "HY000", "Check constraint 'positive' is violated.", "positive"),
@@ -196,7 +196,7 @@ fn a_broken_constraint_is_told_where_a_column_would_be() {
 }
 
 #[test]
-fn errors_without_an_answer_are_transient() {
+fn connection_errors_are_transient() {
     let reset = sqlx::Error::from(std::io::Error::from(std::io::ErrorKind::ConnectionReset));
     let failure = classify_borrowed(&reset);
     assert_eq!((failure.class, failure.session_alive), (Class::Transient, false));

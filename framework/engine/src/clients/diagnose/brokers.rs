@@ -263,7 +263,7 @@ mod tests {
     const CLOSED: &str = "sasl_ssl://b:9093/bootstrap: Disconnected: SSL connection closed by peer (after 0ms in state SSL_HANDSHAKE)";
 
     #[test]
-    fn words_are_read() {
+    fn cause_is_parsed_from_the_error_text() {
         let cases = [
             (UNTRUSTED, Some(ConnectionErrorCause::ServerCertificate)),
             (
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_login_that_gets_no_answer_is_no_refusal() {
+    fn unanswered_login_is_not_a_refusal() {
         for failed in [
             "SASL OAUTHBEARER mechanism handshake failed: Local: Broker transport failure: broker's supported mechanisms: (n/a) (after 0ms in state DOWN)",
             "SASL PLAIN mechanism handshake failed: Local: Timed out: broker's supported mechanisms: (n/a)",
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_disconnect_does_not_hide_what_was_said_before() {
+    fn plain_disconnect_does_not_replace_an_earlier_error() {
         let error_text = LastConnectionError::default();
         assert_eq!(error_text.get(), None);
         error_text.note(CLOSED);
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_certain_needs_no_second_look() {
+    fn definite_refusal_needs_no_probe() {
         let config = ClientConfig::new();
         let refused = "sasl_ssl://b:1/1: SASL authentication error: Authentication failed";
         let told = refusal(Some(refused), &config).expect("a refusal");

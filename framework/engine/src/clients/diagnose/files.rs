@@ -103,7 +103,7 @@ mod tests {
         TlsOptionNames { address: "brokers", ca: "the.ca", certificate: "the.certificate", key: "the.key" };
 
     #[test]
-    fn what_is_not_there_or_no_pem_is_named_by_its_key() {
+    fn missing_or_invalid_pem_file_is_reported_with_its_option() {
         let nowhere = Some(PathBuf::from("/nowhere/at/all.pem"));
         let folder = std::env::temp_dir();
         let text = folder.join(format!("oncesink-no-pem-{}", std::process::id()));

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_of_mechanisms_is_read_and_anything_else_is_not() {
+    fn sasl_mechanisms_are_parsed_only_from_a_valid_response() {
         let mut answer = vec![0, 0, 0, 0];
         answer.extend(CORRELATION_ID.to_be_bytes());
         answer.extend([0, 33, 0, 0, 0, 2, 0, 5]);

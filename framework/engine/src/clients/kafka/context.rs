@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_trouble_is_told_once_in_a_while() {
+    fn repeated_warnings_are_rate_limited() {
         let warned = RecentWarnings::default();
         let line = |ms: u32| {
             format!("[thrd:b:1/1]: b:1/1: Connect failed: Connection refused (after {ms}ms in state CONNECT)")

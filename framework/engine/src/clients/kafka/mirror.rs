@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_that_was_taken_away_is_not_told_nor_when_it_comes_back() {
+    fn offset_of_a_lost_partition_is_not_committed_even_after_reassignment() {
         let (kept, lost) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
         let (mirror, now) = (MirroredOffsets::default(), Instant::now());
         let mut committer = MirrorCommitter::new(mirror.clone(), "g".into());

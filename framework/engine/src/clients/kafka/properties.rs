@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn librdkafka_says_what_it_takes() {
+    fn librdkafka_validates_property_names_and_values() {
         assert_eq!(check_property("sasl.username", "me"), Ok(()));
         assert_eq!(check_property("auto.offset.reset", "error"), Ok(()), "a topic's property");
         assert!(matches!(check_property("sasl.usrname", "me"), Err(PropertyError::Unknown(_))));
@@ -63,7 +63,7 @@ mod tests {
             matches!(&refused, PropertyError::Invalid(words) if words.contains("socket.timeout.ms")),
             "{refused}"
         );
-        let outside = check_property("session.timeout.ms", "0").expect_err("below the least");
+        let outside = check_property("session.timeout.ms", "0").expect_err("below the minimum");
         assert!(!outside.to_string().contains('\n'), "{outside:?}");
         assert!(matches!(check_property("client.id", "a\0b"), Err(PropertyError::Invalid(_))));
     }

@@ -14,7 +14,7 @@ type Properties = BTreeMap<String, String>;
 /// Explains why a consumer group rejects us and how to fix it. Returns `None` if the code is not a rejection.
 pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) -> Option<String> {
     let get = |key: &str, default: &'static str| properties.get(key).map_or(default, String::as_str);
-    let told = match code {
+    let message_for = match code {
         ErrorCode::GroupAuthorizationFailed => {
             let (user, grant) = grant(properties, "Read", "group", group);
             format!("the broker refuses {user}. Grant READ on the group: {grant}")
@@ -38,7 +38,7 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
         ),
         _ => return None,
     };
-    Some(format!("group {group}: {told}"))
+    Some(format!("group {group}: {message_for}"))
 }
 
 /// Returns whether only a change of our own configuration can fix this error.
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_right_is_granted_to_whom_the_token_names() {
+    fn suggested_grant_matches_the_login_method() {
         let grant = |method: &str| {
             ProducerPermission::IdsFrom("a-").grant(&[(login::METHOD.to_owned(), method.to_owned())].into())
         };
@@ -189,7 +189,7 @@ mod tests {
         ]
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .into();
-        let told = |code| of_group(code, "g 1", &properties);
+        let message_for = |code| of_group(code, "g 1", &properties);
         for (code, says) in [
             (
                 ErrorCode::GroupAuthorizationFailed,
@@ -201,11 +201,11 @@ mod tests {
             (ErrorCode::InvalidGroupId, "rejects this group name"),
             (ErrorCode::UnsupportedAssignor, "no assignor \"nope\""),
         ] {
-            let told = told(code).expect("a refusal");
-            assert!(told.starts_with("group g 1: ") && told.contains(says), "{told}");
-            assert!(!told.contains("hunter2"), "{told}");
+            let message_for = message_for(code).expect("a refusal");
+            assert!(message_for.starts_with("group g 1: ") && message_for.contains(says), "{message_for}");
+            assert!(!message_for.contains("hunter2"), "{message_for}");
         }
-        assert_eq!(told(ErrorCode::AllBrokersDown), None);
+        assert_eq!(message_for(ErrorCode::AllBrokersDown), None);
         assert!(of_topic("orders", &properties).ends_with("--topic orders"));
         assert!(of_topic("orders", &Properties::new()).contains("--allow-principal User:ANONYMOUS "));
     }

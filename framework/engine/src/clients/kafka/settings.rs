@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_cannot_override_what_exactly_once_rests_on() {
+    fn forced_properties_cannot_be_overridden() {
         let mut settings = settings();
         for key in FORCED_PROPERTIES {
             settings.properties.insert((*key).into(), "from the user".into());
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn librdkafka_takes_both_protocols() {
+    fn librdkafka_accepts_both_group_protocols() {
         for protocol in [GroupProtocol::Cooperative, GroupProtocol::Consumer] {
             let settings = ConsumerSettings { protocol, ..settings() };
             settings.client_config().create::<BaseConsumer>().expect("a client");
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shortest_session_has_a_heartbeat_that_librdkafka_takes() {
+    fn shortest_session_timeout_gives_a_valid_heartbeat_interval() {
         let settings = ConsumerSettings { session_timeout: Duration::from_millis(1), ..settings() };
         settings.client_config().create_native_config().expect("settings");
     }
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_does_not_wait_long_for_the_quiet_partitions_of_another() {
+    fn fetch_wait_grows_with_the_number_of_partitions() {
         let wait = |partitions_per_writer| {
             let config = ConsumerSettings { partitions_per_writer, ..settings() }.client_config();
             config.get("fetch.wait.max.ms").map(str::to_owned)
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_hears_of_a_rebalance_within_a_second() {
+    fn default_heartbeat_interval_is_one_second() {
         assert_eq!(settings().client_config().get("heartbeat.interval.ms"), Some("1000"));
     }
 

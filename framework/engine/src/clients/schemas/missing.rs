@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_has_time_to_catch_up_and_again_after_an_outage() {
+    fn wait_for_an_unknown_schema_restarts_after_an_outage() {
         let missing_schemas = &mut MissingSchemas::default();
         assert!(!settles(missing_schemas, ONE, 10, 0) && !settles(missing_schemas, ONE, 14, 0));
         for second in [15, 25] {
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_record_needs_a_later_answer() {
+    fn later_record_requires_a_new_registry_response() {
         let missing_schemas = &mut MissingSchemas::default();
         assert!(!settles(missing_schemas, ONE, 0, 0) && settles(missing_schemas, ONE, 5, 0));
         assert_eq!(missing_schemas.state(ONE, at(6), WAIT), RequestState::Unasked);

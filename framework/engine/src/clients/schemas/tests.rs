@@ -69,7 +69,7 @@ async fn looked_up(schemas: &Schemas) -> Result<Language, String> {
 }
 
 #[test]
-fn a_header_goes_before_the_first_bytes() {
+fn schema_id_in_a_header_takes_precedence_over_the_prefix() {
     let framed = |value, header| {
         let part = part(value, header);
         let record = part.records().next().unwrap();
@@ -91,7 +91,7 @@ fn a_header_goes_before_the_first_bytes() {
 }
 
 #[test]
-fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
+fn schema_counts_as_unknown_only_if_the_registry_has_other_schemas() {
     let full = without_it("[\"a\"]");
     assert!(fetch(&full, &[]).unwrap().is_none());
     assert!(fetch(&without_it("[]"), &[SchemaId::Number(2), SchemaId::Number(1)]).unwrap().is_none());
@@ -116,7 +116,7 @@ fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
 }
 
 #[test]
-fn the_next_url_is_asked_when_one_is_away_or_behind() {
+fn next_url_is_tried_if_a_registry_is_down_or_lacks_the_schema() {
     let urls = [always(503, ""), without_it("[\"a\"]"), serve(None, |_| referring(&[]))];
     assert!(fetch(&urls.join("/, "), &[]).unwrap().is_some());
 }
@@ -145,7 +145,7 @@ fn references_are_fetched_once_and_bounded() {
 }
 
 #[tokio::test]
-async fn a_schema_is_fetched_once_however_many_wait() {
+async fn concurrent_lookups_fetch_a_schema_once() {
     static ASKED: AtomicUsize = AtomicUsize::new(0);
     let url = serve(None, |_| {
         ASKED.fetch_add(1, Ordering::Relaxed);

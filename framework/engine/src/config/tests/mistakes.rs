@@ -5,7 +5,7 @@ use super::*;
 type Case<'a> = (String, &'a [(&'a str, &'a str)], &'a str);
 
 #[test]
-fn mistakes_are_named_with_place_key_and_remedy() {
+fn errors_name_the_location_the_option_and_the_fix() {
     let long = "x".repeat(256);
     let deep = format!("ONCESINK_{}A", "A__".repeat(30_000));
     let variables = [(deep.as_str(), "1")];

@@ -117,7 +117,7 @@ fn the_simplest_file_has_all_defaults() {
 }
 
 #[test]
-fn the_reference_file_is_the_defaults() {
+fn reference_file_shows_the_defaults() {
     let reference = load(REFERENCE, &[]).unwrap();
     let minimal = SIMPLE.replace("orders", "example");
     assert_eq!(reference, load(&minimal, &[]).unwrap());
@@ -136,7 +136,7 @@ fn dotted_keys_are_the_same_quoted_or_not() {
 }
 
 #[test]
-fn policies_units_and_numbers() {
+fn policies_units_and_numbers_are_parsed() {
     let config = load(
         &sink("start = 2026-11-01T00:00:00Z\non_expired = \"latest\"\nwriters = 1\ninto_rows = \"accept\"\nbatch = { rows = 1_0, bytes = \"64 kB\", linger = \"1 s\" }"),
         &[],
@@ -150,7 +150,7 @@ fn policies_units_and_numbers() {
 }
 
 #[test]
-fn the_environment_wins_and_stays_a_string() {
+fn environment_overrides_the_file_and_keeps_strings_unchanged() {
     let config = load(
         SIMPLE,
         &[
@@ -199,7 +199,7 @@ fn a_variable_names_a_topic_without_its_dots() {
 }
 
 #[test]
-fn several_sinks_and_all_mistakes_at_once() {
+fn several_sinks_are_loaded_and_all_errors_are_reported_together() {
     let two = format!(
         "{SIMPLE}[sinks.returns]\ntopics = [\"orders\"]\ntarget = {{ kind = \"ledger\", url = \"postgresql://h/d\" }}\n"
     );
@@ -225,7 +225,7 @@ fn nothing_secret_is_printed() {
 }
 
 #[test]
-fn librdkafka_judges_names_values_and_aliases() {
+fn librdkafka_validates_names_values_and_aliases() {
     let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: KINDS };
     let parse = |lines: &str| Config::parse(&kafka(lines), "oncesink.toml", &environment(&[]), &known);
     let aliases = "sasl.mechanism = \"PLAIN\"\nmax.partition.fetch.bytes = 1000\nfetch.wait.max.ms = 100";
@@ -244,7 +244,7 @@ fn librdkafka_judges_names_values_and_aliases() {
 }
 
 #[test]
-fn a_schema_registry_is_shown_without_secrets_and_its_mistakes_are_named() {
+fn schema_registry_section_is_redacted_and_validated() {
     let with = |lines: &str| format!("{SIMPLE}\n[schema_registry]\n{lines}");
     let variables = [("ONCESINK_SCHEMA_REGISTRY__TOKEN", "4711")];
     let shown = resolved::resolved(&with("url = 'http://a,https://b/c'"), &variables).toml();

@@ -28,7 +28,7 @@ fn values(resolved: &ResolvedConfig) -> Vec<(Vec<String>, serde_json::Value)> {
 }
 
 #[test]
-fn what_is_printed_means_the_same_when_it_is_read_again() {
+fn resolved_configuration_round_trips() {
     let rich = target(
         "largest_cents = 5\nnames = [\"a\", \"b\"]\n[sinks.o.batch]\nlinger = \"1 s\"\n[sinks.o.table]\ntable = \"a.${topic[1]}\"\nunknown_fields = \"ignore\"\n[sinks.o.tables.\"shop.orders\"]\ntable = \"x\\\\y \\\"z\\\"\"\ncolumns.a = { from = \"value.b\", as = \"epoch-ms\" }",
     )
@@ -62,7 +62,7 @@ fn what_is_printed_means_the_same_when_it_is_read_again() {
 }
 
 #[test]
-fn where_a_value_came_from_is_said() {
+fn resolved_configuration_shows_the_source_of_each_value() {
     let shown = resolved(
         &sink("writers = 1"),
         &[("ONCESINK_SINKS__O__BATCH__ROWS", "5000"), ("ONCESINK_KAFKA__CLIENT__RACK", "a")],
@@ -101,7 +101,7 @@ fn where_a_value_came_from_is_said() {
 }
 
 #[test]
-fn secrets_are_stars_and_references_stay() {
+fn secrets_are_masked_and_references_are_shown() {
     let text = target("password = \"${env:PW}\"\napi_token = \"hunter2\"")
         .replace("[sinks.o]\n", "sasl.password = \"hunter2\"\n[sinks.o]\n")
         .replace("postgres://h/d", "postgres://app@h/d?sslkey=a&password=hunter2");

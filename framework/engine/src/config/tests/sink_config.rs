@@ -37,7 +37,7 @@ fn ledger(lines: &str, variables: &[(&str, &str)]) -> Result<Ledger, ConfigError
 }
 
 #[test]
-fn a_third_partys_keys() {
+fn custom_connector_options_are_read_from_file_and_environment() {
     let read = ledger("largest_cents = 5_000\n[sinks.o.table]\ntable = \"a.${topic}\"", &[]).unwrap();
     assert_eq!(read.largest_cents, 5000);
     assert_eq!(read.table.table.as_deref(), Some("a.${topic}"));
@@ -56,7 +56,7 @@ fn a_third_partys_keys() {
 }
 
 #[test]
-fn a_third_partys_mistakes() {
+fn invalid_custom_connector_options_are_reported() {
     for (lines, variables, expected) in [
         (
             "largest_cent = 5",
@@ -115,7 +115,7 @@ fn a_third_partys_mistakes() {
 }
 
 #[test]
-fn a_kind_with_one_writer_takes_no_more() {
+fn single_writer_target_rejects_more_writers() {
     let file = |writers: &str, kind: &str, url: &str| {
         load(
             &format!(

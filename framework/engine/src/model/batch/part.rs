@@ -362,8 +362,9 @@ mod tests {
         assert_eq!(offsets(&part), [2, 4, 6, 10, 12, 14, 16]);
         assert_eq!((part.len(), part.records().len(), part.read(), part.bad()), (7, 7, 10, 3));
         assert_eq!(aside(&part), [0, 8, 18]);
-        let told: Vec<_> = part.bad_records().map(|(record, bad)| (record.value(), bad.offset)).collect();
-        assert_eq!(told, [0, 8, 18].map(|offset| (Some(&b"v"[..]), offset)));
+        let bad_records: Vec<_> =
+            part.bad_records().map(|(record, bad)| (record.value(), bad.offset)).collect();
+        assert_eq!(bad_records, [0, 8, 18].map(|offset| (Some(&b"v"[..]), offset)));
         assert_eq!(part.bytes(), 10);
     }
 
@@ -379,14 +380,14 @@ mod tests {
     }
 
     #[test]
-    fn parts_that_differ_in_what_is_bad_are_not_equal() {
+    fn parts_with_different_bad_records_are_not_equal() {
         assert_eq!(part(&[8]), part(&[8]));
         assert_ne!(part(&[8]), part(&[]));
         assert_ne!(part(&[8]), part(&[10]));
     }
 
     #[test]
-    fn a_cut_takes_each_bad_record_to_the_piece_that_passes_over_it() {
+    fn split_assigns_each_bad_record_to_the_part_that_covers_its_offset() {
         let whole = part(&[0, 8, 10, 18]);
         for offset in (0..20).step_by(2) {
             let (left, right) = whole.before(offset).unwrap();
@@ -409,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn halves_end_with_each_record_by_itself_in_order() {
+    fn repeated_halving_yields_single_records_in_order() {
         for aside_now in
             [&[][..], &[0], &[18], &[0, 2, 4], &[8, 10, 18], &[0, 2, 4, 6, 8, 10, 12, 14, 16, 18]]
         {

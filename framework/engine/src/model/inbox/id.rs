@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_is_the_same_wherever_it_stands_and_in_every_release() {
+    fn event_id_is_stable_across_locations_and_releases() {
         for (place, key, value) in [
             ("header:id", "", ""),
             ("header.id", "", ""),
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn long_numbers_and_tombstones_are_told_apart() {
+    fn long_numbers_and_tombstones_have_distinct_ids() {
         let long = |last| id("value.id", "", Some(&format!(r#"{{"id":1000000000000000000000{last}}}"#)));
         assert_ne!(long(1).unwrap(), long(2).unwrap());
         assert_ne!(id("key", "7", None).unwrap(), id("key", "7", Some("")).unwrap());
@@ -284,12 +284,12 @@ mod tests {
     }
 
     #[test]
-    fn a_field_of_avro_is_refused_with_what_helps() {
+    fn id_in_an_avro_field_is_rejected_with_a_fix() {
         assert!(id("value.id", "", Some("\0\0\0\0\x01\x0e")).unwrap_err().message.contains("use a header"));
     }
 
     #[test]
-    fn other_places_are_refused() {
+    fn unsupported_id_locations_are_rejected() {
         for place in ["", "id", "header:", "value", "value.ids[0]", "offset", "topic"] {
             assert!(DedupeOptions::by(place).is_err(), "{place}");
         }

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_of_an_id_is_written_unless_it_is_stored_for_another() {
+    fn first_record_with_an_id_is_written_unless_another_record_stored_it() {
         let (mut batch, ids) = batch("aab bac");
         let sifted = ids.sift(&StoredEventIds::new());
         assert_eq!(written(&mut batch, &sifted), [(0, 0), (0, 2), (1, 2)]);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_refused_behind_the_copy_of_a_bad_record_is_tried_again() {
+    fn record_rejected_after_the_duplicate_of_a_bad_record_is_retried() {
         let (batch, ids) = batch("abac");
         let bad = |offsets: &[i64]| -> Vec<BadRecord> {
             let records = batch.records().filter(|record| offsets.contains(&record.offset()));

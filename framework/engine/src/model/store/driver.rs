@@ -140,9 +140,9 @@ mod tests {
     }
 
     #[test]
-    fn an_error_has_the_class_that_its_own_store_gives_it_from_the_first_on() {
+    fn driver_error_is_classified_by_the_registered_store() {
         let classified = || Failure::from(sqlx::Error::Database(Box::new(Full)));
-        assert_eq!(classified().class, Class::Transient, "of a driver that no store is known for");
+        assert_eq!(classified().class, Class::Transient, "no store has registered this driver yet");
         let translation: ErrorClassifier = |error| {
             error.try_downcast_ref::<Full>().map(|full| Failure::new(Class::SickObject, full.to_string()))
         };

@@ -273,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_bear_prefix_unit_and_kind() {
+    fn metric_names_follow_the_naming_conventions() {
         let mut seen = BTreeSet::new();
         for metric in LIST {
             assert!(seen.insert(metric.name), "{} twice", metric.name);

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_is_absent_negative_is_zero_and_families_stand_together() {
+    fn rendering_groups_families_omits_unknown_values_and_clamps_negative_ones() {
         let text = render(&[partition(10), partition(9)]);
         let expected = "# HELP oncesink_lag_records High watermark minus stored offset.\n\
             # TYPE oncesink_lag_records gauge\n\
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_here_renders_nothing() {
+    fn empty_partition_list_renders_nothing() {
         assert_eq!(render(&[]), "");
     }
 }

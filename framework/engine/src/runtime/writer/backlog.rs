@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_backlog_is_run_down_before_more_is_taken() {
+    fn full_backlog_must_empty_before_it_accepts_more() {
         let mut backlog = BatchBacklog::new(2 * RECORD_OVERHEAD);
         backlog.push(batch(&[0]));
         assert!(backlog.may_drain());
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_that_leaves_takes_its_records_out_of_every_batch() {
+    fn discarded_partition_is_removed_from_every_batch() {
         let mut backlog = BatchBacklog::new(3 * RECORD_OVERHEAD);
         backlog.push(batch(&[0, 1]));
         backlog.push(batch(&[1]));

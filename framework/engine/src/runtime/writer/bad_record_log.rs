@@ -31,7 +31,7 @@ struct FieldWarnings {
     /// When a small and a large batch were last sampled. They are timed separately, so that sampling a single
     /// record does not delay sampling a large batch, which reveals more.
     looked: [Option<Instant>; 2],
-    told: BTreeSet<String>,
+    log: BTreeSet<String>,
     fields: BTreeSet<String>,
 }
 
@@ -72,7 +72,7 @@ impl BadRecordLog {
     /// Logs a warning about a topic's records, unless one with this name was logged before.
     pub(crate) fn remark(&self, topic: &str, name: &str, text: &str) {
         let is_news =
-            self.1.lock().unwrap_or_else(PoisonError::into_inner).told.insert(format!("{topic} {name}"));
+            self.1.lock().unwrap_or_else(PoisonError::into_inner).log.insert(format!("{topic} {name}"));
         if is_news {
             tracing::warn!(topic, "{topic}: {text}");
         }
@@ -153,28 +153,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_looked_at_now_and_then() {
-        let (told, began) = (BadRecordLog::default(), Instant::now());
+    fn records_are_sampled_at_intervals() {
+        let (log, began) = (BadRecordLog::default(), Instant::now());
         for at_many in [false, true] {
-            let looks = |after| told.is_sample_due(at_many, began + after);
-            assert!(looks(Duration::ZERO) && !looks(Duration::ZERO) && !looks(REMARKS_EVERY / 2));
-            assert!(looks(REMARKS_EVERY));
+            let is_due = |after| log.is_sample_due(at_many, began + after);
+            assert!(is_due(Duration::ZERO) && !is_due(Duration::ZERO) && !is_due(REMARKS_EVERY / 2));
+            assert!(is_due(REMARKS_EVERY));
         }
-        assert!(told.is_new_field("t", "a") && !told.is_new_field("t", "a"));
-        assert_eq!((0..999).filter(|n| told.is_new_field("u", &n.to_string())).count(), FIELDS_MAX - 1);
-        told.remark("t", "a", "one");
-        told.remark("t", "a", "another");
-        assert_eq!(told.1.lock().unwrap().told.len(), 1);
+        assert!(log.is_new_field("t", "a") && !log.is_new_field("t", "a"));
+        assert_eq!((0..999).filter(|n| log.is_new_field("u", &n.to_string())).count(), FIELDS_MAX - 1);
+        log.remark("t", "a", "one");
+        log.remark("t", "a", "another");
+        assert_eq!(log.1.lock().unwrap().log.len(), 1);
     }
 
     #[test]
-    fn a_few_lines_a_second_and_then_how_many_more_there_were() {
+    fn lines_are_rate_limited_and_the_suppressed_ones_are_counted() {
         let (mut window, began) = (RateLimitWindow::default(), Instant::now());
         let lines = (0..100).filter(|_| window.try_count(began)).count();
         assert_eq!(lines, LINES_MAX);
         assert_eq!(window.flush_if_ended(began + WINDOW / 2), 0, "not yet");
         assert_eq!(window.flush_if_ended(began + WINDOW), 100 - LINES_MAX);
-        assert_eq!(window.flush_if_ended(began + WINDOW), 0, "told once");
+        assert_eq!(window.flush_if_ended(began + WINDOW), 0, "the count is reported only once");
         assert!(window.try_count(began + WINDOW));
         assert_eq!(window.flush_if_ended(began + 3 * WINDOW), 0, "nothing was left out");
     }

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn gathering_costs_no_allocation_for_a_record() {
+    fn adding_a_record_does_not_allocate() {
         let mut batch_builder =
             BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });
         let mut batch = |from: i64| {
@@ -208,7 +208,10 @@ mod tests {
         };
         batch(0);
         let count = allocation_counter::measure(|| batch(1000)).count_total;
-        assert!(count <= 10, "{count} for 2,000 records: each slice has the room of the one before");
+        assert!(
+            count <= 10,
+            "{count} for 2,000 records: each slice should start with the previous one's capacity"
+        );
     }
 
     #[test]
@@ -248,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_discarded_does_not_come_back() {
+    fn discarded_records_are_not_in_the_next_batch() {
         let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
         let mut batch_builder = BatchBuilder::new(limits);
         gather(&mut batch_builder, 0, 5, 10);

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn records_run_ready_and_gathered_are_counted_and_each_first_is_known() {
+    fn records_and_first_timestamps_are_tracked_in_every_stage() {
         let (mut buffered_counts, mut batch_builder) = (BufferedCounts::default(), batch_builder());
         buffered_counts.begin(&[part(5, &[7, 8])]);
         let ready = [part(9, &[9])];
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stopped_partition_is_known_by_the_record_at_which_it_stands() {
+    fn stopped_partition_keeps_the_timestamp_of_its_bad_record() {
         let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let whole = part(0, &[0, 1, 2, 3]);
         buffered_counts.begin(std::slice::from_ref(&whole));
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_that_is_run_in_halves_keeps_its_rest() {
+    fn second_half_of_a_split_batch_is_still_counted() {
         let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let whole = part(0, &[0, 1, 2, 3]);
         buffered_counts.begin(std::slice::from_ref(&whole));
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_without_a_time_is_known_to_have_none() {
+    fn missing_timestamp_is_recorded_as_missing() {
         let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let mut slice = SliceBuilder::new(place(), 0);
         slice.push(0, None, None, None, None, []);

@@ -37,7 +37,7 @@ mod tests {
     use crate::{SliceBuilder, TopicPartition};
 
     #[test]
-    fn what_was_written_is_read_and_nothing_that_is_cut_or_longer() {
+    fn headers_round_trip_and_truncated_or_extended_input_is_rejected() {
         let headers: Vec<RawHeader<'_>> = vec![(b"a", None), (b"", Some(b"")), (b"\xff", Some(&[7; 300]))];
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         slice.push(0, None, None, None, None, headers.clone());

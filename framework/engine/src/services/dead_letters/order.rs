@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_letter_is_superseded_by_what_was_applied_to_its_rows() {
+    fn dead_letter_is_superseded_by_later_changes_to_its_rows() {
         let (same, other, none) = (["k", "k"], ["k", "l"], ["", ""]);
         for (letter, later, keys, superseded) in [
             (Keys(rows("ab")), Keys(rows("bc")), other, true),
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_letter_whose_order_matters_needs_its_own_record_in_the_log() {
+    fn dead_letter_needs_its_record_in_the_log_only_if_order_matters() {
         let (kept, mut order) = (log(&["k", "k"]), ReplayOrder::default());
         order.expect(&kept.record(0).unwrap(), &Keys(Vec::new()));
         order.expect(&kept.record(1).unwrap(), &Unknown);

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_passes_neither_an_open_transaction_nor_a_row_that_waits() {
+    fn scan_floor_never_passes_an_open_transaction_or_an_unpublished_row() {
         let mut floor = ScanFloor::default();
         let mut step = |writers: &[&str], found| {
             floor.writers(writers.iter().map(ToString::to_string).collect());

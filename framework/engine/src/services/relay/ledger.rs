@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_stays_as_it_is() {
+    fn encoding_of_version_1_is_stable() {
         let stored = b"OSL\x01SSSSSSSSSSSSSSSS\0\0\0\0\0\0\0\x07\x01jjjjjjjjjjjjjjjj\xff\xff\xff\xff\xff\xff\xff\xfe\x02\0\0\0\x02e1\0\0\0\x03why";
         let entries =
             vec![entry(7, "6a6a6a6a-6a6a-6a6a-6a6a-6a6a6a6a6a6a", None), entry(-2, "e1", Some("why"))];
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_comes_back_as_it_is_spelled() {
+    fn event_ids_keep_their_spelling() {
         let ids = ["6A6A6A6A-6A6A-6A6A-6A6A-6A6A6A6A6A6A", "6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a", "", "ä"];
         let ledger = LedgerRecord { source: Uuid::nil(), entries: ids.map(|id| entry(1, id, None)).into() };
         assert_eq!(LedgerRecord::decode(&ledger.encode()[4..]), Some(ledger));

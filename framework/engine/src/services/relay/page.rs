@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_larger_than_a_page_goes_alone() {
+    fn oversized_event_gets_its_own_page() {
         let page = page(&[500]);
         assert_eq!((page.events.len(), page.overflows(), page.next_limit(50)), (1, true, 1));
     }

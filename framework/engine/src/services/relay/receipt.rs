@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_stays_as_it_is() {
+    fn encoding_of_version_1_is_stable() {
         let stored = b"\x01\0\0\0\x01\0\0\0\x01t\0\0\0\x02\0\0\0\0\0\0\0\0\0\0\0\x07\0\0\0\x02\0\0\0\0\0\0\0\x09\0\0\0\0\0\x01\xff\xff\0\0";
         assert_eq!(example().encode(), stored);
         assert_eq!(LedgerReceipt::decode(stored, &ledger(&[1, 2, 3])), Some(example()));

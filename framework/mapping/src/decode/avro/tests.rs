@@ -48,7 +48,7 @@ fn field(of: &Json, digits: &str) -> Result<(String, LogicalType), String> {
 }
 
 #[test]
-fn types_mean_what_avro_or_connect_say() {
+fn logical_types_of_avro_and_connect_are_recognized() {
     let logical = |of, word| json!({"type": of, "logicalType": word});
     let fixed = |size, word| json!({"type": "fixed", "name": "F", "size": size, "logicalType": word, "precision": 4, "scale": 2});
     let named = |of, name| json!({"type": of, "connect.name": format!("io.debezium.{name}")});
@@ -99,7 +99,7 @@ fn types_mean_what_avro_or_connect_say() {
 }
 
 #[test]
-fn a_record_within_itself_keeps_its_types() {
+fn recursive_record_keeps_its_logical_types() {
     let list = record(
         "a.List",
         &[("day", json!({"type": "int", "logicalType": "date"})), ("next", json!(["null", "List"]))],
@@ -111,7 +111,7 @@ fn a_record_within_itself_keeps_its_types() {
 }
 
 #[test]
-fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
+fn top_level_union_resolves_each_branch_with_its_own_references() {
     let event = |name, of| {
         let version = registered(&record("a.Id", &[("id", json!(of))]), vec![]);
         registered(&record(name, &[("of", json!("Id"))]), vec![version])
@@ -128,7 +128,7 @@ fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
 }
 
 #[test]
-fn bytes_that_do_not_fit_are_refused_with_their_place() {
+fn invalid_bytes_are_reported_with_their_position() {
     for (of, digits, says) in [
         (json!("int"), "0200", "extra bytes after its end at byte 1"),
         (json!("int"), "80", r#"too few bytes at byte 1, in field "f""#),
@@ -151,7 +151,7 @@ fn bytes_that_do_not_fit_are_refused_with_their_place() {
 }
 
 #[test]
-fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
+fn small_record_cannot_cause_excessive_time_or_memory() {
     let doubling = (1..16).fold(record("T0", &[]), |inner, nth| {
         record(&format!("T{nth}"), &[("a", inner), ("b", json!(format!("T{}", nth - 1)))])
     });
@@ -171,7 +171,7 @@ fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
 }
 
 #[test]
-fn a_schema_that_cannot_be_read_says_why() {
+fn invalid_schema_is_reported_with_its_cause() {
     let tower = (1..100).map(|nth| record(&format!("T{nth}"), &[("a", json!(format!("T{}", nth - 1)))]));
     for (of, says) in [
         (json!("Nobody"), r#"uses the type "Nobody""#),

@@ -76,7 +76,7 @@ fn types_hints_and_references_are_followed() {
 }
 
 #[test]
-fn a_schema_whose_hints_cannot_be_known_is_refused() {
+fn invalid_or_unresolvable_schema_is_rejected() {
     for (text, expected) in [
         (r#"{"$ref":"night.json"}"#, "has a $ref to \"night.json\""),
         (r##"{"properties":{"a":{"$ref":"#/night"}}}"##, "has a $ref to \"#/night\""),
@@ -88,7 +88,7 @@ fn a_schema_whose_hints_cannot_be_known_is_refused() {
 }
 
 #[test]
-fn definitions_within_each_other_are_read_once_and_only_so_deep() {
+fn nested_definitions_are_read_once_up_to_a_depth_limit() {
     let level =
         |nth| format!(r##"{{"properties":{{"a":{{"$ref":"#/d/{nth}"}},"b":{{"$ref":"#/d/{nth}"}}}}}},"##);
     let top = read(&format!(r##"{{"$ref":"#/d/0","d":[{}{{}}]}}"##, String::from_iter((1..200).map(level))))

@@ -280,7 +280,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_are_sentences_that_can_stand_behind_a_colon() {
+    fn reasons_are_trimmed_and_have_no_final_period() {
         let modes = Mode::ALL.iter().map(|one| mode(*one));
         let rows = modes
             .chain(OptionalFeature::ALL.iter().map(|choice| option(*choice)))
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn types_are_named_where_and_only_where_a_database_has_them_and_each_once() {
+    fn type_names_are_unique_and_listed_only_for_existing_types() {
         for target in Target::ALL {
             let mut seen: Vec<&str> = Vec::new();
             for class in Class::ALL {

@@ -119,7 +119,7 @@ mod tests {
     /// The expected values were computed by botocore's `SigV4QueryAuth`, which Amazon's signer for Python
     /// uses.
     #[test]
-    fn it_signs_as_amazon_does() {
+    fn signatures_match_the_reference_values() {
         let service = AwsService {
             host: "kafka.eu-central-1.amazonaws.com",
             region: "eu-central-1",

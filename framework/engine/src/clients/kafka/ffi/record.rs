@@ -339,14 +339,14 @@ mod tests {
     use super::broker_end;
 
     #[test]
-    fn the_end_that_the_broker_told_is_read_out_of_the_words() {
+    fn end_offset_is_parsed_from_truncation_error() {
         let alarm = |end: i64| {
             format!(
                 "Partition log truncation detected at offset 100 (leader epoch 2): broker end offset is {end} (offset leader epoch 2). Reset to INVALID."
             )
         };
         assert_eq!(broker_end(&alarm(60)), Some(60));
-        assert_eq!(broker_end(&alarm(-1)), None, "it knows no epoch of that time");
+        assert_eq!(broker_end(&alarm(-1)), None, "the broker does not know the epoch");
         assert_eq!(broker_end("Broker: Offset out of range"), None);
     }
 }

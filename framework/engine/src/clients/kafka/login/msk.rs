@@ -32,7 +32,7 @@ pub(super) fn region_of(brokers: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_region_is_in_the_names_of_the_brokers() {
+    fn region_is_parsed_from_broker_names() {
         for (brokers, region) in [
             ("b-1.shop.abc123.c2.kafka.eu-central-1.amazonaws.com:9098,b-2", Some("eu-central-1")),
             ("boot-abc.c1.kafka-serverless.us-gov-west-1.amazonaws.com:9098", Some("us-gov-west-1")),

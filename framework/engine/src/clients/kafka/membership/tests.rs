@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::clients::kafka::events::ClaimNumber;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const REVOKE_DEADLINE: Duration = Duration::from_secs(5);
 
 fn places(partitions: impl IntoIterator<Item = i32>) -> Vec<TopicPartition> {
     partitions.into_iter().map(|partition| TopicPartition::new("t", partition)).collect()
@@ -33,9 +33,9 @@ fn refusals(actions: &[MembershipAction]) -> Vec<i32> {
     actions.iter().filter_map(refused).collect()
 }
 
-/// A member with partitions 0 and 1 in tenure 1.
+/// Returns a member that has partitions 0 and 1 in assignment epoch 1.
 fn member(now: Instant) -> RebalanceState {
-    let mut member = RebalanceState::new(PATIENCE);
+    let mut member = RebalanceState::new(REVOKE_DEADLINE);
     let actions = member.step(MembershipInput::Assigned(places(0..2)), now);
     let event = ConsumerEvent::Assigned { places: places(0..2), tenure: AssignmentEpoch(1) };
     assert_eq!(actions, [MembershipAction::AnswerAssign, MembershipAction::Send(event)]);
@@ -50,8 +50,8 @@ fn waiting(now: Instant) -> RebalanceState {
 }
 
 #[test]
-fn an_assignment_of_nothing_is_answered_and_says_that_we_are_a_member() {
-    let mut member = RebalanceState::new(PATIENCE);
+fn empty_assignment_is_acknowledged_and_reports_the_join() {
+    let mut member = RebalanceState::new(REVOKE_DEADLINE);
     let actions = member.step(MembershipInput::Assigned(Vec::new()), Instant::now());
     assert_eq!(actions, [MembershipAction::AnswerAssign, MembershipAction::Send(ConsumerEvent::Joined)]);
 }
@@ -61,10 +61,10 @@ fn subscribe(member: &mut RebalanceState, topic: &str, now: Instant) -> Vec<Memb
 }
 
 #[test]
-fn a_subscription_changes_at_once_unless_the_group_is_changing() {
+fn subscription_changes_immediately_except_during_a_rebalance() {
     let now = Instant::now();
     let [one, two] = ["one", "two"].map(|topic| MembershipAction::Subscribe(vec![topic.to_owned()]));
-    assert_eq!(subscribe(&mut RebalanceState::new(PATIENCE), "one", now), [one]);
+    assert_eq!(subscribe(&mut RebalanceState::new(REVOKE_DEADLINE), "one", now), [one]);
     // Only the last of several subscriptions is applied, once the revocation has been answered.
     let mut waiting = waiting(now);
     assert_eq!(subscribe(&mut waiting, "one", now), []);
@@ -75,7 +75,7 @@ fn a_subscription_changes_at_once_unless_the_group_is_changing() {
 }
 
 #[test]
-fn after_a_loss_a_subscription_waits_for_the_next_assignment_but_not_for_ever() {
+fn subscription_after_a_loss_waits_for_an_assignment_or_a_timeout() {
     let now = Instant::now();
     let two = MembershipAction::Subscribe(vec!["two".to_owned()]);
     let mut lost = member(now);
@@ -91,15 +91,15 @@ fn after_a_loss_a_subscription_waits_for_the_next_assignment_but_not_for_ever() 
 }
 
 #[test]
-fn a_revoke_of_nothing_is_answered_at_once() {
-    let mut member = RebalanceState::new(PATIENCE);
+fn empty_revocation_is_acknowledged_immediately() {
+    let mut member = RebalanceState::new(REVOKE_DEADLINE);
     let actions = member.step(MembershipInput::Revoked(Vec::new()), Instant::now());
     assert_eq!(actions, [MembershipAction::AnswerRevoke(Vec::new())]);
     assert_eq!(member.deadline(), None);
 }
 
 #[test]
-fn a_start_is_carried_out_in_its_tenure_only() {
+fn start_is_applied_only_in_its_assignment_epoch() {
     let now = Instant::now();
     let mut member = member(now);
     let actions = member.step(MembershipInput::Assign(vec![start(0, 1), start(1, 7), start(5, 1)]), now);
@@ -108,7 +108,7 @@ fn a_start_is_carried_out_in_its_tenure_only() {
 }
 
 #[test]
-fn commands_are_held_back_while_a_revoke_waits_and_keep_their_order() {
+fn commands_are_queued_in_order_during_a_revocation() {
     let now = Instant::now();
     let mut member = waiting(now);
     assert_eq!(member.step(MembershipInput::Assign(vec![start(0, 1), start(1, 1)]), now), []);
@@ -125,7 +125,7 @@ fn commands_are_held_back_while_a_revoke_waits_and_keep_their_order() {
 fn a_late_answer_to_one_revoke_does_not_answer_the_next() {
     let now = Instant::now();
     let mut member = waiting(now);
-    let late = member.step(MembershipInput::Tick, now + PATIENCE);
+    let late = member.step(MembershipInput::Tick, now + REVOKE_DEADLINE);
     assert_eq!(
         late,
         [
@@ -143,9 +143,9 @@ fn a_late_answer_to_one_revoke_does_not_answer_the_next() {
 fn a_revoke_waits_for_its_deadline() {
     let now = Instant::now();
     let mut member = waiting(now);
-    assert_eq!(member.deadline(), Some(now + PATIENCE));
-    assert_eq!(member.step(MembershipInput::Tick, now + PATIENCE / 2), []);
-    assert_eq!(member.step(MembershipInput::Tick, now + PATIENCE).len(), 2);
+    assert_eq!(member.deadline(), Some(now + REVOKE_DEADLINE));
+    assert_eq!(member.step(MembershipInput::Tick, now + REVOKE_DEADLINE / 2), []);
+    assert_eq!(member.step(MembershipInput::Tick, now + REVOKE_DEADLINE).len(), 2);
     assert_eq!(member.deadline(), None);
 }
 
@@ -233,7 +233,7 @@ impl SimulatedGroup {
 proptest! {
     #[test]
     fn each_revoke_and_each_command_is_answered_once(moves in moves()) {
-        let (mut member, mut group, mut now) = (RebalanceState::new(PATIENCE), SimulatedGroup::default(), Instant::now());
+        let (mut member, mut group, mut now) = (RebalanceState::new(REVOKE_DEADLINE), SimulatedGroup::default(), Instant::now());
         let mut commands = 0;
         for next in moves {
             let input = match next {
@@ -262,7 +262,7 @@ proptest! {
                     MembershipInput::Unassign { places: places(some), revoke }
                 }
                 SimulatedStep::Wait => {
-                    now += PATIENCE;
+                    now += REVOKE_DEADLINE;
                     MembershipInput::Tick
                 }
                 _ => continue,
@@ -270,7 +270,7 @@ proptest! {
             let actions = member.step(input, now);
             group.check(&actions, &mut commands);
         }
-        let actions = member.step(MembershipInput::Tick, now + PATIENCE);
+        let actions = member.step(MembershipInput::Tick, now + REVOKE_DEADLINE);
         group.check(&actions, &mut commands);
         prop_assert_eq!(group.answers, group.asked);
         prop_assert_eq!(commands, 0);
@@ -279,7 +279,7 @@ proptest! {
 }
 
 #[test]
-fn a_partition_is_not_among_our_places_while_its_revoke_waits() {
+fn partition_is_not_listed_while_its_revocation_is_pending() {
     let [kept, revoked] = [0, 1].map(|partition| TopicPartition::new("t", partition));
     let mut membership = RebalanceState::new(Duration::from_secs(5));
     membership.step(MembershipInput::Assigned(vec![kept.clone(), revoked.clone()]), Instant::now());

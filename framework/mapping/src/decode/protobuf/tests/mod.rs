@@ -61,7 +61,7 @@ fn delimited(number: u32, bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn what_is_left_out_is_null_or_zero_and_never_missing() {
+fn omitted_fields_are_null_or_zero() {
     let three = compiled(
         "message M { int32 n = 2; optional int32 o = 1; M m = 3; oneof x { string s = 4; } E e = 5; enum E { A = 0; } }",
     );
@@ -80,7 +80,7 @@ fn what_is_left_out_is_null_or_zero_and_never_missing() {
 }
 
 #[test]
-fn a_number_that_the_schema_lacks_is_not_dropped() {
+fn unknown_field_number_is_not_dropped() {
     let schema = compiled(
         "import 'google/type/date.proto'; message M { map<int32, M> m = 1; google.type.Date d = 2; }",
     );
@@ -92,7 +92,7 @@ fn a_number_that_the_schema_lacks_is_not_dropped() {
 }
 
 #[test]
-fn indexes_count_the_messages_of_the_text() {
+fn message_indexes_follow_the_order_in_the_source() {
     let schema = compiled(
         "package p; enum E { Z = 0; } message A { map<int32, int32> m = 1; message B {} }
          message C { repeated MEntry m = 1; message MEntry { option map_entry = true; int32 key = 1; int32 value = 2; } message D {} }",
@@ -120,7 +120,7 @@ fn indexes_count_the_messages_of_the_text() {
 }
 
 #[test]
-fn well_known_types_are_one_value() {
+fn well_known_types_are_decoded_as_single_values() {
     const MINUS_ONE: &str = "ffffffffffffffffff01";
     let minus = format!("08{MINUS_ONE} 10e807");
     for (name, file, digits, expected) in [
@@ -154,7 +154,7 @@ fn well_known_types_are_one_value() {
 }
 
 #[test]
-fn within_itself_a_message_is_written_as_a_document() {
+fn recursive_message_is_decoded_as_a_document() {
     let schema = compiled(
         "import 'google/type/date.proto'; message M { google.type.Date d = 1; map<bool, M> m = 2; }",
     );
@@ -165,7 +165,7 @@ fn within_itself_a_message_is_written_as_a_document() {
 }
 
 #[test]
-fn a_schema_as_connect_writes_it_has_its_types() {
+fn connect_types_in_a_schema_are_recognized() {
     let schema = compiled(
         r#"package io.confluent.x; import "confluent/type/decimal.proto"; option (undeclared) = 1;
         message M {
@@ -226,7 +226,7 @@ fn a_schema_may_be_a_descriptor_in_base64() {
 }
 
 #[test]
-fn no_record_takes_stack_or_memory_out_of_proportion() {
+fn record_cannot_cause_excessive_stack_or_memory_use() {
     let schema = compiled(&format!(
         "message M {{ repeated M m = 1; oneof x {{ M a = 2; bool {} = 3; }} }}",
         "b".repeat(600)
@@ -245,7 +245,7 @@ fn no_record_takes_stack_or_memory_out_of_proportion() {
 }
 
 #[test]
-fn no_schema_takes_stack_or_time_out_of_proportion() {
+fn schema_cannot_cause_excessive_stack_use_or_time() {
     let chain: String =
         (0..200).map(|nth| format!("message M{nth} {{ M{0} a = 1; M{0} b = 2; }}", nth + 1)).collect();
     let option = format!("{}{}", "a{".repeat(5000), "}".repeat(5000));

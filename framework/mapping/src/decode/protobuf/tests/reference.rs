@@ -149,7 +149,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases / 4))]
 
     #[test]
-    fn a_damaged_schema_is_refused_or_read(seed: u64) {
+    fn damaged_schema_never_causes_a_panic(seed: u64) {
         let random = &mut StdRng::seed_from_u64(seed);
         let text = schema(random);
         let mut descriptor = protox::file::File::from_source("a", &text).unwrap().file_descriptor_proto().clone();
@@ -168,7 +168,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_read_as_the_library_reads_them(seed: u64) {
+    fn decoder_agrees_with_the_reference_library(seed: u64) {
         let random = &mut StdRng::seed_from_u64(seed);
         let (text, mut pool) = (schema(random), DescriptorPool::new());
         pool.add_file_descriptor_proto(protox::file::File::from_source("a", &text).unwrap().into()).unwrap();
