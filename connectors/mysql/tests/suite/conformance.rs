@@ -9,7 +9,7 @@ use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_inserts_on_mysql() {
+async fn inserts_pass_the_conformance_kit_on_mysql() {
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())
         .schema(
@@ -28,6 +28,7 @@ async fn the_kit_passes_inserts_on_mysql() {
             (r#"{"id":1,"amount":0.001}"#, None),
             (r#"{"id":1,"name":"12345678901234567890123456789012345678901"}"#, None),
         ]);
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();
@@ -35,7 +36,7 @@ async fn the_kit_passes_inserts_on_mysql() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_upserts_on_mysql() {
+async fn upserts_pass_the_conformance_kit_on_mysql() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())
@@ -44,12 +45,14 @@ async fn the_kit_passes_upserts_on_mysql() {
         .records(move |n| keyed(n, &format!("order {n}")))
         .again(move |n| keyed(n, &format!("order {n}, changed")))
         .rows("SELECT id, name FROM orders");
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();
 }
 
-/// The same sink as one whose statements nobody knows: its transactions are of the kind in which the server refuses a COMMIT of theirs.
+/// The bundled sink, presented as a custom sink with unknown statements. It therefore gets transactions in
+/// which the server rejects a COMMIT from the sink.
 struct Foreign(Tables);
 
 #[async_trait]
@@ -76,13 +79,14 @@ impl Sink<Mysql> for Foreign {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_foreign_statements_on_mysql() {
+async fn custom_statements_pass_the_conformance_kit_on_mysql() {
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())
         .schema("CREATE TABLE orders (id bigint PRIMARY KEY, name varchar(40))")
         .config("[table]\ntable = \"orders\"\n")
         .records(|n| format!(r#"{{"id":{n},"name":"order {n}"}}"#))
         .rows("SELECT id, name FROM orders");
+
     let report = kit.run::<_, Foreign>().await;
     println!("{report}");
     report.assert_all_passed();

@@ -1,7 +1,7 @@
 //! Tests the sink on a real MySQL or MariaDB server. Behaviour that all databases share is tested in the
 //! workspace's `tests/suite/mapping`.
 
-// Helpers of tests fail as tests do.
+// Test helpers may panic, just as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod fixture;

@@ -6,7 +6,7 @@ use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_inserts_on_postgres() {
+async fn inserts_pass_the_conformance_kit_on_postgres() {
     let kit = Kit::postgres()
         .url(Servers::shared().await.postgres().url())
         .schema(
@@ -25,6 +25,7 @@ async fn the_kit_passes_inserts_on_postgres() {
             (r#"{"id":1,"amount":0.001}"#, None),
             (r#"{"id":1,"name":"12345678901234567890123456789012345678901"}"#, None),
         ]);
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();
@@ -32,7 +33,7 @@ async fn the_kit_passes_inserts_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_upserts_on_postgres() {
+async fn upserts_pass_the_conformance_kit_on_postgres() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::postgres()
         .url(Servers::shared().await.postgres().url())
@@ -41,6 +42,7 @@ async fn the_kit_passes_upserts_on_postgres() {
         .records(move |n| keyed(n, &format!("order {n}")))
         .again(move |n| keyed(n, &format!("order {n}, changed")))
         .rows("SELECT id, name FROM orders");
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();

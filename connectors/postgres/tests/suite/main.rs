@@ -1,6 +1,6 @@
 //! Tests the Postgres sink on a real server. The tests share the server, and each has its own schema.
 
-// Helpers of tests fail as tests do.
+// Test helpers may panic, just as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod blocks;

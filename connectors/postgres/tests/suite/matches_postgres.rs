@@ -1,4 +1,4 @@
-//! The model of the store (the twin) and the Postgres store must give the same results for random operations.
+//! The model of the store and the Postgres store must give the same results for random operations.
 //!
 //! There are 1,000 or 10,000 independent sequences, each on two partitions of its own. Many run together, so
 //! that one statement serves them all.
@@ -21,20 +21,20 @@ mod store;
 
 use self::store::{ModelOffsetRow, ModelStore, WouldBlock};
 
-/// Sequences that go side by side.
+/// The number of sequences that run concurrently.
 const SEQUENCES: usize = 500;
-/// Steps of a sequence.
+/// The number of steps in a sequence.
 const ROUNDS: usize = 5;
 const START: i64 = 10;
-/// A transaction of the twin that stays open over a round.
+/// The id of the model's transaction that stays open for a round.
 const LEFT: u8 = 9;
 
-/// What a sequence does next.
+/// The next operation of a sequence.
 enum Move {
     Claim { owner: usize, wanted: Vec<Wanted> },
     Write { steps: Vec<Step>, end: End },
     Settle { steps: Vec<Step>, again: bool },
-    Order { place: TopicPartition, verb: u8 },
+    Order { place: TopicPartition, command: u8 },
     Rest,
 }
 
@@ -42,32 +42,32 @@ enum Move {
 enum End {
     Commit,
     RollBack,
-    /// Its locks are held while the others go on.
+    /// The transaction keeps its locks while the other sequences continue.
     Stay,
 }
 
 #[derive(Clone, Default)]
 struct Sequence {
-    /// Fences that its rows have borne, or could have.
+    /// The fences that its rows have had, or could have had.
     fences: [Vec<Fence>; 2],
-    /// What it wrote last, and may settle.
+    /// The steps of its last write, which it may settle.
     wrote: Vec<Step>,
     is_open: bool,
 }
 
-struct Both {
+struct StorePair {
     store: Postgres,
-    twin: ModelStore,
+    model: ModelStore,
     topic: String,
     identities: [Identity; 2],
     random: StdRng,
     sequences: Vec<Sequence>,
-    /// The token of the settle before.
+    /// The token of the previous call of `settle`.
     token: Uuid,
     answers: usize,
 }
 
-impl Both {
+impl StorePair {
     fn place(&self, partition: usize) -> TopicPartition {
         TopicPartition::new(self.topic.as_str(), partition as i32)
     }
@@ -76,16 +76,16 @@ impl Both {
         TopicIdentity { name: self.topic.as_str().into(), id: id.into(), target: "s: rows".into() }
     }
 
-    /// One or both of a sequence's partitions.
+    /// Chooses one or both of a sequence's partitions.
     fn some(&mut self, sequence: usize) -> Vec<usize> {
         let which = self.random.random_range(1..4);
         (0..2).filter(|bit| which & (1 << bit) != 0).map(|bit| 2 * sequence + bit).collect()
     }
 
-    /// Mostly what the row is, sometimes what it was, or is nearly.
+    /// Returns a step that usually matches the row, but is sometimes stale or slightly wrong.
     fn step(&mut self, partition: usize) -> Step {
         let place = self.place(partition);
-        let row = self.twin.look(&place).unwrap();
+        let row = self.model.look(&place).unwrap();
         let known = &self.sequences[partition / 2].fences[partition % 2];
         let fence = match self.random.random_range(0..8) {
             0 if !known.is_empty() => known[self.random.random_range(0..known.len())],
@@ -131,7 +131,7 @@ impl Both {
             }
             98 => {
                 let partition = 2 * sequence + self.random.random_range(0..2);
-                Move::Order { place: self.place(partition), verb: self.random.random_range(0..6) }
+                Move::Order { place: self.place(partition), command: self.random.random_range(0..6) }
             }
             _ => Move::Rest,
         }
@@ -140,34 +140,34 @@ impl Both {
     async fn claim(&mut self, owner: usize, wanted: &[Wanted]) {
         let identity = self.identities[owner].clone();
         let real = self.store.claim(&identity, wanted).await.unwrap();
-        let mut twin = self.twin.claim(&identity, wanted).unwrap();
-        for ((want, real), twin) in wanted.iter().zip(&real).zip(&mut twin) {
-            // Tokens are random, and the twin takes over the real one.
-            if let (Claim::Claimed(real), Claim::Claimed(twin)) = (real, twin) {
-                assert_eq!(real.fence.epoch, twin.fence.epoch, "{want:?}");
-                twin.fence = real.fence;
-                self.bears(&want.place, real.fence);
+        let mut model = self.model.claim(&identity, wanted).unwrap();
+        for ((want, real), model) in wanted.iter().zip(&real).zip(&mut model) {
+            // Tokens are random, so the model adopts the real one.
+            if let (Claim::Claimed(real), Claim::Claimed(model)) = (real, model) {
+                assert_eq!(real.fence.epoch, model.fence.epoch, "{want:?}");
+                model.fence = real.fence;
+                self.record_fence(&want.place, real.fence);
             }
         }
-        assert_eq!(real, twin, "claims by owner {owner} of {wanted:?}");
+        assert_eq!(real, model, "claims by owner {owner} of {wanted:?}");
         self.answers += real.len();
     }
 
-    /// The fence that a row bears now.
-    fn bears(&mut self, place: &TopicPartition, fence: Fence) {
+    /// Records the current fence of a row.
+    fn record_fence(&mut self, place: &TopicPartition, fence: Fence) {
         let partition = place.partition as usize;
-        if let Some(ModelOffsetRow { fence: stored, .. }) = &mut self.twin.rows[partition] {
+        if let Some(ModelOffsetRow { fence: stored, .. }) = &mut self.model.rows[partition] {
             *stored = fence;
         }
         self.sequences[partition / 2].fences[partition % 2].push(fence);
     }
 
-    /// Advances in one transaction; answers it, still open.
+    /// Advances the offsets in both stores, and returns the open transaction.
     async fn advance(&mut self, transaction: u8, steps: &[Step]) -> Tx {
         let session = self.store.connect().await.unwrap();
         let mut tx = self.store.begin(session, Statements::Foreign).await.unwrap();
         let real = self.store.advance(&mut tx, steps).await.unwrap();
-        assert_eq!(Ok(&real), self.twin.advance(transaction, steps).as_ref(), "{steps:?}");
+        assert_eq!(Ok(&real), self.model.advance(transaction, steps).as_ref(), "{steps:?}");
         self.answers += real.len();
         tx
     }
@@ -176,61 +176,61 @@ impl Both {
         if commits {
             self.store.guard(&mut tx).await.unwrap();
             assert!(self.store.commit(tx).await.is_ok());
-            self.twin.commit(transaction);
+            self.model.commit(transaction);
         } else {
             assert!(self.store.rollback(tx).await.is_some());
-            self.twin.roll_back(transaction);
+            self.model.roll_back(transaction);
         }
     }
 
     async fn settle(&mut self, steps: &[Step], token: Uuid) {
         let real = self.store.settle(steps, token).await.unwrap();
-        let twin = self.twin.settle(steps, token);
-        assert_eq!(Ok(&real), twin.as_ref(), "{steps:?}");
+        let model = self.model.settle(steps, token);
+        assert_eq!(Ok(&real), model.as_ref(), "{steps:?}");
         self.answers += real.len();
     }
 
-    /// What people order, and what the framework notes for them.
-    async fn order(&mut self, place: &TopicPartition, verb: u8) {
-        let row = self.twin.look(place).unwrap();
-        let expect = row.offset + i64::from(verb % 2);
+    /// Applies an operator's command, or records a change of state, in both stores.
+    async fn order(&mut self, place: &TopicPartition, command: u8) {
+        let row = self.model.look(place).unwrap();
+        let expect = row.offset + i64::from(command % 2);
         let topic = self.identity_of("id");
-        let same = match verb {
+        let same = match command {
             0 | 1 => {
                 let real = self.store.skip(place, expect, "test").await;
-                real.ok() == self.twin.skip(place, expect).ok()
+                real.ok() == self.model.skip(place, expect).ok()
             }
-            2 => self.store.resume(place, None).await.ok() == self.twin.resume(place).ok(),
+            2 => self.store.resume(place, None).await.ok() == self.model.resume(place).ok(),
             3 => {
                 let to = ResetTarget::One { partition: place.partition, expect: Some(expect), to: START };
                 let reset = ResetRequest { topic: &topic, cluster_id: "cluster", to, reason: "test" };
                 let real = self.store.reset(&reset).await.ok();
-                real == self.twin.reset(place, Some(expect), START, "id").ok().map(|moved| vec![moved])
+                real == self.model.reset(place, Some(expect), START, "id").ok().map(|moved| vec![moved])
             }
             4 => {
                 let real = self.store.forward(place, row.fence, row.offset, row.offset + 2, "test").await;
-                Ok(real.unwrap()) == self.twin.forward(place, row.fence, row.offset, row.offset + 2)
+                Ok(real.unwrap()) == self.model.forward(place, row.fence, row.offset, row.offset + 2)
             }
             _ => {
                 let state = if expect % 2 == 0 { "paused" } else { "stopped" };
                 let leader_epoch = self.leader_epoch();
                 self.store.note_state(place, row.fence, state, None, leader_epoch).await.unwrap();
-                self.twin.note_state(place, row.fence, state, leader_epoch);
-                // What follows a stop depends on it.
+                self.model.note_state(place, row.fence, state, leader_epoch);
+                // These commands need a stopped partition, so they are tried now.
                 match self.random.random_range(0..3) {
                     0 => {
                         let real = self.store.skip(place, row.offset, "test").await;
-                        real.ok() == self.twin.skip(place, row.offset).ok()
+                        real.ok() == self.model.skip(place, row.offset).ok()
                     }
-                    1 => self.store.resume(place, None).await.ok() == self.twin.resume(place).ok(),
+                    1 => self.store.resume(place, None).await.ok() == self.model.resume(place).ok(),
                     _ => true,
                 }
             }
         };
-        assert!(same, "{verb} on {place}, which stood at {row:?}");
+        assert!(same, "{command} on {place}, which stood at {row:?}");
         let real = self.store.rows(std::slice::from_ref(place)).await.unwrap().remove(0);
-        assert_eq!(real.fence.epoch, self.twin.look(place).unwrap().fence.epoch);
-        self.bears(place, real.fence);
+        assert_eq!(real.fence.epoch, self.model.look(place).unwrap().fence.epoch);
+        self.record_fence(place, real.fence);
         self.answers += 1;
     }
 
@@ -252,7 +252,7 @@ impl Both {
                     }
                 }
                 Move::Settle { steps, again } => settles[usize::from(again)].extend(steps),
-                Move::Order { place, verb } => orders.push((place, verb)),
+                Move::Order { place, command } => orders.push((place, command)),
                 Move::Rest => {}
             }
         }
@@ -267,10 +267,10 @@ impl Both {
         self.token = Uuid::new_v4();
         self.settle(&settles[0], self.token).await;
         self.settle(&settles[1], again).await;
-        for (place, verb) in orders {
-            self.order(&place, verb).await;
+        for (place, command) in orders {
+            self.order(&place, command).await;
         }
-        // What was open during this round ends, and what begins now is open during the next.
+        // This round's open transaction ends, and a new one stays open during the next round.
         if let Some(tx) = left.take() {
             let commits = self.random.random_bool(0.5);
             self.over(LEFT, tx, commits).await;
@@ -281,18 +281,18 @@ impl Both {
         self.compare().await;
     }
 
-    /// Every row as others see it.
+    /// Compares the committed rows of both stores.
     async fn compare(&mut self) {
         let places: Vec<TopicPartition> = (0..2 * SEQUENCES).map(|partition| self.place(partition)).collect();
         let real = self.store.rows(&places).await.unwrap();
-        let twin: Vec<_> = places.iter().filter_map(|place| self.twin.look(place)).collect();
-        assert_eq!(real, twin);
+        let model: Vec<_> = places.iter().filter_map(|place| self.model.look(place)).collect();
+        assert_eq!(real, model);
         self.answers += real.len();
     }
 }
 
 #[tokio::test]
-async fn random_sequences_get_the_same_answers_from_the_twin_and_from_postgres() {
+async fn model_store_matches_postgres_for_random_operations() {
     let schema = Servers::shared().await.postgres().schema("model_likeness").await;
     let store = || Postgres::new(PostgresConfig::new(schema.url()), "g").unwrap();
     store().apply(None).await.unwrap();
@@ -302,15 +302,16 @@ async fn random_sequences_get_the_same_answers_from_the_twin_and_from_postgres()
         cluster_id: "cluster".into(),
         owner: owner.into(),
     });
+
     let waves = if std::env::var_os("ONCESINK_MODEL").is_none() { 2 } else { 20 };
     let mut answers = 0;
     for wave in 0..waves {
         let topic = format!("t{wave}");
         let partitions = 2 * SEQUENCES;
         let whole = TopicIdentity { name: topic.as_str().into(), id: "id".into(), target: "s: rows".into() };
-        let mut both = Both {
+        let mut stores = StorePair {
             store: store(),
-            twin: ModelStore::registered(&identities[0], &whole, partitions, START),
+            model: ModelStore::registered(&identities[0], &whole, partitions, START),
             topic,
             identities: identities.clone(),
             random: StdRng::seed_from_u64(wave as u64),
@@ -320,33 +321,35 @@ async fn random_sequences_get_the_same_answers_from_the_twin_and_from_postgres()
         };
         let (first, beginning) = (vec![START; partitions], vec![0; partitions]);
         let starts = Starts { topic: whole, policy: StartPolicy::Earliest, first, beginning };
-        both.store.register(&identities[0], &starts).await.unwrap();
+        stores.store.register(&identities[0], &starts).await.unwrap();
         let mut left = None;
         for _ in 0..ROUNDS {
-            both.round(&mut left).await;
+            stores.round(&mut left).await;
         }
         if let Some(tx) = left {
-            both.over(LEFT, tx, true).await;
+            stores.over(LEFT, tx, true).await;
         }
-        both.compare().await;
-        answers += both.answers;
+        stores.compare().await;
+        answers += stores.answers;
     }
+
     eprintln!(
         "{}",
         format_args!(
-            "model: the twin and Postgres: {} sequences, {answers} answers, all the same",
+            "model: the model store and Postgres: {} sequences, {answers} answers, all the same",
             waves * SEQUENCES
         )
     );
 }
 
-/// The one answer that takes time: a statement that would wait for a row.
+/// This case is tested separately, because waiting for a lock takes time.
 #[tokio::test]
-async fn what_the_twin_says_would_wait_waits() {
+async fn model_store_blocks_where_postgres_waits_for_a_lock() {
     let schema = Servers::shared().await.postgres().schema("model_waits").await;
     let timeouts = Timeouts { lock: std::time::Duration::from_millis(100), ..Timeouts::default() };
     let store = Postgres::new(PostgresConfig { timeouts, ..PostgresConfig::new(schema.url()) }, "g").unwrap();
     store.apply(None).await.unwrap();
+
     let identity =
         Identity { group: "g".into(), sink: "s".into(), cluster_id: "c".into(), owner: "o".into() };
     let topic = TopicIdentity { name: "t".into(), id: "id".into(), target: "s: rows".into() };
@@ -357,37 +360,41 @@ async fn what_the_twin_says_would_wait_waits() {
         beginning: vec![0; 2],
     };
     store.register(&identity, &starts).await.unwrap();
-    let mut twin = ModelStore::registered(&identity, &topic, 2, 0);
+    let mut model = ModelStore::registered(&identity, &topic, 2, 0);
+
     let wanted =
         [0, 1].map(|partition| Wanted { place: TopicPartition::new("t", partition), topic: topic.clone() });
     let real = store.claim(&identity, &wanted).await.unwrap();
-    twin.claim(&identity, &wanted).unwrap();
+    model.claim(&identity, &wanted).unwrap();
     let steps: Vec<Step> = real
         .iter()
         .enumerate()
         .map(|(partition, claim)| {
             let Claim::Claimed(claimed) = claim else { panic!("{claim:?}") };
-            twin.rows[partition].as_mut().unwrap().fence = claimed.fence;
+            model.rows[partition].as_mut().unwrap().fence = claimed.fence;
             let (interval, end) = (Interval { from: 0, to: 1 }, SliceEnd::default());
             Step { place: TopicPartition::new("t", partition as i32), fence: claimed.fence, interval, end }
         })
         .collect();
+
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &steps[1..]).await.unwrap(), [true]);
-    assert_eq!(twin.advance(1, &steps[1..]), Ok(vec![true]));
+    assert_eq!(model.advance(1, &steps[1..]), Ok(vec![true]));
 
     let waits = |failure: Option<oncesink::Failure>| failure.and_then(|failure| failure.sql_state);
     let mut other = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     assert_eq!(waits(store.advance(&mut other, &steps).await.err()).as_deref(), Some("55P03"));
-    assert_eq!(twin.advance(2, &steps), Err(WouldBlock));
+    assert_eq!(model.advance(2, &steps), Err(WouldBlock));
     drop(other);
+
     assert_eq!(waits(store.settle(&steps, Uuid::new_v4()).await.err()).as_deref(), Some("55P03"));
-    assert_eq!(twin.settle(&steps, Uuid::new_v4()), Err(WouldBlock));
-    // A step that does not match touches no lock.
+    assert_eq!(model.settle(&steps, Uuid::new_v4()), Err(WouldBlock));
+
+    // A step that does not match its row does not wait for the lock.
     let stale = Step { interval: Interval { from: 5, to: 6 }, ..steps[1].clone() };
     let mut other = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut other, std::slice::from_ref(&stale)).await.unwrap(), [false]);
-    assert_eq!(twin.advance(2, &[stale]), Ok(vec![false]));
+    assert_eq!(model.advance(2, &[stale]), Ok(vec![false]));
     assert_eq!(store.claim(&identity, &wanted[1..]).await.unwrap(), [Claim::Busy]);
-    assert_eq!(twin.claim(&identity, &wanted[1..]).unwrap(), [Claim::Busy]);
+    assert_eq!(model.claim(&identity, &wanted[1..]).unwrap(), [Claim::Busy]);
 }

@@ -8,11 +8,11 @@ const UPSERT: &str = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value
 const BY_KEY: &str = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
 const UPDATE: &str = r#"{"table":{"mode":"update","key":["id"],"key_from":"value","delete":"none"}}"#;
 
-/// Sizes on either side of where another way of writing begins.
+/// Batch sizes that are written with different kinds of statement.
 const SIZES: [i64; 3] = [1, 300, 2500];
 
 #[tokio::test]
-async fn an_absent_column_keeps_its_value_and_children_stay_whatever_the_size() {
+async fn upsert_keeps_absent_columns_and_child_rows_at_any_batch_size() {
     for rows in SIZES {
         let fixture = Fixture::new(
             "upserts",
@@ -50,10 +50,10 @@ async fn an_absent_column_keeps_its_value_and_children_stay_whatever_the_size() 
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_net_effect_is_that_of_one_by_one_in_every_cut() {
+async fn result_does_not_depend_on_the_batch_size() {
     let records: Vec<(String, Option<String>)> = random_records(600);
     let mut tables = Vec::new();
-    for cut in [1, 7, 100, 600] {
+    for batch_size in [1, 7, 100, 600] {
         let fixture = Fixture::new(
             "fold",
             "CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer DEFAULT 1, c text)",
@@ -61,7 +61,7 @@ async fn the_net_effect_is_that_of_one_by_one_in_every_cut() {
         .await;
         let sink = fixture.open(BY_KEY, &["t"]).await.unwrap();
         let mut total = Counts::default();
-        for piece in records.chunks(cut) {
+        for piece in records.chunks(batch_size) {
             let piece: Vec<_> = piece.iter().map(|(key, value)| (key.as_str(), value.as_deref())).collect();
             let counts = fixture.write(&sink, &mut keyed(&piece)).await.unwrap().total();
             total.records += counts.records;
@@ -71,11 +71,12 @@ async fn the_net_effect_is_that_of_one_by_one_in_every_cut() {
         assert_eq!(total.total(), records.len());
         tables.push(fixture.rows("TABLE t").await);
     }
+
     assert!(tables[0].len() > 5);
     assert!(tables.iter().all(|table| *table == tables[0]), "{tables:#?}");
 }
 
-/// Keys 0 to 19; a third of the records deletes, the others carry some of three columns.
+/// Returns records with the keys 0 to 19. A third are deletes, and the others have some of three columns.
 fn random_records(count: u32) -> Vec<(String, Option<String>)> {
     let mut seed = 7_u32;
     let mut next = move || {
@@ -117,7 +118,7 @@ async fn an_update_needs_its_row_and_names_the_records_that_have_none() {
         values.push(r#"{"id":9000,"a":1}"#.to_owned());
         values.push(r#"{"id":9000,"a":2}"#.to_owned());
         let Err(SinkError::Bad(bad)) = fixture.write(&sink, &mut batch(&values)).await else {
-            panic!("not bad")
+            panic!("expected bad records")
         };
         assert_eq!(bad.iter().map(|bad| bad.offset).collect::<Vec<_>>(), [rows, rows + 1]);
         assert!(bad[0].message.contains("has this key"), "{}", bad[0].message);
@@ -125,7 +126,7 @@ async fn an_update_needs_its_row_and_names_the_records_that_have_none() {
 }
 
 #[tokio::test]
-async fn insert_ignore_leaves_rows_that_are_there() {
+async fn insert_ignore_keeps_existing_rows() {
     for rows in SIZES {
         let fixture = Fixture::new(
             "ignores",
@@ -146,25 +147,27 @@ async fn insert_ignore_leaves_rows_that_are_there() {
 }
 
 #[tokio::test]
-async fn equal_keys_are_one_key_however_they_are_written() {
+async fn different_spellings_of_a_numeric_key_are_merged() {
     let fixture =
         Fixture::new("equal", "CREATE TABLE t (id numeric, r real, a integer, PRIMARY KEY (id, r))").await;
     let config = r#"{"table":{"mode":"upsert","key":["id","r"],"key_from":"value","delete":"none"}}"#;
     let values =
         [r#"{"id":1,"r":0,"a":1}"#, r#"{"id":1.00,"r":-0.0,"a":2}"#, r#"{"id":"1e0","r":0.0,"a":3}"#];
+
     let written = fixture.put(config, &values).await.unwrap();
     assert_eq!((written.total().records, written.total().collapsed), (1, 2));
     assert_eq!(fixture.schema.value::<i32>("SELECT a FROM t").await, 3);
 }
 
 #[tokio::test]
-async fn keys_that_the_table_does_not_keep_unique_are_refused() {
+async fn key_without_a_suitable_unique_index_is_refused() {
     let fixture = Fixture::new(
         "keyless",
         "CREATE TABLE t (id integer, a integer, j jsonb, UNIQUE (id) DEFERRABLE);
          CREATE UNIQUE INDEX ON t (a) WHERE a > 0; CREATE UNIQUE INDEX ON t (j);",
     )
     .await;
+
     for (config, expected) in [
         (
             r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#,

@@ -5,7 +5,7 @@ use oncesink::postgres::Postgres;
 use oncesink::{Batch, Counts, Sink, Written};
 
 #[tokio::test]
-async fn hostile_names_are_names() {
+async fn names_with_special_characters_are_quoted() {
     let long = "é".repeat(31) + "x";
     for (index, name) in [
         r#"a"; DROP TABLE t; --"#,
@@ -44,7 +44,7 @@ async fn hostile_names_are_names() {
 }
 
 #[tokio::test]
-async fn hostile_values_are_values() {
+async fn values_with_special_characters_are_stored_unchanged() {
     let fixture = Fixture::new("hostile", "CREATE TABLE t (s text, j jsonb)").await;
     let hostile = [
         "'; DROP TABLE t; --",
@@ -60,6 +60,7 @@ async fn hostile_values_are_values() {
         "PGCOPY\n",
         "😀",
     ];
+
     for times in [1, 20] {
         let values: Vec<_> = hostile
             .iter()
@@ -70,6 +71,7 @@ async fn hostile_values_are_values() {
         let sink = fixture.open("{}", &["t"]).await.unwrap();
         fixture.write(&sink, &mut batch(&values)).await.unwrap();
     }
+
     let mut found: Vec<String> = fixture
         .schema
         .column("SELECT s FROM t WHERE j = jsonb_build_object(s, s) GROUP BY s HAVING count(*) = 21")
@@ -81,7 +83,7 @@ async fn hostile_values_are_values() {
 }
 
 #[tokio::test]
-async fn a_dot_from_the_topic_never_separates() {
+async fn dot_in_a_topic_name_is_not_a_schema_separator() {
     let fixture = Fixture::new("dots", r#"CREATE TABLE "shop.orders" (n integer)"#).await;
     let schema = fixture.schema.name().to_owned();
     let sink = fixture
@@ -89,6 +91,7 @@ async fn a_dot_from_the_topic_never_separates() {
         .await
         .unwrap();
     assert_eq!(sink.table("shop.orders"), format!("{schema}.shop.orders"));
+
     fixture
         .write(&sink, &mut Batch::new(vec![part("shop.orders", 0, [Some(&b"{\"n\":1}"[..])].into_iter())]))
         .await
@@ -101,6 +104,7 @@ async fn several_topics_go_to_several_tables_in_one_batch() {
     let fixture = Fixture::new("topics", "CREATE TABLE a (n integer); CREATE TABLE b (n integer)").await;
     let config = r#"{"tables":{"to.b":{"table":"b","delete":"none"},"also.b":{"table":"b","unknown_fields":"ignore"}}}"#;
     let sink = fixture.open(config, &["a", "to.b", "also.b"]).await.unwrap();
+
     let value = |n: i32| format!(r#"{{"n":{n}}}"#);
     let (one, two, three) = (value(1), value(2), r#"{"n":3,"more":1}"#);
     let mut batch = Batch::new(vec![
@@ -108,6 +112,7 @@ async fn several_topics_go_to_several_tables_in_one_batch() {
         part("to.b", 0, [None, Some(two.as_bytes())].into_iter()),
         part("also.b", 1, [Some(three.as_bytes())].into_iter()),
     ]);
+
     let written = fixture.write(&sink, &mut batch).await.unwrap();
     let mut expected = Written::default();
     for (topic, records, skipped) in [("a", 1, 0), ("to.b", 1, 1), ("also.b", 1, 0)] {
@@ -121,6 +126,7 @@ async fn several_topics_go_to_several_tables_in_one_batch() {
         "part of the sink's identity"
     );
     assert_eq!(fixture.schema.column::<i32>("SELECT n FROM b ORDER BY n").await, [2, 3]);
+
     let unknown =
         sink.encode(&Batch::new(vec![part("c", 0, [Some(one.as_bytes())].into_iter())])).err().unwrap();
     assert_eq!(crate::fixture::failure(unknown).class, oncesink::Class::StaleCatalog);

@@ -32,7 +32,7 @@ const RECORDS: [&str; 4] = [
        "yes":null,"id":null,"at":null,"at_short":null,"wall":null,"wall_short":null,"day":null,"js":null,"jsb":null"#,
 ];
 
-/// What Postgres itself makes of the literals.
+/// The same values as SQL literals, which Postgres converts itself.
 const EXPECTED: [&str; 4] = [
     "-32768, 2147483647, -9223372036854775808, 0.1, 1e-7, 123456789012345678901234567890.123456789, 9999999999.99, 0.00999, E'a\"b\\\\c\\n€😀', 'x ', 'äöüß€',
      true, 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '2026-11-30T23:59:59.123456+01:00', '2026-11-30T23:59:59.12Z', '0001-01-01T00:00:00',
@@ -92,17 +92,18 @@ async fn unnest_writes_every_type() {
 
 #[tokio::test]
 async fn a_block_writes_every_type() {
-    // Seventeen shapes: one row carries f0, the next f1, ...
+    // The rows have seventeen different sets of fields.
     check("block", "block", 1020, 1020, |row| format!(r#","f{}":{row}"#, row % 17)).await;
 }
 
 #[tokio::test]
-async fn rows_under_row_level_security_go_without_copy() {
+async fn tables_with_row_level_security_are_written_without_copy() {
     let fixture = Fixture::new(
         "rls",
         &format!("CREATE TABLE t (n integer); {WITNESS} ALTER TABLE t ENABLE ROW LEVEL SECURITY;"),
     )
     .await;
+
     let schema = fixture.schema.name();
     let role = format!("role_{schema}");
     fixture
@@ -112,6 +113,7 @@ async fn rows_under_row_level_security_go_without_copy() {
              CREATE POLICY below ON t FOR INSERT WITH CHECK (n < 5000)"
         ))
         .await;
+
     let theirs = fixture.acting_as(&role);
     let sink = theirs.open("{}", &["t"]).await.unwrap();
     let values: Vec<_> = (0..2500).map(|n| format!(r#"{{"n":{n}}}"#)).collect();

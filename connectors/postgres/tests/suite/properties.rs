@@ -8,12 +8,12 @@ use proptest::test_runner::{Config, TestRunner};
 
 use crate::fixture::{Fixture, batch};
 
-/// Writes `{"v": value, "s": text}` and sees that there is no row where `differs` holds.
+/// Writes records of the form `{"v": value, "s": text}`, and checks that `differs` is true for no row.
 fn check(stem: &str, table: &str, differs: &str, values: impl Strategy<Value = (String, String)>) {
     check_reading(stem, table, differs, "{}", values);
 }
 
-/// The same with these keys of the sink.
+/// Like [`check`], with these options for the sink.
 pub(crate) fn check_reading(
     stem: &str,
     table: &str,
@@ -67,7 +67,7 @@ fn numerics_are_exact() {
 }
 
 #[test]
-fn doubles_are_the_servers_own() {
+fn doubles_match_the_servers_conversion() {
     let numbers = number().prop_filter("beyond a double", |number| {
         let value: f64 = number.parse().unwrap();
         value.is_finite() && (value != 0.0 || !number.contains(|digit: char| ('1'..='9').contains(&digit)))
@@ -82,15 +82,16 @@ fn doubles_are_the_servers_own() {
 }
 
 #[test]
-fn what_the_server_prints_of_a_real_is_taken_and_kept() {
+fn reals_printed_by_the_server_round_trip() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut runner =
         TestRunner::new(Config { cases: cases(30), failure_persistence: None, ..Config::default() });
-    // Any bits; and few digits, among which are ties and numbers half-way between two floats.
+    // Besides arbitrary floats, try short numbers, which include ties and values halfway between two floats.
     let few = (-999_999_i32..999_999, -20_i32..20)
         .prop_map(|(digits, power)| format!("{digits}e{power}").parse().unwrap());
     let fixture = runtime.block_on(Fixture::new("reals", "CREATE TABLE t (v real, s text)"));
     let sink = runtime.block_on(fixture.open("{}", &["t"])).unwrap();
+
     runner
         .run(&vec(prop_oneof![any::<f32>(), few], 1..1000), |values| {
             let values: Vec<_> = values.into_iter().filter(|value: &f32| value.is_finite()).collect();
@@ -114,13 +115,14 @@ fn what_the_server_prints_of_a_real_is_taken_and_kept() {
 }
 
 #[test]
-fn a_real_that_is_taken_is_given_back() {
+fn accepted_reals_are_stored_exactly() {
     // Records are tried one by one, since most of these numbers are refused.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let fixture = runtime.block_on(Fixture::new("given", "CREATE TABLE t (v real, s text)"));
     let sink = runtime.block_on(fixture.open("{}", &["t"])).unwrap();
     let mut runner =
         TestRunner::new(Config { cases: cases(20), failure_persistence: None, ..Config::default() });
+
     runner
         .run(&vec("-?[1-9]\\.[0-9]{0,7}[1-9]e-?[0-9]", 1..2000), |numbers| {
             let taken: Vec<_> = numbers
@@ -140,7 +142,7 @@ fn a_real_that_is_taken_is_given_back() {
 }
 
 #[test]
-fn instants_are_the_servers_own() {
+fn instants_match_the_servers_conversion() {
     let time = (
         1_i32..=9999,
         1_i32..=12,
@@ -159,6 +161,7 @@ fn instants_are_the_servers_own() {
             format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{fraction}{offset}");
         (format!("\"{text}\""), text)
     });
+
     check("instants", "CREATE TABLE t (v timestamptz, s text)", "v IS NULL OR v <> s::timestamptz", texts);
 }
 
@@ -177,7 +180,7 @@ fn both_sides(text: String) -> (String, String) {
 }
 
 #[test]
-fn addresses_are_the_servers_own() {
+fn addresses_match_the_servers_conversion() {
     let four = (any::<u32>(), 0..=32_u8)
         .prop_map(|(address, bits)| format!("{}/{bits}", std::net::Ipv4Addr::from(address)));
     let six = (any::<u128>(), 0..=128_u8)
@@ -185,6 +188,7 @@ fn addresses_are_the_servers_own() {
     let bare =
         any::<u128>().prop_map(|address| std::net::Ipv6Addr::from(address >> (address % 100)).to_string());
     let texts = prop_oneof![four, six, bare].prop_map(both_sides);
+
     check(
         "inets",
         "CREATE TABLE t (v inet, s text)",
@@ -194,13 +198,14 @@ fn addresses_are_the_servers_own() {
 }
 
 #[test]
-fn bits_and_bytes_are_the_servers_own() {
+fn bits_and_bytes_match_the_servers_conversion() {
     check(
         "bits",
         "CREATE TABLE t (v varbit, s text)",
         "v IS NULL OR v <> s::varbit",
         "[01]{0,40}".prop_map(both_sides),
     );
+
     let bytes = vec(any::<u8>(), 0..40)
         .prop_map(|bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
     let hex = r#"{"table":{"columns":{"v":{"as":"hex"}}}}"#;
@@ -214,7 +219,7 @@ fn bits_and_bytes_are_the_servers_own() {
 }
 
 #[test]
-fn arrays_are_the_servers_own() {
+fn arrays_match_the_servers_conversion() {
     let element = prop_oneof![4 => "-?[1-9][0-9]{0,12}(\\.[0-9]{1,5})?", 1 => Just("null".to_owned())];
     let flat = vec(element, 0..6).prop_map(|all| all.join(","));
     let square = (1_usize..4, 1_usize..4, vec("-?[1-9][0-9]{0,5}", 16)).prop_map(|(rows, columns, all)| {
@@ -227,6 +232,7 @@ fn arrays_are_the_servers_own() {
         let literal = format!("{{{}}}", all.replace('[', "{").replace(']', "}"));
         (format!("[{all}]"), literal)
     });
+
     check(
         "arrays",
         "CREATE TABLE t (v numeric[], s text)",
@@ -236,7 +242,7 @@ fn arrays_are_the_servers_own() {
 }
 
 #[test]
-fn fixed_texts_are_kept_but_for_the_blanks_that_fill_them_up() {
+fn char_values_are_unchanged_except_for_padding() {
     let texts = "[a-z äö€]{0,8}".prop_map(both_sides);
     check(
         "fixed",

@@ -5,7 +5,7 @@ use oncesink::{Batch, Class};
 use crate::fixture::{Fixture, batch, failure, part};
 
 #[tokio::test]
-async fn unfit_tables_are_refused_by_name() {
+async fn unsuitable_tables_are_refused_with_the_reason() {
     let fixture = Fixture::new(
         "unfit",
         r#"CREATE TABLE "Lonely_Orders" (n integer);
@@ -20,6 +20,7 @@ async fn unfit_tables_are_refused_by_name() {
     )
     .await;
     let schema = fixture.schema.name();
+
     for (topic, expected) in [
         ("nowhere", "no table nowhere on the search_path".to_owned()),
         (
@@ -45,7 +46,7 @@ async fn unfit_tables_are_refused_by_name() {
 }
 
 #[tokio::test]
-async fn mistaken_keys_are_refused_with_their_section() {
+async fn invalid_options_are_reported_with_their_section() {
     let fixture = Fixture::new("keys", "CREATE TABLE t (n integer, note text)").await;
     for (config, expected) in [
         (r#"{"table":{"table":"a.b.c"}}"#, "[sinks.<name>.table]: table = \"a.b.c\" has more than one dot"),
@@ -61,28 +62,32 @@ async fn mistaken_keys_are_refused_with_their_section() {
 }
 
 #[tokio::test]
-async fn missing_grants_are_refused_with_the_statement_that_helps() {
+async fn missing_privileges_are_reported_with_a_grant_statement() {
     let fixture = Fixture::new("grants", "CREATE TABLE t (a integer, b integer, extra jsonb)").await;
     let schema = fixture.schema.name();
     let role = format!("role_{schema}");
     fixture.schema.execute(&format!("CREATE ROLE {role} LOGIN")).await;
-    let theirs = fixture.acting_as(&role);
-    let shut = oncesink_test_support::unique("shut");
-    fixture.schema.execute(&format!("CREATE SCHEMA {shut}; CREATE TABLE {shut}.t (n integer); GRANT USAGE ON SCHEMA {schema} TO {role}")).await;
-    let message = theirs.refusal(&format!(r#"{{"table":{{"table":"{shut}.t"}}}}"#), "t").await;
-    assert!(message.contains(&format!(r#"GRANT USAGE ON SCHEMA "{shut}" TO "{role}""#)), "{message}");
-    let message = theirs.refusal("{}", "t").await;
+    let restricted = fixture.acting_as(&role);
+
+    let forbidden = oncesink_test_support::unique("shut");
+    fixture.schema.execute(&format!("CREATE SCHEMA {forbidden}; CREATE TABLE {forbidden}.t (n integer); GRANT USAGE ON SCHEMA {schema} TO {role}")).await;
+    let message = restricted.refusal(&format!(r#"{{"table":{{"table":"{forbidden}.t"}}}}"#), "t").await;
+    assert!(message.contains(&format!(r#"GRANT USAGE ON SCHEMA "{forbidden}" TO "{role}""#)), "{message}");
+    let message = restricted.refusal("{}", "t").await;
     assert!(message.contains(&format!(r#"GRANT INSERT, SELECT ON "{schema}"."t" TO "{role}""#)), "{message}");
-    // Some columns are enough, as long as records carry no other.
+
+    // Column privileges are sufficient if the records have no other fields.
     fixture.schema.execute(&format!("GRANT INSERT (a) ON t TO {role}")).await;
-    theirs.put("{}", &[r#"{"a":1}"#, "{}"]).await.unwrap();
-    // Also where a bad record is looked for: LOCK TABLE would want more.
-    let (sink, mut suspected) = (theirs.open("{}", &["t"]).await.unwrap(), batch(&[r#"{"a":2}"#]));
+    restricted.put("{}", &[r#"{"a":1}"#, "{}"]).await.unwrap();
+
+    // They also suffice during the search for a bad record, although LOCK TABLE would need more.
+    let (sink, mut suspected) = (restricted.open("{}", &["t"]).await.unwrap(), batch(&[r#"{"a":2}"#]));
     suspected.suspect();
-    theirs.write(&sink, &mut suspected).await.unwrap();
-    let message = theirs.refusal(r#"{"table":{"unknown_fields":"column:extra"}}"#, "t").await;
+    restricted.write(&sink, &mut suspected).await.unwrap();
+
+    let message = restricted.refusal(r#"{"table":{"unknown_fields":"column:extra"}}"#, "t").await;
     assert!(message.contains(r#"GRANT INSERT ("extra") ON"#), "{message}");
-    let refused = failure(theirs.put("{}", &[r#"{"b":1}"#]).await.unwrap_err());
+    let refused = failure(restricted.put("{}", &[r#"{"b":1}"#]).await.unwrap_err());
     assert_eq!(refused.sql_state.as_deref(), Some("42501"));
     assert_eq!(fixture.schema.count("t").await, 3);
 }
@@ -96,6 +101,7 @@ async fn partitioned_tables_take_rows() {
          CREATE TABLE high PARTITION OF t FOR VALUES FROM (10) TO (10000);",
     )
     .await;
+
     let values: Vec<_> = (0..300).map(|n| format!(r#"{{"n":{n}}}"#)).collect();
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     fixture.write(&sink, &mut batch(&values)).await.unwrap();
@@ -103,8 +109,9 @@ async fn partitioned_tables_take_rows() {
 }
 
 #[tokio::test]
-async fn a_changed_column_is_never_fed_bytes_of_its_old_type() {
-    // Eight bytes are eight bytes to a binary COPY: a bigint would become some double, a numeric(12,2) would round.
+async fn changed_column_type_is_detected_before_rows_are_written() {
+    // A binary COPY would not notice the change. It would read a bigint as a double, and round a
+    // numeric(12,2).
     for (from, to, value) in [
         ("bigint", "double precision", "4607182418800017408"),
         ("numeric(12,2)", "numeric(12,1)", "0.25"),
@@ -126,11 +133,12 @@ async fn a_changed_column_is_never_fed_bytes_of_its_old_type() {
 }
 
 #[tokio::test]
-async fn a_table_put_in_the_place_of_another_is_noticed() {
+async fn replaced_table_is_detected() {
     let fixture = Fixture::new("replaced", "CREATE TABLE t (n integer)").await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     let one = || Batch::new(vec![part("t", 0, [Some(&b"{\"n\":1}"[..])].into_iter())]);
     fixture.write(&sink, &mut one()).await.unwrap();
+
     fixture.schema.execute("ALTER TABLE t RENAME TO old; CREATE UNLOGGED TABLE t (n integer)").await;
     let refused = failure(fixture.write(&sink, &mut one()).await.unwrap_err());
     assert_eq!(refused.class, Class::StaleCatalog);

@@ -11,7 +11,7 @@ const TABLE: &str = "CREATE TABLE t (small smallint, big bigint, re real, dbl do
     id uuid, at timestamptz, wall timestamp, day date, jsb jsonb)";
 
 #[tokio::test]
-async fn what_would_be_altered_is_bad() {
+async fn values_that_would_be_altered_are_rejected() {
     let table: &[(&str, &str, Reason)] = &[
         ("small", "32768", OutOfRange),
         ("small", "1.5", Inexact),
@@ -40,6 +40,7 @@ async fn what_would_be_altered_is_bad() {
         ("jsb", "\"\\u0000\"", NullCharacter),
         ("jsb", "[1e200000]", OutOfRange),
     ];
+
     let fixture = Fixture::new("altered", TABLE).await;
     let values: Vec<_> = table
         .iter()
@@ -50,6 +51,7 @@ async fn what_would_be_altered_is_bad() {
         .collect();
     let values: Vec<_> = values.iter().map(String::as_str).collect();
     let bad = fixture.bad("{}", &values).await;
+
     assert_eq!(bad.len(), table.len());
     for (offset, (bad, (column, value, reason))) in bad.iter().zip(table).enumerate() {
         assert_eq!(
@@ -60,6 +62,7 @@ async fn what_would_be_altered_is_bad() {
         assert_eq!(bad.table.as_deref(), Some(&*format!("{}.t", fixture.schema.name())));
         assert!(!bad.message.contains("hush"), "{bad}");
     }
+
     let schema = fixture.schema.name();
     assert_eq!(
         bad[9].message,
@@ -85,18 +88,20 @@ async fn a_zone_can_be_given_to_times_without_one() {
             r#"{"at":"2024-10-27T02:30:00","wall":"2024-07-01T00:00:00"}"#,
         ]
     );
+
     let bad =
         fixture.bad(r#"{"table":{"zone":"Europe/Berlin"}}"#, &[r#"{"at":"2024-03-31T02:30:00"}"#]).await;
     assert_eq!(bad[0].reason, NotATime);
 }
 
 #[tokio::test]
-async fn what_only_the_server_can_refuse_is_its_error_with_the_names() {
+async fn server_errors_name_the_table_and_the_constraint() {
     let fixture = Fixture::new(
         "server",
         "CREATE TABLE t (n integer UNIQUE, c integer CONSTRAINT small CHECK (c < 10))",
     )
     .await;
+
     for (values, state, name) in
         [(vec![r#"{"n":1}"#, r#"{"n":1}"#], "23505", "t_n_key"), (vec![r#"{"c":10}"#], "23514", "small")]
     {
@@ -106,6 +111,7 @@ async fn what_only_the_server_can_refuse_is_its_error_with_the_names() {
         assert_eq!(failure.message.matches(&format!("constraint {name}")).count(), 1, "{failure}");
         assert!(failure.session_alive);
     }
+
     let many = vec![r#"{"n":1}"#; 300];
     let failure = crate::fixture::failure(fixture.put("{}", &many).await.unwrap_err());
     assert_eq!(failure.sql_state.as_deref(), Some("23505"));
@@ -118,19 +124,21 @@ async fn what_only_the_server_can_refuse_is_its_error_with_the_names() {
 async fn a_refused_copy_leaves_the_session_usable() {
     let fixture = Fixture::new("usable", "CREATE TABLE t (n integer UNIQUE, note text)").await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
-    // Several messages of a COPY, refused near the beginning, in the middle and at the end.
+
+    // The COPY has several messages. It fails near the beginning, in the middle and at the end.
     let note = "x".repeat(100);
     let mut session = Some(fixture.session().await);
-    for twice in [1, 5_000, 9_999] {
+    for duplicate_at in [1, 5_000, 9_999] {
         let mut values: Vec<_> = (0..10_000).map(|n| format!(r#"{{"n":{n},"note":"{note}"}}"#)).collect();
-        values[twice] = r#"{"n":0,"note":""}"#.to_owned();
+        values[duplicate_at] = r#"{"n":0,"note":""}"#.to_owned();
         let (written, rest) = fixture.try_on(session.take().unwrap(), &sink, &batch(&values)).await;
         let failure = crate::fixture::failure(written.unwrap_err());
         assert_eq!(failure.sql_state.as_deref(), Some("23505"));
         assert!(failure.session_alive);
         session = rest;
-        assert!(session.is_some(), "the session answers after {twice}");
+        assert!(session.is_some(), "the session should be usable after a duplicate at row {duplicate_at}");
     }
+
     let (written, _) = fixture.try_on(session.unwrap(), &sink, &batch(&[r#"{"n":0}"#])).await;
     assert_eq!(written.unwrap().total().records, 1);
 }

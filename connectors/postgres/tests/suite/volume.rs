@@ -6,7 +6,7 @@ use crate::fixture::{Fixture, batch};
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn opening_a_table_reads_no_catalog_from_end_to_end() {
+async fn opening_a_table_does_not_scan_the_system_catalogs() {
     let tables = "CREATE TABLE t (id bigint PRIMARY KEY, tags text[]) PARTITION BY HASH (id);
         CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 1, REMAINDER 0);
         DO $$ BEGIN FOR n IN 1..2000 LOOP EXECUTE format('CREATE TABLE other_%s (a int CHECK (a > 0))', n); END LOOP; END $$;
@@ -14,23 +14,26 @@ async fn opening_a_table_reads_no_catalog_from_end_to_end() {
     let mut tx = Fixture::new("crowded", tables).await.begin().await;
     let read = "SELECT sum(seq_tup_read)::bigint FROM pg_stat_xact_sys_tables WHERE relname IN ('pg_class', 'pg_type', 'pg_constraint')";
     let before: i64 = sqlx::query_scalar(read).fetch_one(tx.sql()).await.unwrap();
+
     let config = serde_json::from_str(r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#).unwrap();
     oncesink_postgres::Tables::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
     assert_eq!(sqlx::query_scalar::<_, i64>(read).fetch_one(tx.sql()).await.unwrap(), before);
 }
 
 #[tokio::test]
-async fn the_look_at_the_catalog_is_not_planned_for_every_transaction() {
+async fn catalog_check_uses_a_cached_plan() {
     let fixture = Fixture::new("planned", "CREATE TABLE t (id bigint)").await;
     let (sink, mut tx) = (fixture.open("{}", &["t"]).await.unwrap(), fixture.begin().await);
-    // The server plans the first five anew in any case.
+
+    // The server always plans the first five executions separately.
     for _ in 0..20 {
         sink.write(&mut tx, &batch(&[r#"{"id":1}"#])).await.unwrap();
     }
+
     let kept =
         "SELECT generic_plans FROM pg_prepared_statements WHERE statement LIKE '%AS' || ' fingerprint%'";
     let kept: i64 = sqlx::query_scalar(kept).fetch_one(tx.sql()).await.unwrap();
-    assert!(kept > 0, "each of them was planned");
+    assert!(kept > 0, "no execution used a generic plan");
 }
 
 #[tokio::test]
@@ -39,16 +42,18 @@ async fn ten_thousand_rows_in_one_batch() {
     let note = "é".repeat(100);
     let values: Vec<_> =
         (0..10_000).map(|seq| format!(r#"{{"seq":{seq},"amount":{seq}.25,"note":"{note}"}}"#)).collect();
+
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     let written = fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(written.total().records, 10_000);
+
     let found = fixture.rows("SELECT count(*), count(DISTINCT seq) AS seqs, sum(seq), sum(amount) AS amount, min(length(note)) AS note FROM t").await;
     assert_eq!(found, [r#"{"count":10000,"seqs":10000,"sum":49995000,"amount":49997500.00,"note":100}"#]);
 }
 
 #[tokio::test]
-async fn many_shapes_keep_their_defaults() {
-    // Every subset of ten fields: 1,024 shapes of one row each.
+async fn rows_with_many_different_field_sets_keep_their_defaults() {
+    // Each of the 1,024 rows has a different subset of ten fields.
     let columns: Vec<_> = (0..10).map(|index| format!("c{index} integer DEFAULT -1")).collect();
     let fixture = Fixture::new("shapes", &format!("CREATE TABLE t ({})", columns.join(", "))).await;
     let values: Vec<_> = (0..1024_u32)
@@ -61,9 +66,11 @@ async fn many_shapes_keep_their_defaults() {
             format!("{{{}}}", fields.join(","))
         })
         .collect();
+
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(fixture.schema.count("t").await, 1024);
+
     let masks: Vec<_> =
         (0..10).map(|index| format!("CASE WHEN c{index} = -1 THEN 0 ELSE {} END", 1 << index)).collect();
     let wrong: i64 = fixture
@@ -86,9 +93,11 @@ async fn a_table_of_two_hundred_columns() {
         let fields: Vec<_> = (0..200).map(|index| format!(r#""c{index}":{}"#, row + index)).collect();
         format!("{{{}}}", fields.join(","))
     };
+
     let copied: Vec<_> = (0..300).map(all).collect();
     fixture.write(&sink, &mut batch(&copied)).await.unwrap();
-    // Two hundred shapes of one column: by VALUES; and all columns in them again, so that parameters are many.
+
+    // Mix two hundred rows that each set a different column with rows that set all columns.
     let mut shapes: Vec<_> = (0..200).map(|index| format!(r#"{{"c{index}":{index}}}"#)).collect();
     shapes.extend((0..400).map(all));
     fixture.write(&sink, &mut batch(&shapes)).await.unwrap();

@@ -1,6 +1,6 @@
 //! The connector against a real Redis or Valkey server. Each test starts its own.
 
-// Helpers of tests fail as tests do.
+// Test helpers may panic, just as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod atomicity;

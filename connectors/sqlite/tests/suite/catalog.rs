@@ -5,24 +5,25 @@ use oncesink::{Class, Reason};
 use crate::fixture::{Fixture, batch, failure};
 
 #[tokio::test]
-async fn a_rowid_that_is_named_is_a_key_without_nulls_that_fills_itself_on_sqlite() {
+async fn rowid_alias_is_generated_if_missing_and_rejects_null_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER)").await;
     fixture.put("{}", &[r#"{"n":1}"#, r#"{"id":7,"n":2}"#, "{}"]).await.unwrap();
     assert_eq!(
         fixture.rows("SELECT id || ':' || coalesce(n, '-') FROM t ORDER BY id").await,
         ["1:1", "7:2", "8:-"]
     );
-    // SQLite would make up a number.
+
+    // SQLite would replace the NULL with a generated number.
     let bad = fixture.bad("{}", &[r#"{"id":null,"n":3}"#]).await;
     assert_eq!((bad[0].reason, bad[0].column.as_deref()), (Reason::NullInNotNull, Some("id")));
     assert_eq!(bad[0].sql_state.as_deref(), Some("SQLITE_CONSTRAINT_NOTNULL"));
 }
 
 #[tokio::test]
-async fn other_primary_keys_take_nulls_as_they_are_declared_on_sqlite() {
+async fn other_primary_keys_accept_null_as_declared_on_sqlite() {
     for (table, null) in [
         ("CREATE TABLE t (k TEXT PRIMARY KEY)", true),
-        // No name for the rowid, by an exception of SQLite's.
+        // As a special case in SQLite, this is not an alias of the rowid.
         ("CREATE TABLE t (k INTEGER PRIMARY KEY DESC)", true),
         ("CREATE TABLE t (k INT PRIMARY KEY)", true),
         ("CREATE TABLE t (k TEXT PRIMARY KEY) WITHOUT ROWID", false),
@@ -54,6 +55,7 @@ async fn strict_tables_take_the_same_values_on_sqlite() {
         "CREATE TABLE t (id INT PRIMARY KEY, r REAL, x TEXT, b BLOB, a ANY, n INTEGER NOT NULL DEFAULT (1 + 1)) STRICT",
     )
     .await;
+
     let config = r#"{"table":{"columns":{"b":{"as":"utf8"}}}}"#;
     fixture
         .put(config, &[r#"{"id":"1","r":2,"x":3,"b":"4","a":"05","n":6}"#, r#"{"id":2,"a":5.50}"#])
@@ -61,12 +63,13 @@ async fn strict_tables_take_the_same_values_on_sqlite() {
         .unwrap();
     let sql = "SELECT concat_ws(' ', quote(id), quote(r), quote(x), quote(b), quote(a), quote(n)) FROM t ORDER BY id";
     assert_eq!(fixture.rows(sql).await, ["1 2.0 '3' X'34' '05' 6", "2 NULL NULL NULL 5.5 2"]);
+
     let bad = fixture.bad(config, &[r#"{"id":"x"}"#, r#"{"id":3,"r":"y"}"#]).await;
     assert!(bad.iter().all(|bad| bad.reason == Reason::NotANumber), "{bad:?}");
 }
 
 #[tokio::test]
-async fn rows_without_any_field_are_rows_of_defaults_in_every_mode_on_sqlite() {
+async fn records_without_fields_get_the_defaults_on_sqlite() {
     for (table, expected) in [
         ("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER DEFAULT 5)", "1:5 2:5"),
         ("CREATE TABLE t (n INTEGER DEFAULT (2 + 3), id INTEGER DEFAULT 1 UNIQUE)", "1:5"),

@@ -4,7 +4,7 @@ use oncesink::testing::{Kit, TestRecord};
 use oncesink_sqlite::Tables;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_kit_passes_inserts_on_sqlite() {
+async fn inserts_pass_the_conformance_kit_on_sqlite() {
     let kit = Kit::sqlite()
         .schema("CREATE TABLE orders (id BIGINT NOT NULL, amount NUMERIC, name VARCHAR(40), place TEXT)")
         .config("[table]\ntable = \"orders\"\ncolumns.place = \"offset\"\n")
@@ -18,6 +18,7 @@ async fn the_kit_passes_inserts_on_sqlite() {
             (r#"{"id":9223372036854775808}"#, None),
             (r#"{"id":1,"name":"12345678901234567890123456789012345678901"}"#, None),
         ]);
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();
@@ -25,7 +26,7 @@ async fn the_kit_passes_inserts_on_sqlite() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_kit_passes_upserts_on_sqlite() {
+async fn upserts_pass_the_conformance_kit_on_sqlite() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::sqlite()
         .schema("CREATE TABLE orders (id BIGINT PRIMARY KEY, name VARCHAR(40))")
@@ -33,6 +34,7 @@ async fn the_kit_passes_upserts_on_sqlite() {
         .records(move |n| keyed(n, &format!("order {n}")))
         .again(move |n| keyed(n, &format!("order {n}, changed")))
         .rows("SELECT id, name FROM orders");
+
     let report = kit.run::<_, Tables>().await;
     println!("{report}");
     report.assert_all_passed();

@@ -7,7 +7,7 @@ use oncesink::sqlite::Tx;
 
 use crate::fixture::{Fixture, batch, failure};
 
-/// Lowers the limit of one connection, as an older SQLite has it.
+/// Lowers a connection's limit on variables, to imitate an older SQLite.
 async fn lower(tx: &mut Tx, limit: i32) {
     let mut handle = tx.sql().lock_handle().await.unwrap();
     // SAFETY: the handle is open and locked.
@@ -43,11 +43,12 @@ async fn statements_are_split_at_the_connection_limit_on_sqlite() {
 }
 
 #[tokio::test]
-async fn a_row_that_no_statement_can_bind_says_so_on_sqlite() {
+async fn row_with_too_many_variables_is_reported_on_sqlite() {
     let fixture = Fixture::new(&wide(40)).await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     let mut tx = fixture.begin().await;
     lower(&mut tx, 39).await;
+
     let refused = failure(fixture.write_in(tx, &sink, &batch(&[row(1, 40)])).await.unwrap_err());
     assert_eq!(refused.class, Class::Fatal);
     assert!(refused.message.contains("a row binds 40 variables, and this SQLite allows 39"), "{refused}");

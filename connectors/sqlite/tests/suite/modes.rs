@@ -8,7 +8,7 @@ const UPSERT: &str = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value
 const BY_KEY: &str = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
 const UPDATE: &str = r#"{"table":{"mode":"update","key":["id"],"key_from":"value","delete":"none"}}"#;
 
-/// Sizes on either side of where another shape begins.
+/// Batch sizes that need statements of different lengths.
 const SIZES: [i64; 6] = [1, 9, 10, 99, 100, 1234];
 
 #[tokio::test]
@@ -36,7 +36,7 @@ async fn every_row_is_written_once_whatever_the_size_on_sqlite() {
             ))
             .await;
         assert_eq!(wrong, 0, "{rows}");
-        assert_eq!(fixture.file.count("child").await, 1250, "no child row goes");
+        assert_eq!(fixture.file.count("child").await, 1250, "no child row may be deleted");
         let odd = (rows + 1) / 2;
         let mut expected = vec![format!("UPDATE{odd}")];
         if rows > odd {
@@ -48,7 +48,7 @@ async fn every_row_is_written_once_whatever_the_size_on_sqlite() {
 }
 
 #[tokio::test]
-async fn keys_are_told_apart_by_every_byte_on_sqlite() {
+async fn keys_are_compared_bytewise_on_sqlite() {
     for (table, update) in [
         ("CREATE TABLE t (id TEXT PRIMARY KEY, n INTEGER)", true),
         (
@@ -84,7 +84,7 @@ async fn keys_are_told_apart_by_every_byte_on_sqlite() {
 }
 
 #[tokio::test]
-async fn keys_of_several_columns_meet_their_rows_on_sqlite() {
+async fn composite_keys_match_their_rows_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (n DECIMAL(10, 2), v TEXT, day DATE, u UUID, PRIMARY KEY (u, day, n)) WITHOUT ROWID",
     )
@@ -96,6 +96,7 @@ async fn keys_of_several_columns_meet_their_rows_on_sqlite() {
             nth % 28 + 1
         )
     };
+
     for (mode, v) in [("upsert", 1), ("upsert", 2), ("update", 3)] {
         let values: Vec<_> = (0..250).map(|nth| row(nth, v)).collect();
         let config = format!(r#"{{"table":{{"mode":"{mode}","delete":"none",{keys}}}}}"#);
@@ -103,6 +104,7 @@ async fn keys_of_several_columns_meet_their_rows_on_sqlite() {
         let found = fixture.rows("SELECT count(*) || min(v) || max(v) FROM t").await;
         assert_eq!(found, [format!("250{v}{v}")], "{mode}");
     }
+
     let sink = fixture
         .open(r#"{"table":{"mode":"upsert","delete":"tombstone","key":["n","day","u"]}}"#, &["t"])
         .await
@@ -142,19 +144,21 @@ async fn an_update_names_the_records_without_a_row_and_changes_nothing_on_sqlite
 }
 
 #[tokio::test]
-async fn insert_ignore_passes_over_keys_and_nothing_else_on_sqlite() {
+async fn insert_ignore_ignores_only_duplicate_keys_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (id INTEGER PRIMARY KEY, code TEXT UNIQUE, n INTEGER CHECK (n > 0)); INSERT INTO t VALUES (1, 'a', 1)",
     )
     .await;
     let any = r#"{"table":{"mode":"insert-ignore"}}"#;
     let by_id = r#"{"table":{"mode":"insert-ignore","key":["id"],"key_from":"value"}}"#;
+
     fixture
         .put(any, &[r#"{"id":1,"n":9}"#, r#"{"id":2,"code":"a","n":9}"#, r#"{"id":3,"n":3}"#])
         .await
         .unwrap();
     fixture.put(by_id, &[r#"{"id":1,"n":9}"#, r#"{"id":4,"n":4}"#]).await.unwrap();
     assert_eq!(fixture.rows("SELECT id || ':' || n FROM t ORDER BY id").await, ["1:1", "3:3", "4:4"]);
+
     for (config, value, reason) in
         [(any, r#"{"id":5,"n":-1}"#, Reason::Check), (by_id, r#"{"id":5,"code":"a"}"#, Reason::Unique)]
     {
@@ -164,12 +168,13 @@ async fn insert_ignore_passes_over_keys_and_nothing_else_on_sqlite() {
 }
 
 #[tokio::test]
-async fn what_a_trigger_raises_is_a_bad_record_without_its_words_on_sqlite() {
+async fn trigger_error_is_a_bad_record_without_its_message_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (id INTEGER PRIMARY KEY);
          CREATE TRIGGER g BEFORE INSERT ON t WHEN NEW.id = 13 BEGIN SELECT RAISE(ABORT, 'secret 13'); END",
     )
     .await;
+
     let raised = failure(fixture.put("{}", &[r#"{"id":12}"#, r#"{"id":13}"#]).await.unwrap_err());
     let data = raised.data.as_deref().unwrap();
     assert_eq!((data.reason, data.table.as_deref()), (Reason::Trigger, Some("t")));
@@ -178,11 +183,12 @@ async fn what_a_trigger_raises_is_a_bad_record_without_its_words_on_sqlite() {
 }
 
 #[tokio::test]
-async fn a_row_in_the_way_by_another_unique_index_is_not_thrown_out_on_sqlite() {
+async fn conflict_on_another_unique_index_does_not_delete_the_row_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (id INTEGER PRIMARY KEY, code TEXT UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b')",
     )
     .await;
+
     for value in [r#"{"id":2,"code":"a"}"#, r#"{"id":3,"code":"a"}"#] {
         let data = failure(fixture.put(UPSERT, &[value]).await.unwrap_err()).data.unwrap();
         assert_eq!((data.reason, data.column.as_deref()), (Reason::Unique, Some("code")), "{value}");

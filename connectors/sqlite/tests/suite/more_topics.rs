@@ -26,7 +26,7 @@ async fn the_tables_of_old_topics_are_not_read_again() {
 }
 
 #[tokio::test]
-async fn a_new_topic_finds_its_table_as_it_is_and_shares_it_with_the_old_ones() {
+async fn new_topic_reads_the_current_definition_of_a_shared_table() {
     const KEYS: &str = r#"{"table":"t","unknown_fields":"ignore"}"#;
     for config in [format!(r#"{{"table":{KEYS}}}"#), format!(r#"{{"tables":{{"a":{KEYS},"b":{KEYS}}}}}"#)] {
         let fixture = Fixture::new("CREATE TABLE t (id INTEGER)").await;

@@ -5,7 +5,7 @@ use oncesink::{Reason, SinkError};
 use crate::fixture::Fixture;
 
 #[tokio::test]
-async fn what_cannot_take_rows_exactly_once_is_refused_on_sqlite() {
+async fn unsuitable_tables_are_refused_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE plain (id INTEGER PRIMARY KEY AUTOINCREMENT);
          CREATE VIEW looks AS SELECT * FROM plain;
@@ -16,7 +16,8 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_sqlite() {
          CREATE TABLE failing (id INTEGER PRIMARY KEY ON CONFLICT FAIL)",
     )
     .await;
-    for (table, says) in [
+
+    for (table, expected) in [
         ("looks", "table looks is a view; name its underlying table"),
         ("words", "table words is a virtual table, whose rows may not commit together"),
         ("words_data", "table words_data is a part of a virtual table"),
@@ -26,15 +27,16 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_sqlite() {
         ("rolling", "declared with ON CONFLICT ROLLBACK"),
     ] {
         let refusal = fixture.refusal("{}", table).await;
-        assert!(refusal.contains(says), "{table}: {refusal}");
+        assert!(refusal.contains(expected), "{table}: {refusal}");
     }
+
     for table in ["plain", "failing"] {
         fixture.open("{}", &[table]).await.unwrap();
     }
 }
 
 #[tokio::test]
-async fn a_key_needs_an_index_that_tells_its_values_apart_on_sqlite() {
+async fn key_needs_a_unique_index_with_binary_collation_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (
              id INTEGER PRIMARY KEY, plain TEXT, part TEXT, folded TEXT, trimmed TEXT, lowered TEXT, a TEXT, b TEXT COLLATE NOCASE, twice TEXT,
@@ -55,10 +57,12 @@ async fn a_key_needs_an_index_that_tells_its_values_apart_on_sqlite() {
     let upsert = |key: &str| {
         format!(r#"{{"table":{{"mode":"upsert","key":[{key}],"key_from":"value","delete":"none"}}}}"#)
     };
+
     for key in ["\"id\"", "\"plain\"", "\"a\",\"b\"", "\"b\",\"a\""] {
         fixture.open(&upsert(key), &["t"]).await.unwrap();
     }
-    for (key, says) in [
+
+    for (key, expected) in [
         ("\"part\"", "key = (part): table t has no unique index on exactly these columns"),
         ("\"folded\"", "has collation NOCASE, which treats different strings as the same key"),
         ("\"trimmed\"", "has collation RTRIM"),
@@ -74,18 +78,19 @@ async fn a_key_needs_an_index_that_tells_its_values_apart_on_sqlite() {
         ("\"rowid\"", "table t has no column \"rowid\""),
     ] {
         let refusal = fixture.refusal(&upsert(key), "t").await;
-        assert!(refusal.contains(says), "{key}: {refusal}");
+        assert!(refusal.contains(expected), "{key}: {refusal}");
     }
 }
 
 #[tokio::test]
-async fn a_type_that_is_not_known_is_named_once_a_record_brings_a_value_on_sqlite() {
+async fn unsupported_type_is_reported_only_if_a_record_has_a_value_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (id INTEGER, s STRING, a ANY, p POINT DEFAULT 'x')").await;
     fixture.put("{}", &[r#"{"id":1}"#, r#"{"id":2,"p":null}"#]).await.unwrap();
+
     let bad = fixture.bad("{}", &[r#"{"s":"007"}"#, r#"{"a":"007"}"#, r#"{"p":[1,2]}"#]).await;
-    let said: Vec<_> = bad.iter().map(|bad| bad.message.as_str()).collect();
+    let messages: Vec<_> = bad.iter().map(|bad| bad.message.as_str()).collect();
     assert_eq!(
-        said,
+        messages,
         [
             "field \"s\": column t.s STRING is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
             "field \"a\": column t.a ANY is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
@@ -97,19 +102,20 @@ async fn a_type_that_is_not_known_is_named_once_a_record_brings_a_value_on_sqlit
 }
 
 #[tokio::test]
-async fn a_computed_column_is_known_and_left_out_and_cannot_be_mapped_on_sqlite() {
+async fn generated_column_ignores_its_field_and_cannot_be_mapped_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (id INTEGER, twice INTEGER AS (id * 2) VIRTUAL NOT NULL, thrice INTEGER AS (id * 3) STORED)",
     )
     .await;
     fixture.put("{}", &[r#"{"id":1,"twice":"whatever","thrice":{}}"#]).await.unwrap();
     assert_eq!(fixture.rows("SELECT id || twice || thrice FROM t").await, ["123"]);
+
     let refusal = fixture.refusal(r#"{"table":{"columns":{"twice":"value.x"}}}"#, "t").await;
     assert!(refusal.contains("columns.twice: the column is computed by the database"), "{refusal}");
 }
 
 #[tokio::test]
-async fn readings_that_do_not_suit_a_column_are_refused_on_sqlite() {
+async fn as_option_must_suit_the_column_type_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (n INTEGER, d DATE, b BLOB, x TEXT)").await;
     for (column, reading) in [("n", "epoch-ms"), ("d", "hex"), ("b", "json-text"), ("x", "base64")] {
         let config = format!(r#"{{"table":{{"columns":{{"{column}":{{"as":"{reading}"}}}}}}}}"#);
@@ -122,12 +128,13 @@ async fn readings_that_do_not_suit_a_column_are_refused_on_sqlite() {
 }
 
 #[tokio::test]
-async fn rows_that_are_there_are_seen_in_insert_mode_only_on_sqlite() {
+async fn existing_rows_are_reported_only_in_insert_mode_on_sqlite() {
     let fixture = Fixture::new(
         "CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE e (id INTEGER); INSERT INTO t VALUES (1)",
     )
     .await;
     let upsert = r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#;
+
     for (config, topic, holds) in [("{}", "t", true), ("{}", "e", false), (upsert, "t", false)] {
         let sink = fixture.open(config, &[topic]).await.unwrap();
         let mut tx = fixture.begin().await;

@@ -4,13 +4,13 @@ use oncesink::Reason;
 
 use crate::fixture::{Fixture, batch, failure, keyed};
 
-/// A table of every kind of column, outside of STRICT, where affinities are at work.
+/// A table with every kind of column. It is not STRICT, so type affinity applies.
 const ALL: &str = "CREATE TABLE t (
     i INTEGER, s SMALLINT, r REAL, f FLOAT, n NUMERIC, d DECIMAL(20, 4), c VARCHAR(3), x TEXT, b BLOB, o BOOLEAN,
     day DATE, at TIME, w DATETIME, z TIMESTAMPTZ, u UUID, j JSON, jb JSONB, a)";
 
 #[tokio::test]
-async fn every_kind_comes_back_as_it_was_sent_whatever_its_affinity_on_sqlite() {
+async fn every_type_round_trips_despite_its_affinity_on_sqlite() {
     let fixture = Fixture::new(ALL).await;
     let config = r#"{"table":{"columns":{"b":{"as":"hex"}}}}"#;
     fixture
@@ -21,6 +21,7 @@ async fn every_kind_comes_back_as_it_was_sent_whatever_its_affinity_on_sqlite() 
         }"#])
         .await
         .unwrap();
+
     let columns = "i s r f n d c x b o day at w z u j jb a".split(' ');
     let quoted: Vec<_> = columns.map(|name| format!("quote({name})")).collect();
     let rows = fixture.rows(&format!("SELECT concat_ws(' ', {}) FROM t", quoted.join(", "))).await;
@@ -62,15 +63,17 @@ async fn sink_enforces_declared_types_on_sqlite() {
 }
 
 #[tokio::test]
-async fn constraints_are_bad_records_with_their_place_on_sqlite() {
+async fn constraint_violations_are_bad_records_with_their_location_on_sqlite() {
     let fixture = Fixture::new("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER CHECK (n > 0))").await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
+
     let twice = fixture.write(&sink, &mut batch(&[r#"{"id":1}"#, r#"{"id":1}"#])).await.unwrap_err();
     let data = failure(twice).data.unwrap();
     assert_eq!(
         (data.reason, data.table.as_deref(), data.column.as_deref()),
         (Reason::Unique, Some("t"), Some("id"))
     );
+
     let check = fixture.write(&sink, &mut batch(&[r#"{"id":1,"n":-5}"#])).await.unwrap_err();
     let data = failure(check).data.unwrap();
     assert_eq!((data.reason, data.table.as_deref(), data.column), (Reason::Check, Some("t"), None));
@@ -87,6 +90,7 @@ async fn a_key_in_a_json_column_is_always_a_document_on_sqlite() {
         ("007", Some(r#"{"n":3}"#)),
         ("[1, 2]", Some(r#"{"n":4}"#)),
     ]);
+
     fixture.write(&sink, &mut records).await.unwrap();
     assert_eq!(
         fixture.rows("SELECT k FROM t ORDER BY n").await,

@@ -20,7 +20,7 @@ async fn altered_table_is_detected_before_commit_on_mysql() {
         ("ALTER TABLE t RENAME COLUMN v TO w", true),
         ("ALTER TABLE t ADD UNIQUE INDEX (v)", true),
         ("DROP TABLE t; CREATE TABLE t (id int, d text, v text, at text)", true),
-        // What such a table is sent, it keeps.
+        // Such a table cannot roll its rows back.
         ("ALTER TABLE t ENGINE = MyISAM", true),
         ("DROP TABLE t", true),
         ("ALTER TABLE t AUTO_INCREMENT = 1000", false),
@@ -53,16 +53,18 @@ async fn altered_table_is_detected_before_commit_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_sessions_temporary_table_takes_no_row_that_is_meant_for_the_table_on_mysql() {
+async fn temporary_table_of_the_same_name_is_detected_on_mysql() {
     let fixture = Fixture::new("shadow", "CREATE TABLE t (id bigint, v varchar(9))").await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     let shadow = format!("CREATE TEMPORARY TABLE {}.t (id bigint, v varchar(9))", fixture.database.name());
     let mut tx = fixture.begin().await;
     oncesink::sqlx::query(&shadow).execute(tx.sql()).await.unwrap();
+
     let opened = Tables::open(&Config::default(), &["t".to_owned()], &mut tx).await;
     let found = failure(opened.unwrap_err());
     assert_eq!(found.class, Class::Fatal, "{found}");
     assert!(found.message.contains("is hidden by a temporary table"), "{found}");
+
     let mut rows = batch(&[r#"{"id":1,"v":"a"}"#]);
     rows.set_encoded(sink.encode(&rows).unwrap());
     let found = failure(fixture.write_in(tx, &sink, &rows).await.unwrap_err());
@@ -70,7 +72,7 @@ async fn a_sessions_temporary_table_takes_no_row_that_is_meant_for_the_table_on_
 }
 
 #[tokio::test]
-async fn an_account_that_may_only_insert_holds_its_table_still_on_mysql() {
+async fn account_with_only_the_insert_privilege_can_write_on_mysql() {
     let fixture = Fixture::new("holds", "CREATE TABLE t (id bigint NOT NULL, v varchar(9))").await;
     for account in ["insert", "insert, select"] {
         fixture.database.execute("TRUNCATE t").await;
@@ -97,7 +99,7 @@ async fn an_account_that_may_only_insert_holds_its_table_still_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_definition_without_its_next_number_is_the_same_whatever_stands_in_comments_on_mysql() {
+async fn auto_increment_counter_is_no_schema_change_but_a_comment_is_on_mysql() {
     let fixture = Fixture::new(
         "numbers",
         "CREATE TABLE t (id bigint AUTO_INCREMENT PRIMARY KEY COMMENT ') ENGINE=x AUTO_INCREMENT=7', v varchar(9)) COMMENT ' AUTO_INCREMENT=8'
@@ -105,10 +107,12 @@ async fn a_definition_without_its_next_number_is_the_same_whatever_stands_in_com
     )
     .await;
     let sink = fixture.open("{}", &["t"]).await.unwrap();
+
     for _ in 0..3 {
         fixture.write(&sink, &mut batch(&[r#"{"v":"a"}"#, r#"{"v":"b"}"#])).await.unwrap();
     }
     assert_eq!(fixture.database.count("t").await, 6);
+
     fixture
         .database
         .execute("ALTER TABLE t MODIFY id bigint AUTO_INCREMENT COMMENT ') ENGINE=x AUTO_INCREMENT=9'")

@@ -3,7 +3,7 @@
 use oncesink::plan::AcceptedValueKind;
 
 #[test]
-fn every_type_is_documented_and_every_documented_type_is_there_on_mysql() {
+fn readme_lists_exactly_the_supported_types_on_mysql() {
     let text = include_str!("../../../README.md");
     let rows: Vec<Vec<&str>> = text
         .lines()
@@ -13,12 +13,14 @@ fn every_type_is_documented_and_every_documented_type_is_there_on_mysql() {
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect())
         .collect();
     assert!(rows.iter().all(|row| row.len() == 3), "{rows:?}");
+
     let documented: Vec<(String, String)> = rows
         .iter()
         .flat_map(|row| {
             row[0].split(", ").map(|name| (name.trim_matches('`').to_owned(), row[2].replace('`', "")))
         })
         .collect();
+
     let readings = |takes: AcceptedValueKind| {
         let allowed = oncesink::value::ValueInterpretation::ALL
             .into_iter()

@@ -2,7 +2,7 @@
 
 use crate::fixture::{Fixture, batch};
 
-/// Column, type, value as JSON, literal as the server reads it.
+/// Each entry has a column, its type, a JSON value and the equivalent SQL literal.
 const COLUMNS: &[(&str, &str, &str, &str)] = &[
     ("t_min", "tinyint", "-128", "-128"),
     ("t_max", "tinyint unsigned", "255", "255"),
@@ -100,7 +100,7 @@ async fn check(mode: &str, rows: usize) {
     let list = |part: fn(&(&str, &str, &str, &str)) -> String| {
         columns.iter().map(|column| part(column)).collect::<Vec<_>>().join(", ")
     };
-    let types = list(|(name, sort, _, _)| format!("`{name}` {sort}"));
+    let types = list(|(name, sql_type, _, _)| format!("`{name}` {sql_type}"));
     let literals = list(|(_, _, _, literal)| (*literal).to_owned());
     let key = if mode == "insert" { "" } else { "PRIMARY KEY" };
     fixture
@@ -141,10 +141,10 @@ async fn check(mode: &str, rows: usize) {
         fixture.write(&sink, &mut batch(&Vec::from_iter((0..rows.min(20)).map(half)))).await.unwrap();
     }
     assert_eq!(fixture.database.count("t").await, rows as i64);
-    for (name, sort, value, _) in columns {
-        // Text and numbers by their bytes, whatever a collation says.
+    for (name, sql_type, value, _) in columns {
+        // Comparing the bytes makes the result independent of the collation.
         let of = |table: &str| format!("HEX(CAST({table}.`{name}` AS CHAR CHARACTER SET utf8mb4))");
-        if *sort == "point" {
+        if *sql_type == "point" {
             assert_eq!(fixture.database.count(&format!("t WHERE `{name}` IS NOT NULL")).await, 0);
             continue;
         }
@@ -152,29 +152,29 @@ async fn check(mode: &str, rows: usize) {
         let wrong = fixture.database.count(&format!("t, expected e WHERE NOT ({same})")).await;
         let found = fixture.rows(&format!("SELECT {} FROM t LIMIT 1", of("t"))).await;
         let wanted = fixture.rows(&format!("SELECT {} FROM expected e", of("e"))).await;
-        assert_eq!(wrong, 0, "{name} {sort} {value}: {found:?}, not {wanted:?}");
+        assert_eq!(wrong, 0, "{name} {sql_type} {value}: {found:?}, not {wanted:?}");
     }
 }
 
 #[tokio::test]
-async fn inserted_few_and_many() {
+async fn insert_writes_every_type() {
     check("insert", 3).await;
     check("insert", 1111).await;
 }
 
 #[tokio::test]
-async fn upserted_few_and_many() {
+async fn upsert_writes_every_type() {
     check("upsert", 3).await;
     check("upsert", 1111).await;
 }
 
 #[tokio::test]
-async fn updated() {
+async fn update_writes_every_type() {
     check("update", 3).await;
     check("update", 611).await;
 }
 
 #[tokio::test]
-async fn ignored_where_they_are_and_inserted_where_not() {
+async fn insert_ignore_writes_every_type() {
     check("insert-ignore", 1111).await;
 }

@@ -6,7 +6,7 @@ use crate::fixture::{Fixture, batch, failure};
 
 #[tokio::test]
 async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
-    // The tests' server has an empty sql_mode, as many have.
+    // Like many real servers, the test server has an empty sql_mode.
     let fixture = Fixture::new(
         "charset",
         "CREATE TABLE t (id int PRIMARY KEY, name varbinary(1), small tinyint, positive int unsigned, d date, fine int)",
@@ -31,12 +31,14 @@ async fn values_are_never_truncated_or_clamped_in_any_sql_mode() {
         [(0, Reason::TooLong), (1, Reason::OutOfRange), (2, Reason::OutOfRange), (3, Reason::NotATime)]
     );
     assert_eq!(fixture.database.count("t").await, 0);
-    // The second net: what we do not look at, the session's strict mode refuses.
+
+    // The session's strict mode rejects whatever our own checks do not cover.
     let mode: String = {
         let mut tx = fixture.begin().await;
         oncesink::sqlx::query_scalar("SELECT @@sql_mode").fetch_one(tx.sql()).await.unwrap()
     };
     assert!(mode.contains("STRICT_ALL_TABLES") || mode.contains("STRICT_TRANS_TABLES"), "{mode}");
+
     let fixture = Fixture::new("charset", "CREATE TABLE t (v varchar(9) CHARACTER SET cp1251)").await;
     let refused = failure(fixture.put("{}", &[r#"{"v":"ascii"}"#, r#"{"v":"سلام"}"#]).await.unwrap_err());
     assert_eq!(refused.class, Class::BadRecord, "{refused}");
@@ -65,7 +67,8 @@ async fn zero_dates_are_rejected_and_never_stored_as_1970() {
         .await;
     assert_eq!(bad.iter().map(|bad| bad.offset).collect::<Vec<_>>(), [0, 1, 2, 3, 4, 5]);
     assert!(bad.iter().all(|bad| bad.reason == Reason::NotATime), "{bad:?}");
-    // A substitute only where the file names one.
+
+    // A substitute is written only if the configuration names one.
     let constant = r#"{"table":{"columns":{"day":{"constant":"2000-01-01"}}}}"#;
     fixture.put(constant, &[r#"{"id":8,"d":"2024-01-01 10:00:00"}"#]).await.unwrap();
     assert_eq!(
@@ -76,7 +79,7 @@ async fn zero_dates_are_rejected_and_never_stored_as_1970() {
 
 #[tokio::test]
 async fn text_is_unchanged_under_any_server_character_set() {
-    // The server's own is latin1.
+    // The server's default character set is latin1.
     let fixture = Fixture::new(
         "fields",
         "CREATE TABLE t (id int PRIMARY KEY, title varchar(20) CHARACTER SET utf8mb4, old varchar(20) CHARACTER SET utf8mb3)",

@@ -4,7 +4,7 @@ use oncesink::{Class, SinkError};
 
 use crate::fixture::{Fixture, batch, keyed};
 
-/// Type of the key, four values, how many different ones they are.
+/// Each entry has the type of a key, four values, and the number of distinct keys among them.
 const KEYS: &[(&str, [&str; 4], i64)] = &[
     ("varchar(20) collate utf8mb4_general_ci", [r#""a""#, r#""A""#, r#""a ""#, r#""b""#], 2),
     ("varchar(20) collate utf8mb4_0900_ai_ci", [r#""a""#, r#""A""#, r#""a ""#, r#""b""#], 3),
@@ -79,46 +79,48 @@ const KEYS: &[(&str, [&str; 4], i64)] = &[
     ("inet6", [r#""::1""#, r#""0:0:0:0:0:0:0:1""#, r#""::2""#, r#""2001:DB8::""#], 3),
 ];
 
-fn reading(sort: &str) -> &'static str {
-    if sort.contains("binary") { r#","columns":{"id":{"as":"hex"}}"# } else { "" }
+fn reading(sql_type: &str) -> &'static str {
+    if sql_type.contains("binary") { r#","columns":{"id":{"as":"hex"}}"# } else { "" }
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn equal_values_are_one_key_and_others_are_not_on_mysql() {
+async fn keys_are_compared_as_the_server_compares_them_on_mysql() {
     let is_mariadb = Fixture::new("which", "").await.is_mariadb().await;
-    for (sort, values, keys) in KEYS {
-        // What only one of the two servers has.
-        let of_mariadb = sort.contains("nopad") || ["uuid", "inet6"].contains(sort);
-        if is_mariadb && sort.contains("_0900_") || !is_mariadb && of_mariadb {
+    for (sql_type, values, keys) in KEYS {
+        // Skip the types and collations that only the other server has.
+        let of_mariadb = sql_type.contains("nopad") || ["uuid", "inet6"].contains(sql_type);
+        if is_mariadb && sql_type.contains("_0900_") || !is_mariadb && of_mariadb {
             continue;
         }
-        let fixture = Fixture::new("keys", &format!("CREATE TABLE t (id {sort} PRIMARY KEY, n int)")).await;
+        let fixture =
+            Fixture::new("keys", &format!("CREATE TABLE t (id {sql_type} PRIMARY KEY, n int)")).await;
         let config = format!(
             r#"{{"table":{{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"{}}}}}"#,
-            reading(sort)
+            reading(sql_type)
         );
         let sink = fixture.open(&config, &["t"]).await.unwrap();
         let rows: Vec<_> =
             values.iter().enumerate().map(|(n, id)| format!(r#"{{"id":{id},"n":{n}}}"#)).collect();
         for _ in 0..2 {
             let written = fixture.write(&sink, &mut batch(&rows)).await.unwrap();
-            assert_eq!(fixture.database.count("t").await, *keys, "{sort} {values:?}");
-            assert_eq!(written.total().records as i64, *keys, "one row for each key: {sort} {values:?}");
-            // One after the other comes to the same.
+            assert_eq!(fixture.database.count("t").await, *keys, "{sql_type} {values:?}");
+            assert_eq!(written.total().records as i64, *keys, "one row for each key: {sql_type} {values:?}");
+
+            // Writing the records one by one gives the same rows.
             let together = fixture.rows("SELECT n FROM t ORDER BY n").await;
             fixture.database.execute("DELETE FROM t").await;
             for row in &rows {
                 fixture.write(&sink, &mut batch(&[row])).await.unwrap();
             }
-            assert_eq!(fixture.rows("SELECT n FROM t ORDER BY n").await, together, "{sort} {values:?}");
+            assert_eq!(fixture.rows("SELECT n FROM t ORDER BY n").await, together, "{sql_type} {values:?}");
         }
     }
 }
 
 #[tokio::test]
-async fn a_key_is_deleted_and_made_again_in_the_order_of_the_records_whatever_its_spelling_on_mysql() {
-    // A in front of a in bytes, and the other way round; é and E only the server knows.
+async fn changes_to_different_spellings_of_a_key_keep_their_order_on_mysql() {
+    // Both byte orders are tried. Only the server knows that é equals E.
     for (one, other) in
         [("\"a\"", "\"A\""), ("\"A\"", "\"a\""), ("\"é\"", "\"E\""), ("\"E\"", "\"é\""), ("\"b\"", "\"b  \"")]
     {
@@ -149,12 +151,12 @@ async fn a_key_is_deleted_and_made_again_in_the_order_of_the_records_whatever_it
 }
 
 #[tokio::test]
-async fn a_blank_before_characters_without_weight_is_no_other_key_where_blanks_are_padded_on_mysql() {
+async fn trailing_spaces_and_ignorable_characters_do_not_change_a_padded_key_on_mysql() {
     for (collation, one, other) in [
         ("utf8mb4_unicode_ci", "\"a \\u0000\"", "\"a\""),
         ("utf8mb4_unicode_ci", "\"a\"", "\"A  \\u0001 \""),
         ("utf8mb4_uca1400_as_cs", "\"a \\u0000\"", "\"a\""),
-        // As many weights as a character has.
+        // This character has the largest number of collation weights.
         ("utf8mb4_uca1400_ai_ci", "\"\\ufdfa \\u0000\"", "\"\\ufdfa\""),
     ] {
         let fixture = Fixture::new("weightless", "").await;
@@ -179,7 +181,7 @@ async fn a_blank_before_characters_without_weight_is_no_other_key_where_blanks_a
 }
 
 #[tokio::test]
-async fn a_key_that_the_columns_character_set_does_not_have_is_a_bad_record_on_mysql() {
+async fn key_outside_the_columns_character_set_is_a_bad_record_on_mysql() {
     for charset in ["latin2", "cp1251", "sjis"] {
         let sql = format!("CREATE TABLE t (id varchar(20) CHARACTER SET {charset} PRIMARY KEY, n int)");
         let fixture = Fixture::new("foreign", &sql).await;
@@ -214,7 +216,7 @@ async fn a_new_row_has_the_first_spelling_of_its_key_on_mysql() {
 }
 
 #[tokio::test]
-async fn plain_characters_differ_by_case_only_wherever_we_say_so_on_mysql() {
+async fn locally_folded_collations_agree_with_the_server_on_mysql() {
     let fixture = Fixture::new("plain", "").await;
     let plain: Vec<String> = (33_u8..127)
         .filter(|byte| byte.is_ascii_alphanumeric() || b"-_.:/".contains(byte))
@@ -222,10 +224,12 @@ async fn plain_characters_differ_by_case_only_wherever_we_say_so_on_mysql() {
         .collect();
     let list: Vec<_> = plain.iter().map(|one| format!("SELECT '{one}' c")).collect();
     let list = list.join(" UNION ALL ");
+
     let name = if fixture.is_mariadb().await { "full_collation_name" } else { "collation_name" };
     let known =
         format!("SELECT concat({name}) FROM information_schema.collation_character_set_applicability");
     let known = fixture.rows(&known).await;
+
     let mut tried = 0;
     for collation in
         oncesink_mysql::internal::folded_collations().filter(|name| known.contains(&(*name).to_owned()))
@@ -243,13 +247,14 @@ async fn plain_characters_differ_by_case_only_wherever_we_say_so_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_key_may_be_named_in_another_order_than_the_tables_on_mysql() {
+async fn key_columns_may_be_listed_in_any_order_on_mysql() {
     let fixture = Fixture::new(
         "order",
         "CREATE TABLE t (a int, b varchar(5), c int, n int, PRIMARY KEY (a, b, c));
          INSERT INTO t VALUES (1,'x',1,0), (1,'x',2,0), (2,'x',1,0), (2,'x',2,0), (3,'x',1,0), (3,'x',2,0)",
     )
     .await;
+
     for key in [r#"["c","b","a"]"#, r#"["b","c","a"]"#, r#"["c","a","b"]"#] {
         let before = fixture.database.count("t").await;
         let config = format!(r#"{{"table":{{"mode":"upsert","key":{key},"delete":"tombstone"}}}}"#);
@@ -266,7 +271,7 @@ async fn a_key_may_be_named_in_another_order_than_the_tables_on_mysql() {
 }
 
 #[tokio::test]
-async fn many_keys_that_only_the_server_knows_are_asked_for_in_several_questions_on_mysql() {
+async fn many_non_ascii_keys_are_compared_in_several_queries_on_mysql() {
     let fixture = Fixture::new(
         "asked",
         "CREATE TABLE t (id varchar(200) COLLATE utf8mb4_unicode_ci, k int, n int, PRIMARY KEY (id, k))",
@@ -274,12 +279,14 @@ async fn many_keys_that_only_the_server_knows_are_asked_for_in_several_questions
     .await;
     let config = r#"{"table":{"mode":"upsert","key":["id","k"],"key_from":"value","delete":"none"}}"#;
     let sink = fixture.open(config, &["t"]).await.unwrap();
-    // Twice: É first, then e with the same number, far from each other.
+
+    // Each key occurs twice, far apart: first with É, and then with e.
     let of = |letter: &'static str, n: usize| {
         let pad = "x".repeat(150);
         move |nth: usize| format!(r#"{{"id":"{letter}{pad}{nth}","k":{},"n":{n}}}"#, nth % 3)
     };
     let values: Vec<_> = (0..1500).map(of("É", 1)).chain((0..1500).map(of("e", 2))).collect();
+
     fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(count(*), ' ', min(n), max(n)) FROM t").await, ["1500 22"]);
 }

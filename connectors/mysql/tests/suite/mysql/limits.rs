@@ -5,7 +5,7 @@ use oncesink::{Class, Reason};
 
 use crate::fixture::{Fixture, batch, failure};
 
-/// A row whose payload has so many letters.
+/// Returns a row whose payload has this many letters.
 fn row(id: usize, letters: usize) -> String {
     format!(r#"{{"id":{id},"payload":"{}"}}"#, "x".repeat(letters))
 }
@@ -24,7 +24,7 @@ async fn statements_are_split_at_the_packet_limit_on_mysql() {
         .await;
         let sink = fixture.open(&format!(r#"{{"table":{{"mode":"{mode}"{keys}}}}}"#), &["t"]).await.unwrap();
         let limit: u64 = fixture.database.value("SELECT @@max_allowed_packet").await;
-        // Three packets full. A hundred rows, which go into one statement where they fit, are more than a packet.
+        // These rows fill three packets. A hundred of them already exceed one packet.
         let (rows, letters) = (270, limit as usize / 90);
         let values: Vec<_> = (0..rows).map(|id| row(id, letters)).collect();
         fixture.write(&sink, &mut batch(&values)).await.unwrap();
@@ -38,7 +38,7 @@ async fn statements_are_split_at_the_packet_limit_on_mysql() {
         assert_eq!(data.reason, Reason::TooLong);
         assert!(found.message.contains("max_allowed_packet"), "{found}");
         assert_eq!(found.sql_state, None, "the row must be refused before it is sent");
-        // A little less goes through, so nothing is refused that the server takes.
+        // A slightly smaller row is accepted, so the sink's limit is close to the server's.
         let most = row(rows, limit as usize - 2 * KIB);
         fixture.write(&sink, &mut batch(&[most])).await.unwrap();
         assert_eq!(fixture.database.count("t").await, rows as i64 + 1, "{mode}");
@@ -66,10 +66,11 @@ async fn statements_are_split_at_the_placeholder_limit_on_mysql() {
 }
 
 #[tokio::test]
-async fn statements_of_a_batch_have_few_shapes_that_stay_prepared_on_mysql() {
+async fn only_the_statement_for_a_full_chunk_is_prepared_on_mysql() {
     let fixture = Fixture::new("shapes", "CREATE TABLE t (id int PRIMARY KEY, n int)").await;
     let config = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"}}"#;
     let sink = fixture.open(config, &["t"]).await.unwrap();
+
     let mut tx = fixture.begin().await;
     for round in 0..2 {
         for rows in [1, 9, 10, 99, 100, 499, 500, 501, 1234] {
@@ -77,6 +78,7 @@ async fn statements_of_a_batch_have_few_shapes_that_stay_prepared_on_mysql() {
             sink.write(&mut tx, &batch(&values)).await.unwrap();
         }
     }
+
     let row = tx.sql().fetch_one("SHOW SESSION STATUS LIKE 'Com_stmt_prepare'").await.unwrap();
     let prepared: String = row.try_get_unchecked(1).unwrap();
     assert_eq!(prepared, "1", "only the statement for 1,000 rows is prepared");

@@ -9,10 +9,10 @@ const UPSERT: &str = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value
 const BY_KEY: &str = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
 const UPDATE: &str = r#"{"table":{"mode":"update","key":["id"],"key_from":"value","delete":"none"}}"#;
 
-/// Sizes on either side of where another shape begins.
+/// Batch sizes that need statements of different lengths.
 const SIZES: [i64; 6] = [1, 9, 10, 99, 500, 1234];
 
-/// `(1),(2),...`
+/// Formats the numbers as `(1),(2),...`, with `more` after each number.
 fn numbers(numbers: impl Iterator<Item = i64>, more: &str) -> String {
     numbers.map(|number| format!("({number}{more})")).collect::<Vec<_>>().join(",")
 }
@@ -44,7 +44,7 @@ async fn every_row_is_written_once_whatever_the_size_on_mysql() {
             .count(&format!("t WHERE NOT ((id <= {rows}) <=> (a = id)) OR b <> IF(id % 2 = 1, 5, 7)"))
             .await;
         assert_eq!(wrong, 0, "{rows}");
-        assert_eq!(fixture.database.count("child").await, 1250, "no child row goes");
+        assert_eq!(fixture.database.count("child").await, 1250, "no child row may be deleted");
         let odd = (rows + 1) / 2;
         let mut expected = vec![format!("UPDATE{odd}")];
         if rows > odd {
@@ -56,14 +56,14 @@ async fn every_row_is_written_once_whatever_the_size_on_mysql() {
 }
 
 #[tokio::test]
-async fn keys_of_several_columns_meet_their_rows_on_mysql() {
+async fn composite_keys_match_their_rows_on_mysql() {
     let fixture = Fixture::new(
         "several",
         "CREATE TABLE t (n decimal(30,2), v text, day date, c varchar(9), b varbinary(4), PRIMARY KEY (c, day, n, b))",
     )
     .await;
     let keys = r#""key":["n","day","c","b"],"key_from":"value","columns":{"b":{"as":"hex"}}"#;
-    // Numbers that are one as doubles.
+    // These numbers would be equal as doubles.
     let row = |nth: u32, v: u32| {
         format!(
             r#"{{"n":1234567890123456789012345{:03}.50,"day":"2026-01-{:02}","c":"x","b":"00ff","v":"{v}"}}"#,
@@ -71,6 +71,7 @@ async fn keys_of_several_columns_meet_their_rows_on_mysql() {
             nth / 100 + 1
         )
     };
+
     for (mode, v) in [("upsert", 1), ("upsert", 2), ("update", 3)] {
         let values: Vec<_> = (0..250).map(|nth| row(nth, v)).collect();
         let config = format!(r#"{{"table":{{"mode":"{mode}","delete":"none",{keys}}}}}"#);
@@ -78,6 +79,7 @@ async fn keys_of_several_columns_meet_their_rows_on_mysql() {
         let found = fixture.rows("SELECT concat(count(*), min(v), max(v)) FROM t").await;
         assert_eq!(found, [format!("250{v}{v}")], "{mode}");
     }
+
     let sink = fixture
         .open(
             r#"{"table":{"mode":"upsert","delete":"tombstone","key":["n","day","c","b"],"columns":{"b":{"as":"hex"}}}}"#,
@@ -106,12 +108,14 @@ async fn an_update_names_the_records_without_a_row_and_changes_nothing_on_mysql(
     .await;
     let sink = fixture.open(UPDATE, &["t"]).await.unwrap();
     let mut values: Vec<_> = (1..=99).map(|id| format!(r#"{{"id":{id},"a":{id}}}"#)).collect();
-    // The same again: a row that is changed into what it is was there.
+
+    // The second update changes nothing, but must still find its rows.
     for _ in 0..2 {
         fixture.write(&sink, &mut batch(&values)).await.unwrap();
     }
     let sum = "SELECT concat(count(*), ' ', sum(a), min(b), max(b)) FROM t";
     assert_eq!(fixture.rows(sum).await, ["120 4950keptkept"]);
+
     values.push(r#"{"id":5000,"a":1}"#.to_owned());
     values.insert(0, r#"{"id":5001}"#.to_owned());
     values.insert(0, r#"{"id":3}"#.to_owned());
@@ -137,6 +141,7 @@ async fn an_update_before_a_delete_needs_its_row_on_mysql() {
         .open(r#"{"table":{"mode":"update","key":["id"],"delete":"tombstone"}}"#, &["t"])
         .await
         .unwrap();
+
     let mut missed = keyed(&[("1", Some(r#"{"a":1}"#)), ("1", None), ("9", Some(r#"{"a":1}"#)), ("9", None)]);
     match fixture.write(&sink, &mut missed).await {
         Err(SinkError::Bad(bad)) => {
@@ -145,12 +150,13 @@ async fn an_update_before_a_delete_needs_its_row_on_mysql() {
         other => panic!("{other:?}"),
     }
     assert_eq!(fixture.database.count("t").await, 2);
+
     fixture.write(&sink, &mut keyed(&[("1", Some(r#"{"a":1}"#)), ("1", None)])).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(id, a) FROM t").await, ["20"]);
 }
 
 #[tokio::test]
-async fn insert_ignore_passes_over_keys_and_nothing_else_on_mysql() {
+async fn insert_ignore_ignores_only_duplicate_keys_on_mysql() {
     let fixture = Fixture::new(
         "ignored",
         "CREATE TABLE parent (id int PRIMARY KEY);
@@ -161,6 +167,7 @@ async fn insert_ignore_passes_over_keys_and_nothing_else_on_mysql() {
     .await;
     let any = r#"{"table":{"mode":"insert-ignore"}}"#;
     let by_id = r#"{"table":{"mode":"insert-ignore","key":["id"],"key_from":"value","accept_unique_indexes":["code"]}}"#;
+
     fixture
         .put(any, &[r#"{"id":1,"n":9}"#, r#"{"id":2,"code":"a","n":9}"#, r#"{"id":3,"n":3}"#])
         .await
@@ -170,6 +177,7 @@ async fn insert_ignore_passes_over_keys_and_nothing_else_on_mysql() {
         fixture.rows("SELECT concat(id, ':', n, ' ', date(at)) FROM t ORDER BY id").await,
         ["1:1 2001-01-01", "3:3 2001-01-01", "4:4 2001-01-01"]
     );
+
     for (value, reason) in [
         (r#"{"id":5,"n":-1}"#, Reason::Check),
         (r#"{"id":5,"p":1}"#, Reason::ForeignKey),
@@ -180,13 +188,15 @@ async fn insert_ignore_passes_over_keys_and_nothing_else_on_mysql() {
     }
     let bad = fixture.bad(any, &[r#"{"id":5,"code":"abcd"}"#]).await;
     assert_eq!(bad[0].reason, Reason::TooLong);
-    // The first of two in one batch stays, of whatever shape.
+
+    // Of two conflicting records in a batch, the first is kept, even if they have different fields.
     fixture
         .put(any, &[r#"{"id":6,"code":"f"}"#, r#"{"id":7,"n":7,"code":"f"}"#, r#"{"id":6,"n":8}"#])
         .await
         .unwrap();
     assert_eq!(fixture.rows("SELECT concat_ws(':', id, code, n) FROM t WHERE id > 5").await, ["6:f"]);
-    // Without any field: defaults, of which the second is in the way of nothing.
+
+    // Records without fields get the defaults, so the second one is a duplicate.
     let fixture = Fixture::new("defaults", "CREATE TABLE t (n int DEFAULT 5, id int DEFAULT 1 UNIQUE)").await;
     fixture.put(any, &["{}", "{}"]).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(id, n) FROM t").await, ["15"]);
@@ -195,7 +205,7 @@ async fn insert_ignore_passes_over_keys_and_nothing_else_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_row_in_the_way_by_another_unique_index_is_not_thrown_out_on_mysql() {
+async fn conflict_on_another_unique_index_does_not_delete_the_row_on_mysql() {
     let fixture = Fixture::new(
         "way",
         "CREATE TABLE t (id int PRIMARY KEY, code varchar(3) UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b')",
@@ -209,7 +219,7 @@ async fn a_row_in_the_way_by_another_unique_index_is_not_thrown_out_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_delete_reaches_rows_of_its_table_in_the_order_of_the_records_on_mysql() {
+async fn self_referencing_delete_cascades_in_record_order_on_mysql() {
     for (rule, expected) in [("CASCADE", vec!["3:-"]), ("SET NULL", vec!["2:-", "3:-"])] {
         let fixture = Fixture::new(
             "reach",
@@ -227,7 +237,7 @@ async fn a_delete_reaches_rows_of_its_table_in_the_order_of_the_records_on_mysql
 }
 
 #[tokio::test]
-async fn a_trigger_may_fill_what_is_missing_on_mysql() {
+async fn trigger_may_fill_a_missing_required_column_on_mysql() {
     let fixture = Fixture::new(
         "filled",
         "CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL);
@@ -246,6 +256,7 @@ async fn nulls_and_missing_fields_are_bad_where_nothing_else_fills_them_on_mysql
                          at timestamp NOT NULL DEFAULT current_timestamp)",
     )
     .await;
+
     let bad = fixture
         .bad(
             "{}",
@@ -272,12 +283,13 @@ async fn nulls_and_missing_fields_are_bad_where_nothing_else_fills_them_on_mysql
             (Reason::OutOfRange, "id"),
         ]
     );
+
     fixture.put("{}", &[r#"{"n":1,"e":"a"}"#, r#"{"id":9,"n":1,"e":"b","d":5}"#]).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(id, n, e, d) FROM t ORDER BY id").await, ["11a4", "91b5"]);
 }
 
 #[tokio::test]
-async fn deletes_wait_for_no_row_but_their_own_on_mysql() {
+async fn deletes_do_not_wait_for_locks_on_other_rows_on_mysql() {
     for rows in [12, 5000] {
         let fixture = Fixture::new(
             "apart",
@@ -313,16 +325,17 @@ async fn two_writers_of_the_same_keys_do_not_deadlock_whatever_the_order_of_thei
     .await;
     let upserts = fixture.open(UPSERT, &["t"]).await.unwrap();
     let updates = fixture.open(UPDATE, &["t"]).await.unwrap();
+
     let write = |up: bool| {
         let (fixture, upserts, updates) = (&fixture, &upserts, &updates);
         async move {
             let mut deadlocks = 0;
             for round in 0..ROUNDS {
-                // More than one statement each, so that both hold some rows while they want others.
+                // The writers list the keys in opposite orders, so each could hold rows that the other needs.
                 let ids = (0..400).map(|nth| if up { nth } else { 399 - nth });
                 let values: Vec<_> = ids.map(|id| format!(r#"{{"id":{id},"a":{round}}}"#)).collect();
                 let sink = if round % 4 == 3 { updates } else { upserts };
-                // A lock that is waited for longer than a second is another matter: it passes.
+                // A lock wait timeout is not a deadlock, and is simply retried.
                 while let Err(error) = fixture.write(sink, &mut batch(&values)).await {
                     let failure = failure(error);
                     deadlocks += u32::from(failure.sql_state.as_deref() == Some("40001"));
@@ -332,6 +345,7 @@ async fn two_writers_of_the_same_keys_do_not_deadlock_whatever_the_order_of_thei
             deadlocks
         }
     };
+
     let deadlocks = tokio::join!(write(true), write(false));
     assert_eq!(deadlocks, (0, 0));
     assert_eq!(fixture.database.count(&format!("t WHERE a = {}", ROUNDS - 1)).await, 400);

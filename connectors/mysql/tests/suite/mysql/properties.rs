@@ -7,7 +7,7 @@ use proptest::test_runner::{Config, TestRunner};
 
 use crate::fixture::{Fixture, batch};
 
-/// Writes `{"v": value, "s": text}` and sees that there is no row where `differs` holds.
+/// Writes records of the form `{"v": value, "s": text}`, and checks that `differs` is true for no row.
 fn check(stem: &str, table: &str, differs: &str, values: impl Strategy<Value = (String, String)>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (fixture, sink) = runtime.block_on(async {
@@ -40,7 +40,7 @@ fn both_sides(text: String) -> (String, String) {
 }
 
 #[test]
-fn decimals_are_the_servers_own_on_mysql() {
+fn decimals_match_the_servers_conversion_on_mysql() {
     let numbers = "-?(0|[1-9][0-9]{0,34})(\\.[0-9]{1,29})?".prop_flat_map(|number| {
         let quoted = format!("\"{number}\"");
         (prop_oneof![Just(number.clone()), Just(quoted)], Just(number))
@@ -54,14 +54,14 @@ fn decimals_are_the_servers_own_on_mysql() {
 }
 
 #[test]
-fn doubles_are_the_servers_own_on_mysql() {
+fn doubles_match_the_servers_conversion_on_mysql() {
     let numbers = "-?(0|[1-9][0-9]{0,30})(\\.[0-9]{1,30})?([eE][+-]?[0-9]{1,2})?"
         .prop_map(|number| (number.clone(), number));
     check("doubles", "CREATE TABLE t (v double, s text)", "v IS NULL OR v <> CAST(s AS double)", numbers);
 }
 
 #[test]
-fn whole_numbers_are_the_servers_own_on_mysql() {
+fn integers_match_the_servers_conversion_on_mysql() {
     let numbers = any::<u64>()
         .prop_map(|number| number >> (number % 64))
         .prop_map(|number| (number.to_string(), number.to_string()));
@@ -77,6 +77,7 @@ fn whole_numbers_are_the_servers_own_on_mysql() {
         "v IS NULL OR hex(CAST(v + 0 AS char)) <> hex(s)",
         numbers,
     );
+
     let numbers = any::<i64>().prop_map(|number| (number.to_string(), number.to_string()));
     check(
         "signed",
@@ -87,7 +88,7 @@ fn whole_numbers_are_the_servers_own_on_mysql() {
 }
 
 #[test]
-fn times_are_the_servers_own_on_mysql() {
+fn times_match_the_servers_conversion_on_mysql() {
     let times = (1_i32..=9999, 1_i32..=12, 1_i32..=28, 0_i32..24, 0_i32..60, 0_i32..60, "(\\.[0-9]{1,6})?");
     let texts = times.prop_map(|(year, month, day, hour, minute, second, fraction)| {
         both_sides(format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}{fraction}"))
@@ -101,7 +102,7 @@ fn times_are_the_servers_own_on_mysql() {
 }
 
 #[test]
-fn instants_are_the_servers_own_on_mysql() {
+fn instants_match_the_servers_conversion_on_mysql() {
     let times = (1_i64..=2_147_483_647, 0_i64..1_000_000).prop_map(|(second, micro)| {
         let text = oncesink::value::written(second * 1_000_000 + micro, 6).unwrap();
         (format!("\"{text}Z\""), format!("{second}.{micro:06}"))
@@ -126,13 +127,14 @@ fn texts_and_bytes_are_kept_on_mysql() {
         "v IS NULL OR hex(v) <> s",
         texts,
     );
+
     let bytes = vec(any::<u8>(), 0..40)
         .prop_map(|bytes| both_sides(bytes.iter().map(|byte| format!("{byte:02X}")).collect()));
     check("bytes", "CREATE TABLE t (v varbinary(40), s text)", "v IS NULL OR hex(v) <> s", bytes);
 }
 
 #[test]
-fn what_latin1_takes_comes_back_and_what_it_does_not_take_is_bad_on_mysql() {
+fn latin1_characters_round_trip_and_others_are_rejected_on_mysql() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let fixture =
@@ -146,7 +148,7 @@ fn what_latin1_takes_comes_back_and_what_it_does_not_take_is_bad_on_mysql() {
             })
             .collect();
         let taken: Vec<_> = all.iter().filter(|record| sink.encode(&batch(&[record])).is_ok()).collect();
-        assert_eq!(taken.len(), 255, "all of its characters but U+0000, which was left out");
+        assert_eq!(taken.len(), 255, "latin1 has 255 characters besides U+0000");
         fixture.write(&sink, &mut batch(&taken)).await.unwrap();
         let wrong = fixture.rows("SELECT s FROM t WHERE hex(convert(v USING utf8mb4)) <> s").await;
         assert!(wrong.is_empty(), "{wrong:?}");

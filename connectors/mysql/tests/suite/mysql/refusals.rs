@@ -9,7 +9,7 @@ fn upsert(key: &str) -> String {
 }
 
 #[tokio::test]
-async fn what_cannot_take_rows_exactly_once_is_refused_on_mysql() {
+async fn views_and_non_transactional_tables_are_refused_on_mysql() {
     let fixture = Fixture::new(
         "unfit",
         "CREATE TABLE plain (id int);
@@ -20,7 +20,8 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_mysql() {
     )
     .await;
     let name = fixture.database.name();
-    for (table, says) in [
+
+    for (table, expected) in [
         ("looks", "is a view; name its underlying table".to_owned()),
         (
             "old",
@@ -31,16 +32,17 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_mysql() {
         ("passing", "uses MEMORY".to_owned()),
     ] {
         let refusal = fixture.refusal("{}", table).await;
-        assert!(refusal.contains(&format!("table {name}.{table} {says}")), "{table}: {refusal}");
+        assert!(refusal.contains(&format!("table {name}.{table} {expected}")), "{table}: {refusal}");
     }
+
     for table in ["plain", "parts"] {
         fixture.open("{}", &[table]).await.unwrap();
     }
 }
 
-/// What such a trigger wrote stays when its transaction is rolled back.
+/// The rows that such a trigger writes would survive a rollback.
 #[tokio::test]
-async fn a_trigger_that_writes_where_nothing_is_rolled_back_is_refused_on_mysql() {
+async fn trigger_that_writes_to_a_non_transactional_table_is_refused_on_mysql() {
     for (engine, event, body, refused) in [
         ("MyISAM", "INSERT", "INSERT INTO log VALUES (NEW.id)", true),
         ("MyISAM", "INSERT", "UPDATE log SET id = NEW.id", true),
@@ -86,7 +88,8 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
              UNIQUE INDEX k1 (plain), UNIQUE INDEX k2 (part(5)), UNIQUE INDEX k3 (a, b), INDEX k4 (not_unique))",
     )
     .await;
-    for (key, says) in [
+
+    for (key, expected) in [
         (
             "\"part\"",
             "has no unique index on exactly these columns, without a prefix length (it has PRIMARY (id), k1 (plain), k2 (part, prefix only), k3 (a, b))",
@@ -98,7 +101,7 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
         ("\"ID\"", "has no column \"ID\""),
     ] {
         let refusal = fixture.refusal(&upsert(key), "t").await;
-        assert!(refusal.contains(says), "{key}: {refusal}");
+        assert!(refusal.contains(expected), "{key}: {refusal}");
     }
 }
 
@@ -126,11 +129,13 @@ async fn another_unique_index_can_be_accepted_by_name_on_mysql() {
             "{refusal}"
         );
     }
-    // The first of two such records is written as its key says, the second changes it: that is what was accepted.
+
+    // Once the index is accepted, a record with a new key updates the row that has the same code.
     let accepting = at("upsert", r#","delete":"none","accept_unique_indexes":["by_code"]"#);
     fixture.put(&accepting, &[r#"{"id":7,"code":"a","n":2}"#]).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(id, code, n) FROM t").await, ["1a2"]);
-    // Modes that name their row, and the one without a key, need no word on it.
+
+    // Updates and modes without a key do not need the option.
     fixture.open(&at("update", delete), &["t"]).await.unwrap();
     fixture.open("{}", &["t"]).await.unwrap();
     fixture.open(r#"{"table":{"mode":"insert-ignore"}}"#, &["t"]).await.unwrap();
@@ -140,16 +145,17 @@ async fn another_unique_index_can_be_accepted_by_name_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_type_that_is_not_known_is_named_once_a_record_brings_a_value_on_mysql() {
+async fn unsupported_type_is_reported_only_if_a_record_has_a_value_on_mysql() {
     let fixture = Fixture::new("unknown", "CREATE TABLE t (id int, p point)").await;
     fixture.put("{}", &[r#"{"id":1}"#, r#"{"id":2,"p":null}"#]).await.unwrap();
+
     let bad = fixture.bad("{}", &[r#"{"p":[1,2]}"#]).await;
     assert!(bad[0].message.contains(".t.p point is of a type that this version does not write"), "{bad:?}");
     assert_eq!(bad[0].reason, Reason::WrongType);
 }
 
 #[tokio::test]
-async fn a_computed_column_is_known_and_left_out_and_cannot_be_mapped_on_mysql() {
+async fn generated_column_ignores_its_field_and_cannot_be_mapped_on_mysql() {
     let fixture = Fixture::new(
         "computed",
         "CREATE TABLE t (id int, twice int AS (id * 2) VIRTUAL, thrice int AS (id * 3) STORED)",
@@ -157,12 +163,13 @@ async fn a_computed_column_is_known_and_left_out_and_cannot_be_mapped_on_mysql()
     .await;
     fixture.put("{}", &[r#"{"id":1,"twice":"whatever","thrice":{}}"#]).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(id, twice, thrice) FROM t").await, ["123"]);
+
     let refusal = fixture.refusal(r#"{"table":{"columns":{"twice":"value.x"}}}"#, "t").await;
     assert!(refusal.contains("columns.twice: the column is computed by the database"), "{refusal}");
 }
 
 #[tokio::test]
-async fn readings_that_do_not_suit_a_column_are_refused_on_mysql() {
+async fn as_option_must_suit_the_column_type_on_mysql() {
     let fixture = Fixture::new("readings", "CREATE TABLE t (n int, d date, b blob, x text, y year)").await;
     for (column, reading) in
         [("n", "epoch-ms"), ("d", "hex"), ("b", "json-text"), ("x", "base64"), ("y", "epoch-s")]
@@ -174,12 +181,13 @@ async fn readings_that_do_not_suit_a_column_are_refused_on_mysql() {
 }
 
 #[tokio::test]
-async fn rows_that_are_there_are_seen_in_insert_mode_only_on_mysql() {
+async fn existing_rows_are_reported_only_in_insert_mode_on_mysql() {
     let fixture = Fixture::new(
         "holds",
         "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE e (id int); INSERT INTO t VALUES (1)",
     )
     .await;
+
     for (config, topic, holds) in
         [("{}", "t", true), ("{}", "e", false), (upsert("\"id\"").as_str(), "t", false)]
     {
@@ -191,10 +199,11 @@ async fn rows_that_are_there_are_seen_in_insert_mode_only_on_mysql() {
 }
 
 #[tokio::test]
-async fn a_grant_that_is_missing_is_named_at_the_start_on_mysql() {
+async fn missing_privilege_is_reported_at_startup_on_mysql() {
     let fixture = Fixture::new("grants", "CREATE TABLE t (id int PRIMARY KEY, n int)").await;
     let (url, account) = fixture.database.unprivileged_account().await;
     let config = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
+
     for (grants, lacks) in [
         ("SELECT", Some("GRANT INSERT, UPDATE ON")),
         ("SELECT, INSERT, UPDATE", Some("GRANT DELETE ON")),

@@ -4,7 +4,7 @@ use oncesink::Reason;
 
 use crate::fixture::Fixture;
 
-/// Type, value as JSON, reason. In a column with a check of its own none of this would be an error of the server's.
+/// Each entry has a column type, a JSON value, and the reason for which the sink itself rejects it.
 const BAD: &[(&str, &str, Reason)] = &[
     ("tinyint", "128", Reason::OutOfRange),
     ("tinyint unsigned", "-1", Reason::OutOfRange),
@@ -76,28 +76,31 @@ const BAD: &[(&str, &str, Reason)] = &[
 ];
 
 #[tokio::test]
-async fn what_a_column_cannot_hold_as_it_stands_is_bad_and_named() {
+async fn values_that_do_not_fit_are_rejected_with_their_column() {
     let fixture = Fixture::new("bad", "").await;
-    let columns: Vec<_> = BAD.iter().enumerate().map(|(nth, (sort, ..))| format!("c{nth} {sort}")).collect();
+    let columns: Vec<_> =
+        BAD.iter().enumerate().map(|(nth, (sql_type, ..))| format!("c{nth} {sql_type}")).collect();
     fixture.database.execute(&format!("CREATE TABLE t (id int, {})", columns.join(", "))).await;
+
     let readings: Vec<_> = BAD
         .iter()
         .enumerate()
-        .filter(|(_, (sort, ..))| sort.contains("binary"))
+        .filter(|(_, (sql_type, ..))| sql_type.contains("binary"))
         .map(|(nth, _)| format!(r#""c{nth}":{{"as":"hex"}}"#))
         .collect();
     let values: Vec<_> =
         BAD.iter().enumerate().map(|(nth, (_, value, _))| format!(r#"{{"c{nth}":{value}}}"#)).collect();
     let config = format!(r#"{{"table":{{"columns":{{{}}}}}}}"#, readings.join(","));
+
     let bad = fixture.bad(&config, &values).await;
-    for (nth, (sort, value, reason)) in BAD.iter().enumerate() {
+    for (nth, (sql_type, value, reason)) in BAD.iter().enumerate() {
         let found = bad.iter().find(|bad| bad.offset == nth as i64);
-        let found = found.unwrap_or_else(|| panic!("{sort} {value} was taken"));
-        assert_eq!(found.reason, *reason, "{sort} {value}: {found}");
+        let found = found.unwrap_or_else(|| panic!("{sql_type} {value} was taken"));
+        assert_eq!(found.reason, *reason, "{sql_type} {value}: {found}");
         assert_eq!(found.column.as_deref(), Some(format!("c{nth}").as_str()));
-        // The digits of the test's own database may happen to hold the value.
-        let told = found.message.replace(fixture.database.name(), "");
-        assert!(value.len() < 5 || !told.contains(value.trim_matches('"')), "{found}");
+        // The name of the test's database may happen to contain the value's digits.
+        let message = found.message.replace(fixture.database.name(), "");
+        assert!(value.len() < 5 || !message.contains(value.trim_matches('"')), "{found}");
     }
     assert_eq!(fixture.database.count("t").await, 0);
 }

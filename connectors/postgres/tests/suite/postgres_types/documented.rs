@@ -1,7 +1,7 @@
 //! The README lists exactly the column types that the connector supports.
 
 #[test]
-fn every_type_is_documented_and_every_documented_type_is_there() {
+fn readme_lists_exactly_the_supported_types() {
     let text = include_str!("../../../README.md");
     let rows: Vec<Vec<&str>> = text
         .lines()
@@ -11,6 +11,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect())
         .collect();
     assert!(rows.iter().all(|row| row.len() == 3), "{rows:?}");
+
     let documented: Vec<String> = rows
         .iter()
         .flat_map(|row| row[0].split(", "))
@@ -20,6 +21,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
         documented,
         oncesink_postgres::internal::column_types().map(|(name, _)| name.to_owned()).collect::<Vec<_>>()
     );
+
     let readings: Vec<(String, String)> = rows
         .iter()
         .flat_map(|row| {

@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, failure};
 const UPSERT: &str = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"}}"#;
 
 #[tokio::test]
-async fn rules_are_the_servers_and_limits_are_ours() {
+async fn server_checks_domain_constraints_and_sink_checks_type_limits() {
     let fixture = Fixture::new(
         "domains",
         "CREATE DOMAIN code AS varchar(3) CHECK (VALUE <> 'bad'); CREATE DOMAIN must AS integer NOT NULL;
@@ -15,6 +15,7 @@ async fn rules_are_the_servers_and_limits_are_ours() {
          CREATE TABLE t (id integer PRIMARY KEY, c code, m must DEFAULT 1, f few, cs code[])",
     )
     .await;
+
     for config in ["{}", UPSERT] {
         for (value, state) in [
             (r#"{"id":1,"c":"bad"}"#, "23514"),
@@ -35,8 +36,10 @@ async fn rules_are_the_servers_and_limits_are_ours() {
         assert_eq!(found, [Reason::TooLong, Reason::Inexact]);
         assert!(bad[0].message.ends_with("t.c code"), "{}", bad[0].message);
     }
+
     fixture.put("{}", &[r#"{"id":1,"c":"abc","m":2,"f":[1],"cs":["x",null]}"#]).await.unwrap();
-    // A rule that is added later holds at once; the sink stays open.
+
+    // A new constraint applies immediately, without reopening the sink.
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     fixture.schema.execute("ALTER DOMAIN must ADD CHECK (VALUE < 10)").await;
     let refused =

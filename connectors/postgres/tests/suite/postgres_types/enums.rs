@@ -34,7 +34,7 @@ async fn enum_labels_are_cast_and_validated_by_the_server() {
         );
         assert!(refused.session_alive && !refused.message.contains("LOST"), "{refused}");
         assert_eq!(fixture.schema.count("t").await, 0);
-        // The same open sink takes a label that is added later.
+        // The open sink accepts a label that is added later.
         fixture.schema.execute(&format!(r#"ALTER TYPE "{shop}".state_t ADD VALUE 'LOST'"#)).await;
         fixture.write(&sink, &mut batch(&with("LOST"))).await.unwrap();
         let lost: i64 = fixture.schema.value("SELECT count(*) FROM t WHERE state::text = 'LOST'").await;
@@ -62,7 +62,7 @@ async fn a_type_can_be_dropped_beside_a_connection_that_wrote_rows_of_it() {
 }
 
 #[tokio::test]
-async fn a_type_that_makes_way_for_another_of_its_name_is_noticed() {
+async fn type_replaced_under_the_same_name_is_detected() {
     for (config, rows) in [("{}", 5), (UPSERT, 5), (UPSERT, 1500)] {
         let fixture = Fixture::new(
             "replaced",

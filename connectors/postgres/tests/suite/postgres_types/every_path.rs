@@ -2,7 +2,7 @@
 
 use crate::fixture::{Fixture, batch};
 
-/// Column, type, value as JSON, literal as the server reads it.
+/// Each entry has a column, its type, a JSON value and the equivalent SQL literal.
 const SCALARS: &[(&str, &str, &str, &str)] = &[
     ("by", "bytea", r#""00fF""#, r"'\x00ff'"),
     ("ti", "time", r#""23:59:59.999999""#, "'23:59:59.999999'"),
@@ -32,7 +32,7 @@ const SCALARS: &[(&str, &str, &str, &str)] = &[
     ("cash", "money", "null", "NULL"),
 ];
 
-/// The same of arrays, which UNNEST cannot carry.
+/// Like [`SCALARS`], for arrays, which UNNEST cannot carry.
 const ARRAYS: &[(&str, &str, &str, &str)] = &[
     ("ai", "integer[]", "[1, null ,-3]", "'{1,NULL,-3}'"),
     ("ae", "integer[]", "[]", "'{}'"),
@@ -66,7 +66,7 @@ async fn check_shapes(stem: &str, columns: &Columns, readings: &str, mode: &str,
     };
     let fixture = Fixture::new(stem, "SELECT 1").await;
     let schema = fixture.schema.name();
-    let types = list(|(name, sort, _, _)| format!("{name} {sort}"))
+    let types = list(|(name, sql_type, _, _)| format!("{name} {sql_type}"))
         .replace("\"Moods\"", &format!("\"{schema} Moods\""));
     let literals =
         list(|(_, _, _, literal)| (*literal).to_owned()).replace("\"Moods\"", &format!("\"{schema} Moods\""));
@@ -106,7 +106,7 @@ async fn check_shapes(stem: &str, columns: &Columns, readings: &str, mode: &str,
     assert_eq!(found.len(), rows);
     assert_eq!(found[0], expected[0], "{stem}");
     assert!(found.iter().all(|row| *row == expected[0]));
-    // How many blanks there are and what kind of network it is, JSON does not tell apart from what is equal; the binary form does.
+    // The text form also shows differences that the comparison above may miss.
     let exact = columns
         .iter()
         .filter(|(name, ..)| !name.starts_with("absent"))
@@ -118,13 +118,13 @@ async fn check_shapes(stem: &str, columns: &Columns, readings: &str, mode: &str,
 }
 
 #[tokio::test]
-async fn inserted_few_and_many() {
+async fn insert_writes_every_scalar_type() {
     check("few", SCALARS, READINGS, "insert", 3).await;
     check("many", SCALARS, READINGS, "insert", 201).await;
 }
 
 #[tokio::test]
-async fn upserted_and_updated_few_and_many() {
+async fn upsert_and_update_write_every_scalar_type() {
     for mode in ["upsert", "update"] {
         check(mode, SCALARS, READINGS, mode, 3).await;
         check(mode, SCALARS, READINGS, mode, 1001).await;
@@ -132,7 +132,7 @@ async fn upserted_and_updated_few_and_many() {
 }
 
 #[tokio::test]
-async fn arrays_by_every_way() {
+async fn arrays_are_written_in_every_mode() {
     for (mode, rows) in
         [("insert", 3), ("insert", 501), ("upsert", 501), ("upsert", 1001), ("update", 3), ("update", 1001)]
     {

@@ -3,8 +3,8 @@
 use crate::fixture::{Fixture, batch, keyed};
 
 #[tokio::test]
-async fn equal_values_are_one_key_and_others_are_not() {
-    for (sort, values, keys) in [
+async fn keys_are_compared_as_the_server_compares_them() {
+    for (sql_type, values, keys) in [
         ("char(5)", [r#""ab""#, r#""ab  ""#, r#""ab   ""#, r#""b""#], 2),
         ("bpchar", [r#""ab""#, r#""ab  ""#, r#""ab ""#, r#"" ab""#], 2),
         ("interval", [r#""1 day""#, r#""PT24H""#, r#""P1D""#, r#""1 mon""#], 2),
@@ -32,11 +32,11 @@ async fn equal_values_are_one_key_and_others_are_not() {
             "keys",
             &format!(
                 "CREATE TYPE mood AS ENUM ('sad', 'SAD'); CREATE DOMAIN d_num AS numeric(5,2);
-                 CREATE TABLE t (id {sort} PRIMARY KEY, n integer)"
+                 CREATE TABLE t (id {sql_type} PRIMARY KEY, n integer)"
             ),
         )
         .await;
-        let reading = if sort == "bytea" { r#","columns":{"id":{"as":"hex"}}"# } else { "" };
+        let reading = if sql_type == "bytea" { r#","columns":{"id":{"as":"hex"}}"# } else { "" };
         let config = format!(
             r#"{{"table":{{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"{reading}}}}}"#
         );
@@ -45,14 +45,14 @@ async fn equal_values_are_one_key_and_others_are_not() {
             values.iter().enumerate().map(|(n, id)| format!(r#"{{"id":{id},"n":{n}}}"#)).collect();
         for _ in 0..2 {
             fixture.write(&sink, &mut batch(&values)).await.unwrap();
-            assert_eq!(fixture.schema.count("t").await, keys, "{sort}");
+            assert_eq!(fixture.schema.count("t").await, keys, "{sql_type}");
         }
     }
 }
 
 #[tokio::test]
-async fn deletes_find_the_key_whatever_its_form() {
-    for (sort, put, delete) in [
+async fn delete_matches_any_spelling_of_its_key() {
+    for (sql_type, put, delete) in [
         ("char(5)", "'ab'", r#""ab  ""#),
         ("interval", "'1 day'", r#""PT24H""#),
         ("mood", "'sad'", r#""sad""#),
@@ -63,7 +63,7 @@ async fn deletes_find_the_key_whatever_its_form() {
             "deletes",
             &format!(
                 "CREATE TYPE mood AS ENUM ('sad'); CREATE DOMAIN d_num AS numeric(5,2);
-                 CREATE TABLE t (id {sort} PRIMARY KEY); INSERT INTO t VALUES ({put})"
+                 CREATE TABLE t (id {sql_type} PRIMARY KEY); INSERT INTO t VALUES ({put})"
             ),
         )
         .await;
@@ -72,18 +72,19 @@ async fn deletes_find_the_key_whatever_its_form() {
             .await
             .unwrap();
         fixture.write(&sink, &mut keyed(&[(delete, None)])).await.unwrap();
-        assert_eq!(fixture.schema.count("t").await, 0, "{sort}");
+        assert_eq!(fixture.schema.count("t").await, 0, "{sql_type}");
     }
 }
 
 #[tokio::test]
-async fn a_key_may_be_named_in_another_order_than_the_tables() {
+async fn key_columns_may_be_listed_in_any_order() {
     let fixture = Fixture::new(
         "order",
         "CREATE TABLE t (a integer, b text, c integer, n integer, PRIMARY KEY (a, b, c));
          INSERT INTO t SELECT a, 'x', c, 0 FROM generate_series(1, 3) a, generate_series(1, 2) c",
     )
     .await;
+
     for key in [r#"["c","b","a"]"#, r#"["b","c","a"]"#, r#"["c","a","b"]"#] {
         let before = fixture.schema.count("t").await;
         let config = format!(r#"{{"table":{{"mode":"upsert","key":{key},"delete":"tombstone"}}}}"#);
@@ -100,18 +101,18 @@ async fn a_key_may_be_named_in_another_order_than_the_tables() {
 }
 
 #[tokio::test]
-async fn what_has_no_one_form_is_refused_as_a_key() {
+async fn types_without_a_canonical_form_are_refused_as_keys() {
     const DIFFER: &str = "oncesink cannot tell reliably whether two values of this type are equal";
-    for (sort, why) in [
+    for (sql_type, why) in [
         ("jsonb", DIFFER),
         ("integer[]", DIFFER),
         ("money", DIFFER),
         ("int4range", DIFFER),
         ("pg_lsn", DIFFER),
     ] {
-        let fixture = Fixture::new("nokey", &format!("CREATE TABLE t (id {sort} PRIMARY KEY)")).await;
+        let fixture = Fixture::new("nokey", &format!("CREATE TABLE t (id {sql_type} PRIMARY KEY)")).await;
         let message =
             fixture.refusal(r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#, "t").await;
-        assert!(message.contains(why), "{sort}: {message}");
+        assert!(message.contains(why), "{sql_type}: {message}");
     }
 }

@@ -68,7 +68,7 @@ async fn daylight_saving_changes_never_merge_two_instants() {
     let fixture = Fixture::new("dst", "CREATE TABLE t (n integer, at timestamptz)").await;
     let bad = fixture.bad(BERLIN, &[r#"{"at":"2024-03-31T02:30:00"}"#]).await;
     assert_eq!(bad[0].reason, NotATime);
-    // Without a zone no conversion takes place, and none is guessed.
+    // A missing zone is never guessed.
     assert_eq!(fixture.bad("{}", &[r#"{"at":"2024-10-27T02:30:00"}"#]).await[0].reason, NotATime);
     fixture
         .put(
@@ -144,7 +144,8 @@ async fn nanoseconds_neither_overflow_nor_round_up() {
     let bad =
         fixture.bad(&unit("at", "epoch-s"), &[r#"{"at":9223372036855}"#, r#"{"at":-210866803201}"#]).await;
     assert!(bad.iter().all(|bad| bad.reason == OutOfRange), "{bad:?}");
-    // The first second that the column has, and the last one that 64 bits of microseconds since 1970 reach (the column has 29 years more).
+    // These are the last second that fits 64 bits of microseconds since 1970, and the column's first second.
+    // The column itself reaches 29 years further.
     fixture
         .put(&unit("at", "epoch-s"), &[r#"{"at":9223372036854}"#, r#"{"at":-210866803200}"#])
         .await
@@ -152,7 +153,7 @@ async fn nanoseconds_neither_overflow_nor_round_up() {
 }
 
 #[test]
-fn epoch_numbers_are_what_the_server_computes_exactly() {
+fn epoch_numbers_match_the_servers_conversion() {
     for (unit, scale, digits) in
         [("epoch-s", "1", 6_usize), ("epoch-ms", "1000", 3), ("epoch-us", "1000000", 0)]
     {
@@ -181,7 +182,7 @@ fn signed(most: u32) -> impl Strategy<Value = String> {
 }
 
 #[test]
-fn intervals_are_the_servers_own() {
+fn intervals_match_the_servers_conversion() {
     let fraction = "(\\.[0-9]{1,6})?";
     let iso =
         (signed(3000), signed(40), signed(5000), signed(100_000), signed(10_000), signed(100_000), fraction)
@@ -202,7 +203,8 @@ fn intervals_are_the_servers_own() {
         });
     let day = (signed(99), 0..24, 0..60).prop_map(|(d, h, m)| format!("{d} day {h:02}:{m:02}:00"));
     let texts = prop_oneof![iso, parts, plain, day].prop_map(|text| (format!("\"{text}\""), text));
-    // Equality of intervals takes a month for 30 days: the text tells them apart.
+
+    // Intervals are compared as text, because their equality treats a month as 30 days.
     check_reading(
         "intervals",
         "CREATE TABLE t (v interval, s text)",
@@ -213,7 +215,7 @@ fn intervals_are_the_servers_own() {
 }
 
 #[test]
-fn what_the_server_prints_of_an_interval_is_taken_and_kept() {
+fn intervals_printed_by_the_server_round_trip() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let fixture = runtime.block_on(Fixture::new("printed", "CREATE TABLE t (v interval, s text)"));
     runtime.block_on(async {
@@ -242,7 +244,7 @@ fn what_the_server_prints_of_an_interval_is_taken_and_kept() {
 }
 
 #[test]
-fn times_of_day_are_the_servers_own() {
+fn times_of_day_match_the_servers_conversion() {
     let time = (0..24, 0..60, 0..60, "(\\.[0-9]{1,6})?", prop_oneof![Just("+"), Just("-")], 0..16, 0..60)
         .prop_map(|(h, m, s, f, sign, oh, om)| format!("{h:02}:{m:02}:{s:02}{f}{sign}{oh:02}:{om:02}"))
         .prop_map(|text| (format!("\"{text}\""), text));

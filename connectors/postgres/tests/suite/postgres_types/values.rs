@@ -9,7 +9,7 @@ const TABLE: &str = r#"CREATE TABLE t (by bytea, ti time, tz timetz, iv interval
     ip inet, net cidr, mac macaddr, mac8 macaddr8, b3 bit(3), vb varbit(3), ai integer[], at text[], cash money, doc xml, mood mood)"#;
 
 #[tokio::test]
-async fn what_would_be_altered_or_guessed_is_bad() {
+async fn values_that_would_be_altered_or_guessed_are_rejected() {
     let long = format!("\"{}\"", "n".repeat(64));
     let table: &[(&str, &str, Reason)] = &[
         ("by", r#""hush""#, WrongType),
@@ -68,10 +68,12 @@ async fn what_would_be_altered_or_guessed_is_bad() {
         ("mood", r#""a\u0000""#, NullCharacter),
         ("mood", "1", WrongType),
     ];
+
     let fixture = Fixture::new("refused", &format!("CREATE TYPE mood AS ENUM ('sad'); {TABLE}")).await;
     let values: Vec<_> = table.iter().map(|(column, value, _)| format!("{{\"{column}\":{value}}}")).collect();
     let values: Vec<_> = values.iter().map(String::as_str).collect();
     let bad = fixture.bad("{}", &values).await;
+
     assert_eq!(bad.len(), table.len());
     for (offset, (bad, (column, value, reason))) in bad.iter().zip(table).enumerate() {
         assert_eq!(
@@ -101,6 +103,7 @@ async fn bytes_are_read_in_the_named_form_and_whole_payloads_are_kept() {
             serde_json::Value::from(value)
         )]
     );
+
     for (config, expected) in [
         (r#"{"table":{"columns":{"a":{"as":"epoch-ms"}}}}"#, "cannot be used for column"),
         (r#"{"table":{"columns":{"a":{"as":"json-text"}}}}"#, "cannot be used for column"),
@@ -133,13 +136,14 @@ async fn null_character_is_rejected_in_text_but_stored_in_bytes() {
 }
 
 #[tokio::test]
-async fn a_longer_name_is_never_taken_for_the_63_bytes_that_it_begins_with() {
+async fn long_name_is_not_truncated_to_63_bytes() {
     let name = "c".repeat(63);
     let fixture =
         Fixture::new("long", &format!("CREATE TABLE t (\"{name}\" integer, id integer PRIMARY KEY)")).await;
     let bad = fixture.bad("{}", &[&format!("{{\"{name}c\":1}}")]).await;
     assert_eq!(bad[0].reason, Reason::UnknownField);
     fixture.put("{}", &[&format!("{{\"id\":1,\"{name}\":1}}")]).await.unwrap();
+
     for config in [
         format!(r#"{{"table":{{"columns":{{"{name}c":"value.x"}}}}}}"#),
         format!(r#"{{"table":{{"mode":"upsert","key":["{name}c"],"delete":"none"}}}}"#),
@@ -148,6 +152,7 @@ async fn a_longer_name_is_never_taken_for_the_63_bytes_that_it_begins_with() {
         let message = fixture.refusal(&config, "t").await;
         assert!(message.contains("no column") || message.contains("no such column"), "{message}");
     }
+
     fixture.schema.execute(&format!("CREATE TABLE \"{}\" (n integer)", "t".repeat(63))).await;
     let message = fixture.refusal("{}", &"t".repeat(64)).await;
     assert!(message.contains("no table"), "{message}");
@@ -162,12 +167,14 @@ async fn text_of_citext_is_kept() {
         .schema
         .execute(&format!("CREATE TABLE t (v \"{home}\".citext PRIMARY KEY, w \"{home}\".citext[])"))
         .await;
+
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     fixture.write(&sink, &mut batch(&[r#"{"v":"ÄbC ","w":["X"]}"#])).await.unwrap();
     assert_eq!(
         fixture.rows("SELECT v::text AS v, w[1]::text AS w FROM t").await,
         [r#"{"v":"ÄbC ","w":"X"}"#]
     );
+
     let message = fixture.refusal(r#"{"table":{"mode":"upsert","key":["v"],"delete":"none"}}"#, "t").await;
     assert!(
         message.contains("oncesink cannot tell reliably whether two values of this type are equal"),
