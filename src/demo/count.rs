@@ -155,14 +155,14 @@ mod tests {
             outcome.validate(&schedule)
         };
         assert_eq!(verdict(|_| ()), Ok(()));
-        for (change, says) in [
+        for (change, expected) in [
             ((|o| o.once_rows.missing = 1) as fn(&mut DemoResult), "lost 1"),
             (|o| o.once_rows.duplicates = 1, "duplicated 1"),
             (|o| o.naive_rows.duplicates = 0, "no duplicate"),
             (|o| o.once.kills = 8, "only 8 kills"),
             (|o| o.once.inside = 1, "1 of them inside"),
         ] {
-            assert!(verdict(change).unwrap_err().contains(says), "{says}");
+            assert!(verdict(change).unwrap_err().contains(expected), "{expected}");
         }
     }
 }

@@ -26,7 +26,7 @@ fn imported(more: &str) -> Result<(String, String), String> {
 
 #[test]
 fn settings_without_an_equivalent_are_rejected_by_name() {
-    for (more, says) in [
+    for (more, expected) in [
         ("hibernate.jdbc.time_zone=CET", "is not supported. The connector passes it to Hibernate"),
         (
             "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\njdbc.credentials.provider.class=a",
@@ -122,9 +122,9 @@ fn settings_without_an_equivalent_are_rejected_by_name() {
         ("name=", "name: is missing"),
         ("batch.size=2000000", "batch.rows"),
     ] {
-        let said = imported(more).expect_err(more);
-        assert!(said.contains(says) && !said.contains("hunter2"), "{more}: {said}");
-        assert_eq!(said.lines().count(), 2, "one cause, one line: {said}");
+        let message = imported(more).expect_err(more);
+        assert!(message.contains(expected) && !message.contains("hunter2"), "{more}: {message}");
+        assert_eq!(message.lines().count(), 2, "one cause, one line: {message}");
     }
 }
 
@@ -306,13 +306,13 @@ fn a_filter_of_tombstones_turns_off_the_deletes_that_it_would_drop() {
         let (text, _) = with(more).expect(more);
         assert!(text.contains(lines), "{more}: {text}");
     }
-    for (more, says) in [
+    for (more, expected) in [
         ("transforms=f\ntransforms.f.negate=true", "keeps only tombstones"),
         ("transforms=f,u", "whichever your version does"),
         ("transforms=u\ntransforms.u.drop.tombstones=true", "whichever your version does"),
         ("transforms=f\npredicates.p.type=@predicates.HasHeaderKey", "predicates are not supported"),
     ] {
-        assert!(with(more).is_err_and(|said| said.contains(says)), "{more}");
+        assert!(with(more).is_err_and(|message| message.contains(expected)), "{more}");
     }
 }
 
@@ -352,14 +352,17 @@ fn registry_converters_produce_a_schema_registry_section() {
     }
     let keys = "insert.mode=upsert\nprimary.key.mode=record_key\nkey.converter=io.confluent.connect.avro.AvroConverter\nkey.converter.schema.registry.url=https://a";
     assert!(with(&format!("{keys},https://b")).is_ok());
-    for (more, says) in [
+    for (more, expected) in [
         (keys, "the same registry"),
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
         ("~.connect.meta.data=false", "is not supported"),
         ("~.use.latest.version=true", "is not supported"),
         ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
     ] {
-        assert!(with(more).is_err_and(|said| said.contains(says) && !said.contains("hunter2")), "{more}");
+        assert!(
+            with(more).is_err_and(|message| message.contains(expected) && !message.contains("hunter2")),
+            "{more}"
+        );
     }
 }
 
@@ -472,15 +475,18 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
         assert_eq!(import(text, &yaml), Ok(imported("batch.size=7").unwrap().0), "{text}");
     }
     let with_tls = yaml.replace("k:9092", "k:9092\n  tls: {}");
-    assert!(import(&yaml, &with_tls).is_err_and(|said| said.contains("spec.tls: refers to Kubernetes")));
     assert!(
-        import(&format!("curl -d '{config}'"), &yaml).is_err_and(|said| said.contains("The file must be"))
+        import(&yaml, &with_tls).is_err_and(|message| message.contains("spec.tls: refers to Kubernetes"))
+    );
+    assert!(
+        import(&format!("curl -d '{config}'"), &yaml)
+            .is_err_and(|message| message.contains("The file must be"))
     );
 }
 
 #[test]
 fn unreadable_connector_file_is_reported() {
-    for (text, says) in [
+    for (text, expected) in [
         ("{\"a\": 1,}", "line 1"),
         ("apiVersion: v1\nkind: Secret", "or Connector, but found 0. The file has: Secret"),
         ("apiVersion: v1\nkind: [", "this is not YAML"),
@@ -489,7 +495,8 @@ fn unreadable_connector_file_is_reported() {
         ("\na=C:\\users", "f:2: \\u"),
     ] {
         assert!(
-            read::text(text, "f", ConnectFileRole::Connector).is_err_and(|said| said.contains(says)),
+            read::text(text, "f", ConnectFileRole::Connector)
+                .is_err_and(|message| message.contains(expected)),
             "{text}"
         );
     }

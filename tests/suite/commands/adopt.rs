@@ -2,7 +2,7 @@
 
 use super::fixture::CommandPipeline;
 
-async fn recipe(stem: &str) -> CommandPipeline {
+async fn with_legacy_table(stem: &str) -> CommandPipeline {
     let fixture = CommandPipeline::new(stem).await;
     fixture
         .schema
@@ -16,8 +16,8 @@ async fn recipe(stem: &str) -> CommandPipeline {
 }
 
 #[tokio::test]
-async fn a_recipe_table_is_never_overwritten() {
-    let fixture = recipe("recipe").await;
+async fn legacy_offsets_table_is_never_overwritten() {
+    let fixture = with_legacy_table("recipe").await;
     for line in ["migrate", "check", "run --until-end"] {
         fixture.run(line).await.assert_failure(3, "oncesink migrate --adopt next|processed --group G");
     }
@@ -29,12 +29,12 @@ async fn a_recipe_table_is_never_overwritten() {
 }
 
 #[tokio::test]
-async fn next_and_processed_differ_by_one() {
+async fn adopting_as_processed_adds_one_to_each_offset() {
     for (meaning, offsets) in [("next", ["3", "4"]), ("processed", ["4", "5"])] {
-        let fixture = recipe(meaning).await;
+        let fixture = with_legacy_table(meaning).await;
         let line = format!("migrate --adopt {meaning} --group {}", fixture.group());
-        let said = fixture.run(&line).await.assert_success();
-        assert!(said.contains("copied 2 rows"), "{said}");
+        let output = fixture.run(&line).await.assert_success();
+        assert!(output.contains("copied 2 rows"), "{output}");
         let stored: Vec<String> =
             fixture.schema.column("SELECT last_offset::text FROM kafka_offsets ORDER BY partition_id").await;
         assert_eq!(stored, offsets, "{meaning}");

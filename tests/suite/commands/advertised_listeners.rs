@@ -8,8 +8,8 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::harness::{TIMEOUT, command_output};
 
-/// Hands everything on to a broker, and changes the addresses that it tells its clients: another port of the same host.
-async fn relay(broker: String, told: u16) -> String {
+/// Starts a proxy for a broker that replaces the port in the broker's advertised address.
+async fn relay(broker: String, advertised_port: u16) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     let host = broker.rsplit_once(':').expect("a port").0.to_owned();
@@ -21,12 +21,12 @@ async fn relay(broker: String, told: u16) -> String {
             let (mut from_server, mut to_server) = server.into_split();
             tokio::spawn(async move { copy(&mut from_client, &mut to_server).await });
             tokio::spawn(async move {
-                // Answers are whole in one read, since they are small.
+                // The responses are small, so each arrives in a single read.
                 let mut answer = vec![0; 1 << 20];
                 while let Ok(length @ 1..) = from_server.read(&mut answer).await {
                     for port in host.len()..length.saturating_sub(4) {
                         if answer[..port].ends_with(host.as_bytes()) {
-                            answer[port..port + 4].copy_from_slice(&u32::from(told).to_be_bytes());
+                            answer[port..port + 4].copy_from_slice(&u32::from(advertised_port).to_be_bytes());
                         }
                     }
                     if to_client.write_all(&answer[..length]).await.is_err() {
@@ -40,16 +40,17 @@ async fn relay(broker: String, told: u16) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_brokers_own_setting_is_named() {
+async fn unreachable_advertised_address_is_reported_with_the_broker_setting() {
     let cluster = MockCluster::start().expect("a cluster");
     let closed = Listener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address").port();
     let broker = cluster.brokers().split(',').next().expect("a broker").to_owned();
     let address = relay(broker, closed).await;
+
     let file = format!(
         "[kafka]\nbrokers = \"{address}\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"sqlite\", url = \"sqlite:x.db\" }}\n"
     );
-    let said = command_output(super::advice::launch(&file, &["check"]).run(TIMEOUT).await);
-    said.assert_failure(
+    let output = command_output(super::advice::launch(&file, &["check"]).run(TIMEOUT).await);
+    output.assert_failure(
         3,
         &format!(
             "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"

@@ -11,19 +11,19 @@ use crate::harness::{
 
 on_both!(
     #[slow_on(mysql)]
-    after_a_rename_the_log_leads_on_from_the_stored_offsets,
+    suggested_command_continues_from_the_stored_offsets_after_a_rename,
     #[slow_on(mysql)]
-    a_reset_does_not_double_rows_without_a_word,
+    reset_that_would_duplicate_rows_needs_write_again,
     #[slow_on(mysql)]
-    offsets_of_another_log_are_not_kept,
+    reset_to_stored_is_refused_for_another_cluster_or_topic,
 );
 
-/// The command with this file.
+/// Prepares the command with this configuration file.
 pub(super) fn launch(config: &str, args: &[&str]) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", config).args(args.iter().copied())
 }
 
-/// Carries out a command as a person pastes it.
+/// Runs a command in a shell, as if an operator had pasted it.
 pub(super) async fn carry_out(config: &str, command: &str) -> CommandOutput {
     let script = format!("oncesink() {{ $binary \"$@\"; }}; {command}");
     let shell = Launch::new("/bin/sh")
@@ -33,12 +33,12 @@ pub(super) async fn carry_out(config: &str, command: &str) -> CommandOutput {
     command_output(shell.run(TIMEOUT).await)
 }
 
-/// The commands that a line of the log proposes, as a person copies them.
-fn proposed(line: &Line) -> Vec<String> {
+/// Extracts the commands that a log line suggests.
+fn suggested_commands(line: &Line) -> Vec<String> {
     let line: serde_json::Value = serde_json::from_str(&line.text).expect("a log in JSON");
     let text = line["message"].as_str().expect("a message");
     let command = |rest: &str| {
-        // Behind the reason, or the last word, it is over.
+        // A command ends after its reason, or else at a semicolon or the end of the line.
         let end =
             rest.find("\"...\"").map(|at| at + 5).or_else(|| rest.find(['\n', ';'])).unwrap_or(rest.len());
         format!("oncesink {}", rest[..end].trim_end_matches('.'))
@@ -50,30 +50,39 @@ async fn refused(process: &Process) -> Line {
     process.wait_for_line(|line| line.text.contains("refused: sink differs"), TIMEOUT).await
 }
 
-async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: TestDatabaseServer>() {
+async fn suggested_command_continues_from_the_stored_offsets_after_a_rename<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::create("renamed_table", 2).await;
     pipeline.produce(50).await;
     pipeline.run_until_end().await;
+
     let table = format!("{}_v2", pipeline.topic);
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{table}\"", pipeline.topic)).await;
     let by_table =
         pipeline.config().replace("[sinks.ledger]", &format!("[sinks.ledger]\ntable.table = \"{table}\""));
     let by_both = by_table.replace("[sinks.ledger]", "[sinks.other]");
+
     for (round, (sink, config)) in (1..).zip([("ledger", &by_table), ("other", &by_both)]) {
         pipeline.produce(10).await;
         let process = launch(config, &["run"]).start();
         let line = refused(&process).await;
-        let commands = proposed(&line);
-        let [go_on, start_over] = commands.as_slice() else { panic!("{line:?}") };
-        assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", pipeline.topic));
-        let (code, said) = launch(config, &["check"]).run(TIMEOUT).await;
-        assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
-        // Meant for an empty table, which this is not.
-        let stands = 100 + 20 * (round - 1);
+        let commands = suggested_commands(&line);
+        let [keep_offsets, start_over] = commands.as_slice() else { panic!("{line:?}") };
+        assert_eq!(
+            *keep_offsets,
+            format!("oncesink reset {sink} {} --to stored --reason \"...\"", pipeline.topic)
+        );
+        let (code, output) = launch(config, &["check"]).run(TIMEOUT).await;
+        assert!(
+            code == 3 && output.iter().any(|line| line.text.contains(keep_offsets.as_str())),
+            "{output:#?}"
+        );
+
+        // The second suggestion is meant for an empty table, so it is refused here.
+        let written = 100 + 20 * (round - 1);
         carry_out(config, start_over)
             .await
-            .assert_failure(1, &format!("up to {stands} records a second time"));
-        carry_out(config, go_on).await.assert_success();
+            .assert_failure(1, &format!("up to {written} records a second time"));
+        carry_out(config, keep_offsets).await.assert_success();
         let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
         eventually_within(
             TIMEOUT,
@@ -84,21 +93,23 @@ async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: TestDatabase
         assert_eq!(
             pipeline.schema.count(&format!("\"{table}\"")).await,
             pipeline.expected_rows(),
-            "none is there twice"
+            "no row may be duplicated"
         );
         process.terminate();
         assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     }
 }
 
-async fn a_reset_does_not_double_rows_without_a_word<P: TestDatabaseServer>() {
+async fn reset_that_would_duplicate_rows_needs_write_again<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::create("reset_again", 2).await;
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
+
     let (config, topic) = (pipeline.config(), pipeline.topic.clone());
     let reset = async |line: &str| {
         command_output(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(TIMEOUT).await)
     };
+
     for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
         let refused = reset(&format!("reset {place} --to earliest --reason x")).await;
         assert!(refused.err.contains("--write-again"), "{}", refused.err);
@@ -110,21 +121,23 @@ async fn a_reset_does_not_double_rows_without_a_word<P: TestDatabaseServer>() {
         (20, 20),
         "nothing was changed"
     );
-    // Forwards, or where it stands, nothing comes again.
+
+    // A reset to the current offset or a later one writes nothing again.
     reset(&format!("reset {topic} --to latest --reason x")).await.assert_success();
 
     reset(&format!("reset {topic}/1 --to 15 --write-again --reason x")).await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count(&format!("\"{topic}\"")).await, 45);
-    // Where the rows were removed, the verb does not ask.
+
+    // The flag is not needed if the table is empty.
     pipeline.schema.execute(&format!("DELETE FROM \"{topic}\"")).await;
     reset(&format!("reset {topic} --to earliest --reason x")).await.assert_success();
     pipeline.run_until_end().await;
     pipeline.assert_exactly_once().await;
 }
 
-/// A number that the database gives is another one each time, so nothing is ignored.
-async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase>() {
+/// A generated key differs on each insert, so no row would be ignored.
+async fn insert_ignore_without_a_usable_unique_index_does_not_make_a_reset_safe<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::create("ignores_nothing", 1).await;
     let topic = pipeline.topic.clone();
     let serial = if P::KIND == "sqlite" { "integer" } else { "serial" };
@@ -134,14 +147,17 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase
              INSERT INTO {topic} (seq) VALUES (-1)"
         )
     };
+
     pipeline.schema.execute(&table("")).await;
     pipeline.sink_lines = "table.mode = \"insert-ignore\"".to_owned();
     pipeline.produce(5).await;
-    // A row from elsewhere is no reason to refuse.
+    // A row that another program wrote does not prevent the start.
     pipeline.run_until_end().await;
+
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
     command_output(pipeline.command(&reset).run(TIMEOUT).await)
         .assert_failure(1, "up to 5 records a second time");
+
     let renamed =
         pipeline.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
     command_output(launch(&renamed, &["run", "--until-end"]).run(TIMEOUT).await)
@@ -157,19 +173,20 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase
 }
 
 mod keyless {
-    use super::insert_ignore_is_no_cover_where_no_index_knows_a_record;
+    use super::insert_ignore_without_a_usable_unique_index_does_not_make_a_reset_safe;
 
     crate::harness::on_all!(
         #[slow_on(mysql, sqlite)]
-        insert_ignore_is_no_cover_where_no_index_knows_a_record
+        insert_ignore_without_a_usable_unique_index_does_not_make_a_reset_safe
     );
 }
 
-/// The offsets say something about the log that they were stored for, and nothing about another one.
-async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
+/// Offsets are meaningful only for the cluster and the topic for which they were stored.
+async fn reset_to_stored_is_refused_for_another_cluster_or_topic<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::create("kept_elsewhere", 2).await;
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
+
     let keep = format!("reset {} --to stored --reason x", pipeline.topic);
     let keep: Vec<&str> = keep.split(' ').collect();
     for other in ["topic_id", "cluster_id"] {
@@ -183,30 +200,34 @@ async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
             .await;
         let refused = command_output(launch(&pipeline.config(), &keep).run(TIMEOUT).await);
         refused.assert_failure(1, "belong to another cluster, or to a deleted topic of the same name");
-        let stands = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
-        assert_eq!(pipeline.schema.count(&stands).await, 1, "nothing was changed");
+        let unchanged = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
+        assert_eq!(pipeline.schema.count(&unchanged).await, 1, "nothing was changed");
         pipeline
             .schema
             .execute(&format!("UPDATE kafka_offsets SET {other} = (SELECT max(id) FROM kept)"))
             .await;
         pipeline.schema.execute("DROP TABLE kept").await;
     }
+
     command_output(launch(&pipeline.config(), &keep).run(TIMEOUT).await).assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
+async fn suggested_command_continues_after_a_rename_on_sqlite() {
     let pipeline = MockPipeline::<Sqlite>::new("renamed", 50).await;
     pipeline.cli("run --until-end").await.assert_success();
+
     pipeline.schema.file.execute("ALTER TABLE orders RENAME TO orders_v2").await;
     pipeline.produce(50..60);
     let config = pipeline.config().replace("[sinks.s]\n", "[sinks.s]\ntable.table = \"orders_v2\"\n");
+
     let process = launch(&config, &["run"]).start();
-    let commands = proposed(&refused(&process).await);
+    let commands = suggested_commands(&refused(&process).await);
     let status = async || command_output(launch(&config, &["status"]).run(TIMEOUT).await).assert_success();
-    let told = async || status().await.contains(&commands[0]).then_some(());
-    eventually(TIMEOUT, told).await;
+    let is_suggested = async || status().await.contains(&commands[0]).then_some(());
+    eventually(TIMEOUT, is_suggested).await;
+
     carry_out(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
     carry_out(&config, &commands[0]).await.assert_success();
     eventually_within(
@@ -216,19 +237,21 @@ async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
     )
     .await;
     assert_eq!(pipeline.schema.file.count("orders_v2").await, 60);
+
     let clean = async || (!status().await.contains("sink differs")).then_some(());
     eventually(TIMEOUT, clean).await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }
 
-/// Before a bad record, without a row, and behind what has expired.
+/// The partitions stop at a bad record, for a missing offset row, and for expired records.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
+async fn commands_suggested_for_stopped_partitions_lose_and_duplicate_nothing() {
     let mut pipeline = TestPipeline::new("proposed", 3).await;
     let topic = pipeline.topic.clone();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
+
     pipeline.kafka.produce(&topic, [Record::to(0).value("no object")]).await;
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let expired = pipeline.records(2, 5);
@@ -241,15 +264,16 @@ async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
     for partition in 0..3 {
         let place = format!("{topic}/{partition}");
         let stops = move |line: &Line| line.text.contains(&place) && line.text.contains(" stopped: ");
-        commands.push(proposed(&process.wait_for_line(stops, TIMEOUT).await));
+        commands.push(suggested_commands(&process.wait_for_line(stops, TIMEOUT).await));
     }
     let [bad, missing, gone] = commands.as_slice() else { unreachable!() };
     let config = pipeline.config();
-    // Nothing was fixed: it stops at the same record again.
+
+    // The record is still bad, so the partition stops at it again.
     carry_out(&config, &bad[0]).await.assert_success();
     let skipped = async || (carry_out(&config, &bad[1]).await.code == 0).then_some(());
     eventually(TIMEOUT, skipped).await;
-    // Who is asked for an offset looks how far the rows go.
+    // An operator would find this offset by looking at the rows.
     carry_out(&config, &missing[0].replace("OFFSET", "10")).await.assert_success();
     carry_out(&config, &gone[0]).await.assert_success();
 
@@ -262,17 +286,20 @@ async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_command_of_the_log() {
+async fn suggested_command_reads_a_recreated_topic_from_its_beginning() {
     let mut pipeline = TestPipeline::new("made_anew", 1).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
+
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
     pipeline.produce(5).await;
+
     let process = pipeline.run();
     let line = process.wait_for_line(|line| line.text.contains("refused: topic id differs"), TIMEOUT).await;
-    let commands = proposed(&line);
+    let commands = suggested_commands(&line);
     assert_eq!(commands.len(), 1, "{commands:?}");
+
     carry_out(&pipeline.config(), &commands[0]).await.assert_success();
     pipeline.wait_for_all_rows().await;
     process.terminate();
@@ -280,15 +307,17 @@ async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_comman
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubles_nothing() {
+async fn status_suggests_a_safe_reset_for_a_deleted_offset_row() {
     let mut pipeline = TestPipeline::new("row_deleted", 2).await;
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
+
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let config = pipeline.config();
-    let told = carry_out(&config, "oncesink status").await.assert_success();
-    let line = told.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&told);
-    assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{told}");
+    let status = carry_out(&config, "oncesink status").await.assert_success();
+    let line = status.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&status);
+    assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{status}");
+
     let reset = &line[line.find("oncesink ").expect(line)..];
     carry_out(&config, &reset.replace("OFFSET", "10")).await.assert_success();
     pipeline.produce(10).await;

@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const BAD: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopcis = [\"t\"]\ntarget = { kind = \"postgres\", url = \"postgres://h/d\", colums = 1 }\n";
 
 #[tokio::test]
-async fn all_mistakes_are_named_at_once() {
+async fn all_configuration_errors_are_reported_together() {
     let ended = run(BAD, "check").await;
     assert_eq!(ended.code, 2);
     assert_eq!(
@@ -23,15 +23,15 @@ async fn all_mistakes_are_named_at_once() {
 }
 
 #[tokio::test]
-async fn the_bundled_sinks_own_keys_are_read_too() {
-    for verb in ["check", "run", "migrate", "status"] {
-        let ended = run(&BAD.replace("topcis", "topics"), verb).await;
+async fn options_of_the_bundled_sink_are_validated_by_every_command() {
+    for command in ["check", "run", "migrate", "status"] {
+        let ended = run(&BAD.replace("topcis", "topics"), command).await;
         ended.assert_failure(2, "oncesink.toml:5: unknown option \"colums\" in [sinks.o.target]");
     }
 }
 
 #[tokio::test]
-async fn machines_get_one_object() {
+async fn json_flag_prints_an_error_as_one_object() {
     let ended = run(BAD, "status --json").await;
     assert_eq!(ended.code, 2);
     assert!(ended.out.starts_with("{\"error\":\"oncesink.toml:3: option"), "{}", ended.out);
@@ -39,14 +39,14 @@ async fn machines_get_one_object() {
 }
 
 #[tokio::test]
-async fn a_missing_file_says_what_to_do() {
+async fn missing_configuration_file_is_reported() {
     run(BAD, "--config elsewhere.toml check")
         .await
         .assert_failure(2, "elsewhere.toml: cannot be read: No such file");
 }
 
 #[tokio::test]
-async fn a_wrong_command_line_is_2() {
+async fn invalid_command_line_exits_with_code_2() {
     run(BAD, "skip t/0 --reason x").await.assert_failure(2, "--expect");
     run(BAD, "frobnicate").await.assert_failure(2, "frobnicate");
 }
@@ -63,6 +63,7 @@ async fn the_resolved_configuration_can_be_read_again() {
             .args(line.split(' '))
             .run(PATIENCE)
     };
+
     let printed = command_output(resolve(GOOD, "config --resolved").await).assert_success();
     for line in [
         "brokers = \"127.0.0.1:1\"\n",
@@ -74,17 +75,20 @@ async fn the_resolved_configuration_can_be_read_again() {
     ] {
         assert!(format!("{printed}\n").contains(line), "{line}{printed}");
     }
+
     let again =
         command_output(launch(&printed).args(["config", "--resolved"]).run(PATIENCE).await).assert_success();
     let values = |text: &str| -> Vec<String> {
         text.lines().map(|line| line.split(" #").next().unwrap_or(line).trim().to_owned()).collect()
     };
     assert_eq!(values(&again), values(&printed));
-    let machines = command_output(resolve(GOOD, "config --resolved --json").await).assert_success();
-    let keys: serde_json::Value = serde_json::from_str(&machines).unwrap();
+
+    let json = command_output(resolve(GOOD, "config --resolved --json").await).assert_success();
+    let keys: serde_json::Value = serde_json::from_str(&json).unwrap();
     let rows = keys.as_array().unwrap().iter().find(|key| key["path"][3] == "rows").unwrap();
     assert_eq!((&rows["value"], &rows["from"]), (&5000.into(), &"ONCESINK_SINKS__O__BATCH__ROWS".into()));
-    assert!(!format!("{printed}{machines}").contains("hunter2"));
+    assert!(!format!("{printed}{json}").contains("hunter2"));
+
     assert_eq!(
         run(GOOD, "config").await.assert_success(),
         run(GOOD, "config --resolved").await.assert_success()
@@ -93,8 +97,8 @@ async fn the_resolved_configuration_can_be_read_again() {
 }
 
 #[tokio::test]
-async fn variables_that_are_wrong_name_the_nearest_key() {
-    for (name, said) in [
+async fn misspelt_environment_variable_suggests_the_nearest_option() {
+    for (name, expected) in [
         ("ONCESINK_SINKS__O__TABEL__TABLE", "unknown option \"tabel\" in [sinks.o]; did you mean \"table\"?"),
         (
             "ONCESINK_SINKS__O__TABLE__TABEL",
@@ -116,21 +120,23 @@ async fn variables_that_are_wrong_name_the_nearest_key() {
     ] {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", GOOD).env(name, "x");
         command_output(launch.args(["check"]).run(PATIENCE).await)
-            .assert_failure(2, &format!("{name}: {said}"));
+            .assert_failure(2, &format!("{name}: {expected}"));
     }
 }
 
 #[tokio::test]
-async fn commands_that_help_bear_the_file_that_was_named() {
+async fn suggested_commands_include_the_config_flag() {
     let fixture = CommandPipeline::new("remedy").await;
     let launch = |args: &[&str]| {
         Launch::new(env!("CARGO_BIN_EXE_oncesink"))
             .file("my shop.toml", &fixture.file())
             .args(args.iter().copied())
     };
+
     let named = ["--config", "my shop.toml", "check"];
-    let said = command_output(launch(&named).run(PATIENCE).await);
-    said.assert_failure(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
+    let output = command_output(launch(&named).run(PATIENCE).await);
+    output.assert_failure(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
+
     command_output(launch(&["migrate", "--config", "my shop.toml"]).run(PATIENCE).await).assert_success();
     fixture.stopped_at(0, 3).await;
     let status =
@@ -142,7 +148,8 @@ async fn commands_that_help_bear_the_file_that_was_named() {
     ] {
         assert!(status.contains(&command), "{command}: {status}");
     }
-    // The default file goes without saying.
+
+    // The flag is omitted for the default file.
     fixture
         .run("--config oncesink.toml status")
         .await

@@ -16,7 +16,7 @@ fn text(lines: &[Line], stream: Stream) -> String {
     lines.iter().filter(|line| line.stream == stream).map(|line| line.text.clone() + "\n").collect()
 }
 
-/// Figures, with the blanks in front of them, and the words that depend on one.
+/// Replaces each number and its padding with `N`, and normalizes the words that depend on a number.
 fn masked(text: &str) -> String {
     let mut masked = String::new();
     for letter in text.replace("the same kills", "9 kills").chars() {
@@ -32,7 +32,7 @@ fn masked(text: &str) -> String {
     masked
 }
 
-/// The processes that have this working folder.
+/// Returns the processes that have this working directory.
 fn processes_in(folder: &Path) -> Vec<PathBuf> {
     let all = fs::read_dir("/proc").expect("processes").filter_map(Result::ok).map(|entry| entry.path());
     all.filter(|process| fs::read_link(process.join("cwd")).is_ok_and(|there| there == folder)).collect()
@@ -40,7 +40,7 @@ fn processes_in(folder: &Path) -> Vec<PathBuf> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
+async fn demo_prints_its_result_and_its_sqlite_file_can_be_queried() {
     let process = demo(&["--orders", "3000", "--kills", "5"]).start();
     let code = process.wait_exit(TIMEOUT).await;
     let out = text(&process.lines(), Stream::Out);
@@ -71,7 +71,7 @@ async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sqlite_a_file_that_no_demo_made_is_left_alone() {
+async fn demo_does_not_overwrite_other_files_on_sqlite() {
     let text = "[kafka]\n";
     for name in ["demo.db", "demo-naive.db", "demo.toml", "demo.log"] {
         let launch = demo(&[]).file(name, text);
@@ -86,14 +86,14 @@ async fn sqlite_a_file_that_no_demo_made_is_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sqlite_the_children_end_with_the_demo() {
+async fn child_processes_end_with_the_demo_on_sqlite() {
     for terminated in [true, false] {
         let process = demo(&["--orders", "60000"]).start();
         let folder = process.folder().canonicalize().expect("a folder");
-        // The demo and both sides.
+        // Wait for the demo and its two consumers.
         eventually_within(TIMEOUT, || async { processes_in(&folder).len() }, |count| *count >= 3).await;
         if terminated {
-            // Not SIGINT, which whatever a shell started in the background ignores.
+            // SIGINT would not work, because a shell's background jobs ignore it.
             process.terminate();
         } else {
             process.kill9();

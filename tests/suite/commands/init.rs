@@ -8,16 +8,19 @@ use oncesink_test_support::postgres::Schema;
 use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
-    odd_names_and_values_arrive_whole,
+    unusual_names_and_values_are_preserved,
     #[slow_on(postgres, sqlite)]
-    change_events_keep_their_keys_apart,
+    keys_that_differ_by_case_or_trailing_space_stay_distinct,
     #[ignore = "slow"]
-    a_record_of_many_fields_has_a_table
+    fields_beyond_the_column_limit_go_to_other_fields
 );
 
-/// From records to rows; gives the table.
-async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Record>) -> String {
-    let (kafka, folder) = (Servers::shared().await.kafka(), Folder::with_password_of(home.url()));
+/// Produces the records, and loads them with a pipeline that `init` generates. Returns the table's name.
+async fn load_through_init(
+    database: &impl TestDatabase,
+    records: impl IntoIterator<Item = Record>,
+) -> String {
+    let (kafka, folder) = (Servers::shared().await.kafka(), Folder::with_password_of(database.url()));
     let topic = kafka.topic("init", 1).await;
     kafka.produce(&topic, records).await;
     folder
@@ -25,7 +28,7 @@ async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Reco
             &format!(
                 "oncesink init {topic} --brokers {} --target '{}' --create",
                 kafka.bootstrap(),
-                home.url()
+                database.url()
             ),
             0,
             "oncesink run",
@@ -38,9 +41,9 @@ async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Reco
     topic
 }
 
-async fn odd_names_and_values_arrive_whole<H: TestDatabase>() {
+async fn unusual_names_and_values_are_preserved<H: TestDatabase>() {
     let long = "l".repeat(70);
-    // A field as JSON has it, its value, its column, and what that holds.
+    // Each entry has a field's name and value in JSON, its column, and the expected content of that column.
     let fields = [
         ("zip", "\"007\"", "zip", "007"),
         ("Zip", "9007199254740993", "Zip_2", "9007199254740993"),
@@ -59,50 +62,58 @@ async fn odd_names_and_values_arrive_whole<H: TestDatabase>() {
         ("\\\"\\t", "6", "other_fields", "{\"\\\"\\t\":6}"),
         ("xmin", "7", "kafka_key", "k"),
     ];
+
     let members: Vec<String> = fields.iter().map(|(name, value, ..)| format!("\"{name}\":{value}")).collect();
-    // Only the newest record has them.
+    // Only the newest record has these fields.
     let old = (0..1_200).map(|_| Record::to(0).value(r#"{"mixed":1,"c":null}"#));
-    let home = H::make("init").await;
-    let table =
-        landed(&home, old.chain([Record::to(0).key("k").value(format!("{{{}}}", members.join(",")))])).await;
-    assert_eq!(home.count(&table).await, 1_201);
+    let database = H::make("init").await;
+    let table = load_through_init(
+        &database,
+        old.chain([Record::to(0).key("k").value(format!("{{{}}}", members.join(",")))]),
+    )
+    .await;
+
+    assert_eq!(database.count(&table).await, 1_201);
     for (_, _, column, held) in fields {
         let found =
-            home.texts(&format!("SELECT concat(\"{column}\") FROM {table} WHERE zip IS NOT NULL")).await;
+            database.texts(&format!("SELECT concat(\"{column}\") FROM {table} WHERE zip IS NOT NULL")).await;
         assert_eq!(found.concat().replace(": ", ":"), held, "{column}");
     }
 }
 
-async fn change_events_keep_their_keys_apart<H: TestDatabase>() {
+async fn keys_that_differ_by_case_or_trailing_space_stay_distinct<H: TestDatabase>() {
     let event = |(op, id, n): (&str, &str, i32)| {
         let row = format!(r#"{{"id":"{id}","n":{n}}}"#);
         Record::to(0)
             .key(format!(r#"{{"id":"{id}"}}"#))
             .value(format!(r#"{{"op":"{op}","before":{row},"after":{row}}}"#))
     };
-    let home = H::make("init").await;
-    let table = landed(
-        &home,
+    let database = H::make("init").await;
+    let table = load_through_init(
+        &database,
         [("c", "a", 1), ("c", "A", 2), ("c", "a ", 3), ("c", "b", 4), ("u", "a", 5), ("d", "b", 4)]
             .map(event),
     )
     .await;
     assert_eq!(
-        home.texts(&format!("SELECT concat(id, n) FROM {table} ORDER BY n")).await,
+        database.texts(&format!("SELECT concat(id, n) FROM {table} ORDER BY n")).await,
         ["A2", "a 3", "a5"]
     );
 }
 
-async fn a_record_of_many_fields_has_a_table<H: TestDatabase>() {
-    // The longest text that MySQL keeps within the row.
+async fn fields_beyond_the_column_limit_go_to_other_fields<H: TestDatabase>() {
+    // This is the longest text that MySQL stores inside the row.
     let members: Vec<String> = (0..2_100).map(|n| format!(r#""f{n}":"{n:040}""#)).collect();
-    let home = H::make("init").await;
-    let table = landed(&home, [Record::to(0).value(format!("{{{}}}", members.join(",")))]).await;
-    let rest = home.texts(&format!("SELECT concat(other_fields) FROM {table} WHERE f179 LIKE '%179'")).await;
+    let database = H::make("init").await;
+    let table =
+        load_through_init(&database, [Record::to(0).value(format!("{{{}}}", members.join(",")))]).await;
+
+    let rest =
+        database.texts(&format!("SELECT concat(other_fields) FROM {table} WHERE f179 LIKE '%179'")).await;
     assert_eq!(rest.concat().matches("\"f").count(), 2_100 - 180);
 }
 
-/// A cluster with these topics, and the command that looks at it.
+/// Returns a mock cluster with these topics, and the `init` command for it.
 fn cluster(topics: &[(&str, &[&str])]) -> (MockCluster, String) {
     let cluster = MockCluster::start().unwrap();
     for (topic, values) in topics {
@@ -119,7 +130,7 @@ fn cluster(topics: &[(&str, &[&str])]) -> (MockCluster, String) {
 const ONE: &str = r#"{"n":1}"#;
 
 #[tokio::test]
-async fn without_names_every_topic_is_taken_or_told() {
+async fn init_without_topics_uses_every_topic_or_explains_why_not() {
     let (_cluster, init) = cluster(&[
         ("1.A-b", &[ONE]),
         ("1-a.b", &[ONE, "x"]),
@@ -127,7 +138,8 @@ async fn without_names_every_topic_is_taken_or_told() {
         ("empty", &[]),
         ("_own", &[ONE]),
     ]);
-    let said = Folder::new()
+
+    let output = Folder::new()
         .assert_output(
             &format!("{init} --create"),
             0,
@@ -135,9 +147,9 @@ async fn without_names_every_topic_is_taken_or_told() {
         )
         .await;
     assert!(
-        said.contains("empty was skipped: it has no record")
-            && said.contains("1 of 2; the first: bad record 1-a.b/0@1"),
-        "{said}"
+        output.contains("empty was skipped: it has no record")
+            && output.contains("1 of 2; the first: bad record 1-a.b/0@1"),
+        "{output}"
     );
 }
 
@@ -158,32 +170,36 @@ async fn no_file_and_no_table_is_overwritten() {
         folder.write(name, "mine").assert_output(&init, 1, &format!("{name} already exists")).await;
         assert_eq!((folder.read(name).as_str(), folder.file_count()), ("mine", 1));
     }
-    let (home, folder) = (Schema::make("init").await, Folder::new());
-    home.execute("CREATE TABLE orders AS SELECT 1 AS mine").await;
-    folder.assert_output(&format!("{init} --target '{}' --create", home.url()), 3, "already exists").await;
-    assert_eq!((home.count("orders").await, folder.file_count()), (1, 0));
+
+    let (database, folder) = (Schema::make("init").await, Folder::new());
+    database.execute("CREATE TABLE orders AS SELECT 1 AS mine").await;
+    folder
+        .assert_output(&format!("{init} --target '{}' --create", database.url()), 3, "already exists")
+        .await;
+    assert_eq!((database.count("orders").await, folder.file_count()), (1, 0));
 }
 
 #[tokio::test]
-async fn no_password_is_written_or_said() {
-    let ((_cluster, init), folder, home) =
+async fn password_is_neither_saved_nor_printed() {
+    let ((_cluster, init), folder, database) =
         (cluster(&[("orders", &[ONE])]), Folder::new(), Schema::make("init").await);
-    let url = home.account("hunter2").await;
-    home.execute(&format!("GRANT CREATE ON SCHEMA {0} TO s_{0}", home.name())).await;
-    let mut said = folder
+    let url = database.account("hunter2").await;
+    database.execute(&format!("GRANT CREATE ON SCHEMA {0} TO s_{0}", database.name())).await;
+
+    let mut output = folder
         .assert_output(&format!("{init} --target '{}'", url.replace("hunter2", "1/hunter2")), 2, "%2F")
         .await;
-    said += &folder.assert_output(&format!("{init} --target '{url}' --create"), 0, "created orders").await;
-    said += &folder.read("oncesink.toml");
-    assert!(!said.contains("hunter2") && said.contains("export DATABASE_PASSWORD"), "{said}");
+    output += &folder.assert_output(&format!("{init} --target '{url}' --create"), 0, "created orders").await;
+    output += &folder.read("oncesink.toml");
+    assert!(!output.contains("hunter2") && output.contains("export DATABASE_PASSWORD"), "{output}");
     folder.assert_output("DATABASE_PASSWORD=hunter2 oncesink migrate", 0, "nothing to do").await;
 }
 
 #[tokio::test]
-async fn bad_input_is_named_and_leaves_no_file() {
+async fn invalid_input_is_reported_and_leaves_no_file() {
     let ((_cluster, init), folder) =
         (cluster(&[("orders", &[ONE]), ("empty", &[]), ("avro", &["\0\0\0\0\x07x"])]), Folder::new());
-    for (words, code, says) in [
+    for (words, code, expected) in [
         ("orders empty", 3, "topic empty: it has no record"),
         ("avro", 3, "add --registry URL"),
         ("orders '^x'", 3, "no topic matches ^x"),
@@ -191,8 +207,9 @@ async fn bad_input_is_named_and_leaves_no_file() {
         ("--target shop.db", 2, "--target: write a URL like postgres://"),
         ("orders --config no/a.toml", 3, "no/a.toml: cannot be written"),
     ] {
-        folder.assert_output(&format!("{init} {words}"), code, says).await;
+        folder.assert_output(&format!("{init} {words}"), code, expected).await;
     }
+
     let brokers = Servers::shared().await.kafka().bootstrap();
     folder
         .assert_output(

@@ -1,4 +1,4 @@
-//! `init` and `test` over the cases of `tests/payloads`, whose outcome on real databases is known.
+//! Runs `init` and `test` on the cases in `tests/payloads`, whose results on real databases are known.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,16 +12,16 @@ use crate::mapping::payloads::case::{self, Case, Sent};
 
 on_all!(
     #[ignore = "slow"]
-    init_has_a_table_for_every_format,
+    init_creates_a_table_for_every_format,
     #[ignore = "slow"]
-    test_calls_bad_what_the_database_does
+    test_command_rejects_the_same_records_as_the_database
 );
 
-async fn init_has_a_table_for_every_format<H: TestDatabase>() {
-    let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);
-    let (folder, stem) = (Folder::with_password_of(home.url()), unique("p"));
+async fn init_creates_a_table_for_every_format<H: TestDatabase>() {
+    let (kafka, database) = (Servers::shared().await.kafka(), H::make("init").await);
+    let (folder, stem) = (Folder::with_password_of(database.url()), unique("p"));
     let (mut topics, mut records) = (BTreeMap::new(), Vec::new());
-    // Only a file can say that values are text or CSV.
+    // Text and CSV are not detected, and must be configured.
     let is_text =
         |case: &Case| ["csv", "plain-text", "plain-bytes"].iter().any(|name| case.name.starts_with(name));
     for case in case::chosen().iter().filter(|case| case.schemas.is_empty() && !is_text(case)) {
@@ -32,26 +32,29 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
             records.push((topic, record));
         }
     }
+
     kafka.create_topics(&topics, &[("retention.ms", "-1")]).await;
     kafka.produce_to_each(&records).await;
-    let said = folder
+
+    let output = folder
         .assert_output(
             &format!(
                 "oncesink init '^{stem}-.*' --brokers {} --target '{}' --create",
                 kafka.bootstrap(),
-                home.url()
+                database.url()
             ),
             0,
             "",
         )
         .await;
-    assert!(said.matches("-> table").count() > 35, "{said}");
+    assert!(output.matches("-> table").count() > 35, "{output}");
     folder.write("oncesink.toml", folder.read("oncesink.toml").replace("= \"stop\"", "= \"dead-letter\""));
-    for line in said.lines().filter(|line| line.contains("-> table")) {
+    for line in output.lines().filter(|line| line.contains("-> table")) {
         assert_eq!(line.contains("-debezium-"), line.contains(": change events"), "{line}");
     }
+
     let previewed = statements(&folder.assert_output("oncesink preview --ddl", 0, "").await);
-    assert_eq!(previewed.len(), said.matches("-> table").count());
+    assert_eq!(previewed.len(), output.matches("-> table").count());
     let differing: Vec<_> = statements(&folder.read("oncesink.sql"))
         .into_iter()
         .zip(previewed)
@@ -74,33 +77,35 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     assert!(proposed.contains("connect_omitted_fields"), "{proposed}");
     let is_declared = |column: &&str| !column.starts_with("\"d\"") && !column.starts_with("`d`");
     assert!(proposed.split(',').filter(is_declared).eq(previewed.split(',')), "{proposed}\n{previewed}");
+
     folder.assert_output("oncesink check", 0, "").await;
     folder.assert_output("oncesink run --until-end", 0, "").await;
-    // What no table could take: broken JSON, truncates, and updates that lack a value and their row.
+    // No table could accept invalid JSON, a truncate, or an incomplete update of a missing row.
     let others = "SELECT concat(topic, '@', record_offset, ': ', reason) FROM oncesink_dead_letters WHERE reason NOT IN ('invalid_json', 'missing_row') AND topic NOT LIKE '%truncate%'";
-    assert_eq!(home.texts(others).await, [""; 0], "{said}");
+    assert_eq!(database.texts(others).await, [""; 0], "{output}");
 }
 
-async fn test_calls_bad_what_the_database_does<H: TestDatabase>() {
+async fn test_command_rejects_the_same_records_as_the_database<H: TestDatabase>() {
     let mut differences = Vec::new();
     for case in case::chosen().iter().filter(|case| case.ddl.contains_key(H::KIND) && case.schemas.is_empty())
     {
         let bad: Vec<Value> = case.bad.as_ref().map(|bad| bad.on(H::KIND)).unwrap_or_default();
-        // These depend on the rows and the partitions that are there.
+        // These errors depend on existing rows and on partitions, which `test` does not have.
         let bad = bad
             .iter()
             .filter(|bad| bad["reason"] != "missing_row" && !case.name.ends_with("of-two-partitions"));
         let expected: BTreeSet<_> = bad.map(|bad| format!("{} {}", bad["offset"], bad["reason"])).collect();
-        let found = called_bad(case, H::KIND).await;
+        let found = rejected_by_test(case, H::KIND).await;
         if found.as_ref() != Ok(&expected) {
             differences.push(format!("{}: {found:?}, not {expected:?}", case.name));
         }
     }
+
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-/// Offsets with their reasons.
-async fn called_bad(case: &Case, kind: &str) -> Result<BTreeSet<String>, String> {
+/// Returns the offset and the reason of each record that `test` rejects.
+async fn rejected_by_test(case: &Case, kind: &str) -> Result<BTreeSet<String>, String> {
     let keys: toml::Table = case.keys.on(kind);
     let keys: String = keys.iter().map(|(key, value)| format!("{key} = {value}\n")).collect();
     let folder = Folder::new();
@@ -108,9 +113,10 @@ async fn called_bad(case: &Case, kind: &str) -> Result<BTreeSet<String>, String>
         .write("oncesink.toml", configuration(kind, "['^.*']", &keys))
         .write("oncesink.sql", case.ddl[kind].join(";\n"));
     folder.write("records.jsonl", case.records.iter().map(line).collect::<String>());
-    let (code, said) = folder.run("oncesink test --records records.jsonl --whole --print > rows.jsonl").await;
+    let (code, output) =
+        folder.run("oncesink test --records records.jsonl --whole --print > rows.jsonl").await;
     if code != 0 {
-        return Err(said);
+        return Err(output);
     }
     let (rows, mut offsets) = (folder.read("rows.jsonl"), BTreeMap::new());
     let bad = rows.lines().zip(&case.records).filter_map(|(row, sent)| {

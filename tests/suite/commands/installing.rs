@@ -13,7 +13,7 @@ fn printed(program: &str, arguments: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
 }
 
-/// With a second one `cargo install --git` asks for a name.
+/// With a second binary, `cargo install --git` would need a package name.
 #[test]
 fn the_command_is_the_only_binary_of_the_repository() {
     let mut binaries = Vec::new();
@@ -24,14 +24,16 @@ fn the_command_is_the_only_binary_of_the_repository() {
         let targets = packages.flat_map(|package| package["targets"].as_array().unwrap());
         binaries.extend(targets.filter(|target| target["kind"][0] == "bin").map(|bin| bin["name"].clone()));
     }
+
     assert_eq!(binaries, ["oncesink"]);
 }
 
 #[test]
-fn the_version_tells_a_commit_of_the_repository() {
+fn version_names_a_commit_of_the_repository() {
     let line = printed(ONCESINK, &["--version"]);
     let commit = line.strip_prefix(concat!("oncesink ", env!("CARGO_PKG_VERSION"), " ("));
     let commit = commit.and_then(|rest| rest.strip_suffix(')')).expect(&line);
+
     if let Some(given) = option_env!("ONCESINK_COMMIT") {
         assert_eq!(commit, given);
     } else if root().join(".git").exists() {
@@ -42,7 +44,7 @@ fn the_version_tells_a_commit_of_the_repository() {
 }
 
 #[test]
-fn bash_completes_an_option_of_a_verb() {
+fn bash_completes_a_flag_of_a_subcommand() {
     let typed = r#"source <("$0" completions bash)
         COMP_WORDS=(oncesink run --un) COMP_CWORD=2
         _oncesink oncesink --un run

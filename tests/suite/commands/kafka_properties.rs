@@ -2,19 +2,20 @@
 
 use crate::harness::{TIMEOUT, TestPipeline, command_output};
 
-/// Each is beyond a limit of librdkafka: of its queue, and of `max.poll.interval.ms`.
+/// These settings exceed librdkafka's largest queue and its default `max.poll.interval.ms`.
 #[tokio::test(flavor = "multi_thread")]
-async fn much_memory_for_one_writer_and_a_long_session_move_rows() {
+async fn sink_works_with_a_large_memory_limit_and_a_long_session_timeout() {
     let mut pipeline = TestPipeline::new("large_settings", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 600000".into();
     pipeline.sink_lines = "memory = \"16 GiB\"\nwriters = 1".into();
+
     pipeline.produce(5).await;
     pipeline.run_until_end().await;
     pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_by_token_without_a_way_to_one_is_a_mistake_of_the_file() {
+async fn oauthbearer_without_a_token_source_is_a_configuration_error() {
     let mut pipeline = TestPipeline::new("no_token", 1).await;
     pipeline.kafka_lines = "security.protocol = \"SASL_SSL\"\nsasl.mechanism = \"OAUTHBEARER\"".into();
     for subcommand in ["check", "run"] {

@@ -27,7 +27,7 @@ async fn rows_are_shown_on_postgres_and_nothing_is_written() {
 
     assert_eq!(fixture.schema.count(&fixture.topic).await, 0);
     let made: bool = fixture.schema.value("SELECT to_regclass('kafka_offsets') IS NOT NULL").await;
-    assert!(!made, "preview needs no table of ours, and makes none");
+    assert!(!made, "preview must not create the internal tables");
     assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
     fixture.run("preview x").await.assert_failure(1, "there is no sink \"x\"");
 }
@@ -44,6 +44,7 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
         Record::to(1).key("10").value(b"\xff".to_vec()),
     ];
     fixture.kafka.produce(&fixture.topic, records).await;
+
     let file = fixture.file().replace(
         "[sinks.o]\n",
         "[sinks.o]\ntable = { mode = \"upsert\", key = [\"n\"], delete = \"tombstone\" }\n",
@@ -51,6 +52,7 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
     let ended = run(&file, "preview --limit 100").await;
     assert!(!ended.err.contains(secret), "a value reached the log: {}", ended.err);
     let shown = ended.assert_success();
+
     let table = format!("{}.{}", fixture.schema.name(), fixture.topic);
     for expected in [
         format!("{}/0@0  key none\n  {{\"n\":0}}\n  -> bad record (no_key): key column", fixture.topic),
@@ -63,12 +65,13 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
     ] {
         assert!(shown.contains(&expected), "{expected}\nin\n{shown}");
     }
+
     let skipping = run(&file.replace("tombstone", "none"), "preview --limit 100").await.assert_success();
     assert!(skipping.contains("  no value\n  -> skipped"), "{skipping}");
 }
 
 #[tokio::test]
-async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
+async fn sum_is_shown_as_an_addition_only_in_the_mapping_that_adds() {
     let fixture = CommandPipeline::new("sums").await;
     fixture
         .schema
@@ -81,6 +84,7 @@ async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
     };
     let file =
         |table: String| fixture.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
+
     let shown = run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1")
         .await
         .assert_success();
@@ -88,6 +92,7 @@ async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
         shown.contains("n = 0\n       total = 2\n") && shown.ends_with("n = 0\n       total += 2"),
         "{shown}"
     );
+
     let shown = run(&file(section(true)), "preview --limit 1 --json").await.assert_success();
     assert!(shown.contains(r#""becomes":{"row":{"n":0,"total":2}},"adds":["total"]"#), "{shown}");
 }
@@ -99,6 +104,7 @@ async fn rows_are_shown_on_sqlite() {
     let mut file =
         SqliteConnectOptions::new().filename(&path).create_if_missing(true).connect().await.unwrap();
     file.execute(format!("CREATE TABLE {} (n integer)", fixture.topic).as_str()).await.unwrap();
+
     let target = format!("kind = \"sqlite\", url = \"sqlite://{}\"", path.display());
     let config = fixture.file();
     let (before, _) = config.split_once("kind = ").unwrap();
@@ -108,11 +114,11 @@ async fn rows_are_shown_on_sqlite() {
 }
 
 #[tokio::test]
-async fn check_tells_how_records_fit_their_table() {
+async fn check_reports_how_records_fit_their_table() {
     let fixture = CommandPipeline::migrated("mapping").await;
     let (topic, schema) = (&fixture.topic, fixture.schema.name());
-    let well = fixture.run("check").await.assert_success();
-    let line = well.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping");
+    let report = fixture.run("check").await.assert_success();
+    let line = report.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping");
     let words: Vec<&str> = line.split_whitespace().collect();
     assert_eq!(words[1..5].join(" "), format!("{topic} -> {schema}.{topic} ok"));
     assert!(
@@ -121,13 +127,15 @@ async fn check_tells_how_records_fit_their_table() {
     );
     assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
 
-    // Some are bad: told, and no reason against a start. All are: the table is not the one that was meant.
+    // Some bad records cause a warning. If all are bad, the table is probably the wrong one, and `check`
+    // fails.
     fixture.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
-    let well = fixture.run("check").await.assert_success();
+    let report = fixture.run("check").await.assert_success();
     assert!(
-        well.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
-        "{well}"
+        report.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
+        "{report}"
     );
+
     fixture.schema.execute(&format!("ALTER TABLE {topic} RENAME n TO k")).await;
     let bad = fixture.run("check").await;
     let line =

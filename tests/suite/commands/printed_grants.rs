@@ -5,18 +5,19 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline, command_output};
 
-/// The tables are there already: only the grants of what is printed.
+/// Returns only the GRANT statements of `migrate --print`, because the tables already exist.
 async fn grants<P: TestDatabase>(pipeline: &TestPipeline<P>) -> String {
     let printed =
         command_output(pipeline.command(&["migrate", "--print"]).run(TIMEOUT).await).assert_success();
     printed.lines().filter(|line| line.starts_with("GRANT ")).collect()
 }
 
-/// Lacking privileges of our tables would be named by `check`, and the dead letter could not be kept.
-async fn nothing_more_is_asked_for<P: TestDatabase>(mut pipeline: TestPipeline<P>) {
+/// With a missing privilege on the internal tables, `check` would fail or the dead letter would not be saved.
+async fn assert_privileges_suffice<P: TestDatabase>(mut pipeline: TestPipeline<P>) {
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"".into();
     pipeline.produce(5).await;
     command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
+
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no JSON")]).await;
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
@@ -33,8 +34,9 @@ async fn the_printed_grants_are_enough_on_postgres() {
         .await;
     pipeline.url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
     pipeline.target_options = format!(", offsets = \"{}.kafka_offsets\"", pipeline.schema.name());
+
     pipeline.schema.execute(&grants(&pipeline).await).await;
-    nothing_more_is_asked_for(pipeline).await;
+    assert_privileges_suffice(pipeline).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -47,7 +49,7 @@ async fn the_grants_in_the_manual_are_enough_on_postgres() {
         .replace("TO app", &format!("TO {role}"));
     pipeline.schema.execute(&format!("CREATE ROLE {role} LOGIN; {grants}")).await;
     pipeline.url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
-    nothing_more_is_asked_for(pipeline).await;
+    assert_privileges_suffice(pipeline).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -57,6 +59,7 @@ async fn the_printed_grants_are_enough_on_mysql() {
     let own = format!("GRANT SELECT, INSERT ON `{}` TO {account}", pipeline.topic);
     pipeline.schema.database.execute_as_root(&own).await;
     pipeline.url = url;
+
     pipeline.schema.database.execute_as_root(&grants(&pipeline).await).await;
-    nothing_more_is_asked_for(pipeline).await;
+    assert_privileges_suffice(pipeline).await;
 }

@@ -75,13 +75,16 @@ async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
     });
     let home = H::make("same").await;
     let (topic, init) = topic_with(&home, &[value]).await;
-    let said = Folder::new().assert_output(&init, 0, "--snake-case").await;
-    assert!(said.contains("as = \"epoch-ms\""), "{said}");
+    let output = Folder::new().assert_output(&init, 0, "--snake-case").await;
+    assert!(output.contains("as = \"epoch-ms\""), "{output}");
 
     let (folder, init) = (Folder::with_password_of(home.url()), format!("{init} --snake-case --offsets"));
-    let said = folder.assert_output(&init, 0, "wrote").await;
+    let output = folder.assert_output(&init, 0, "wrote").await;
     // The MySQL server of the tests does not use UTC.
-    assert!(said.lines().all(|line| !line.contains("hint") || line.contains("session_time_zone")), "{said}");
+    assert!(
+        output.lines().all(|line| !line.contains("hint") || line.contains("session_time_zone")),
+        "{output}"
+    );
     assert_eq!(
         statements(&folder.assert_output("oncesink preview --ddl", 0, "").await),
         statements(&folder.read("oncesink.sql"))

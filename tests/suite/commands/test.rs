@@ -7,7 +7,7 @@ use crate::harness::Folder;
 const PAGE: &str = "docs/guides/testing-a-mapping.md";
 const TEST: &str = "oncesink test --records records.jsonl --rows rows.jsonl";
 
-/// A file whose connections are all in the environment of another machine.
+/// Returns a configuration whose connection settings cannot be resolved on this machine.
 pub(super) fn configuration(kind: &str, topics: &str, keys: &str) -> String {
     format!(
         "[kafka]\nbrokers = '${{env:NO_BROKERS}}'\nsasl.password = '${{file:/no/secret}}'\nssl.ca.location = '/no/ca.pem'\n[sinks.shop]\ntopics = {topics}\n\
@@ -15,12 +15,13 @@ pub(super) fn configuration(kind: &str, topics: &str, keys: &str) -> String {
     )
 }
 
-/// The files of the page, with one change.
+/// Writes the files that the page shows, with one replacement.
 fn documented(file: &str, from: &str, to: &str) -> Folder {
     let (page, folder) = (Page::read(PAGE), Folder::new());
     folder.write("oncesink.toml", configuration("postgres", "['payments']", page.blocks("toml")[0]));
     folder.write("oncesink.sql", page.blocks("sql")[0]);
     folder.write("records.jsonl", page.blocks("json")[0]).write("rows.jsonl", page.blocks("json")[1]);
+
     assert!(folder.read(file).contains(from), "{from}");
     folder.write(file, folder.read(file).replacen(from, to, 1));
     folder
@@ -31,15 +32,15 @@ async fn the_page_works_as_written() {
     let (page, folder) = (Page::read(PAGE), documented("rows.jsonl", "", ""));
     let expected = folder.read("rows.jsonl");
     for step in page.blocks("console")[0].split("$ ").skip(1) {
-        let (command, says) = step.split_once('\n').unwrap();
-        assert_eq!(folder.run(command).await, (0, says.to_owned()));
+        let (command, output) = step.split_once('\n').unwrap();
+        assert_eq!(folder.run(command).await, (0, output.to_owned()));
     }
     assert_eq!(folder.read("rows.jsonl"), expected);
 }
 
 #[tokio::test]
-async fn every_difference_fails_and_no_spelling_does() {
-    for (file, from, to, code, says) in [
+async fn different_values_fail_but_different_spellings_pass() {
+    for (file, from, to, code, expected) in [
         ("rows.jsonl", "19.90", " 1.99e1", 0, "ok: 2 records"),
         (
             "rows.jsonl",
@@ -54,13 +55,13 @@ async fn every_difference_fails_and_no_spelling_does() {
         ("oncesink.toml", "value.paid", "value.payed", 1, "value.payed is in none of 2"),
         ("oncesink.sql", "12,2", "3,2", 1, "because   field \"balance\""),
     ] {
-        documented(file, from, to).assert_output(TEST, code, says).await;
+        documented(file, from, to).assert_output(TEST, code, expected).await;
     }
 }
 
 #[tokio::test]
-async fn bad_input_is_named() {
-    for (file, from, to, says) in [
+async fn invalid_input_is_reported() {
+    for (file, from, to, expected) in [
         ("oncesink.sql", "accounts", "acounts", "no CREATE TABLE declares \"accounts\" (declared: acounts)"),
         ("oncesink.sql", ");", ";", "oncesink.sql:1: a quote, a comment or a parenthesis is not closed"),
         (
@@ -74,15 +75,16 @@ async fn bad_input_is_named() {
         ("oncesink.toml", "'payments'", "'a', 'b'", "--topic; it reads a, b"),
         ("records.jsonl", "\n", ",\n", "records.jsonl:1: invalid JSON"),
     ] {
-        documented(file, from, to).assert_output(TEST, 2, says).await;
+        documented(file, from, to).assert_output(TEST, 2, expected).await;
     }
+
     documented("rows.jsonl", "", "")
         .assert_output(&format!("{TEST} --whole"), 2, "with --whole, each line must be")
         .await;
 }
 
 #[tokio::test]
-async fn dumps_are_read_and_each_database_judges_by_its_own_types() {
+async fn schema_dumps_are_parsed_with_the_types_of_each_database() {
     let postgres = "\\restrict a\nCREATE DOMAIN public.code AS character varying(2);\nCREATE FUNCTION f() RETURNS int AS $$ SELECT (1; $$;
         CREATE TABLE public.T (id integer NOT NULL, n bigint NOT NULL, key public.code, at timestamp(3) with time zone DEFAULT now() NOT NULL);
         ALTER TABLE public.t OWNER TO app; ALTER TABLE ONLY public.t ALTER COLUMN n SET DEFAULT nextval('s'::regclass);
@@ -91,6 +93,7 @@ async fn dumps_are_read_and_each_database_judges_by_its_own_types() {
         `key` varchar(2) CHARACTER SET utf8mb4 COMMENT 'it\\'s NOT NULL', PRIMARY KEY (`id`), KEY `k` (`key`)) ENGINE=InnoDB;";
     let sqlite = "CREATE TABLE IF NOT EXISTS [t] (id INT4, n INT AS (1) NOT NULL, PRIMARY KEY (ID)); ALTER TABLE t ADD key VARCHAR(2)";
     let too_large = r#"{"bad":"out_of_range","column":"id"}"#;
+
     for (kind, sql, last) in [
         ("postgres", postgres, too_large),
         ("mysql", mysql, r#"{"table":"t","delete":{"id":3e9}}"#),

@@ -6,7 +6,7 @@ use std::path::Path;
 
 const TEST_INDEX: &str = "docs/contributing/test-index.md";
 
-/// All Rust sources below a folder, in one text.
+/// Appends all Rust sources below a folder to `text`.
 fn sources(folder: &Path, text: &mut String) {
     for entry in fs::read_dir(folder).expect("a folder of the tree") {
         let path = entry.expect("an entry").path();
@@ -18,7 +18,7 @@ fn sources(folder: &Path, text: &mut String) {
     }
 }
 
-/// The same of some folders of the tree.
+/// Returns all Rust sources below these folders of the repository.
 fn sources_of(folders: &[&str]) -> String {
     let mut text = String::new();
     for folder in folders {
@@ -27,7 +27,7 @@ fn sources_of(folders: &[&str]) -> String {
     text
 }
 
-/// The rows of the first table behind a heading.
+/// Returns the rows of the first table after a heading.
 fn table(document: &str, heading: &str) -> Vec<String> {
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(document)).expect("a document");
     let section = text.split(heading).nth(1).expect("the section").to_owned();
@@ -36,13 +36,13 @@ fn table(document: &str, heading: &str) -> Vec<String> {
     rows.skip(2).map(str::to_owned).collect()
 }
 
-/// What stands between backticks in a column, the last one being 1.
+/// Returns the names between backticks in a column. Columns are counted from the right, starting at 1.
 fn names(row: &str, column: usize) -> impl Iterator<Item = &str> {
     row.rsplit('|').nth(column).unwrap_or_default().split('`').skip(1).step_by(2)
 }
 
-/// The name of each function and module of the sources.
-fn names_there() -> BTreeSet<String> {
+/// Returns the names of all functions and modules.
+fn defined_names() -> BTreeSet<String> {
     let text = sources_of(&["framework", "connectors", "src", "tests"]);
     let named = text.lines().filter_map(|line| {
         let mut words = line.split_ascii_whitespace().skip_while(|word| !matches!(*word, "fn" | "mod"));
@@ -52,66 +52,68 @@ fn names_there() -> BTreeSet<String> {
     named.collect()
 }
 
-/// How many tests these columns name; each must be there. A name that ends with `*` is the beginning of one.
-fn tests_named(rows: &[String], column: usize, there: &BTreeSet<String>) -> usize {
+/// Checks that the tests named in a column exist, and returns their number. A trailing `*` marks a prefix.
+fn tests_named(rows: &[String], column: usize, defined: &BTreeSet<String>) -> usize {
     let mut named = 0;
     for row in rows {
         for name in names(row, column).filter(|name| name.contains("::") || name.ends_with('*')) {
             let last = name.trim_end_matches('*').trim_end_matches("::").rsplit("::").next().expect("a name");
             let found = match name.ends_with('*') {
-                true => there.range(last.to_owned()..).next().is_some_and(|first| first.starts_with(last)),
-                false => there.contains(last),
+                true => defined.range(last.to_owned()..).next().is_some_and(|first| first.starts_with(last)),
+                false => defined.contains(last),
             };
-            assert!(found, "{name} is not there: {row}");
+            assert!(found, "{name} does not exist: {row}");
             named += 1;
         }
     }
     named
 }
 
-/// Rows that are no heading of a group.
+/// Counts the rows that are not group headings.
 fn entries(rows: &[String]) -> usize {
     rows.iter().filter(|row| !row.starts_with("| **")).count()
 }
 
 #[test]
-fn every_invariant_names_a_test_that_is_there() {
-    let there = names_there();
+fn every_invariant_names_an_existing_test() {
+    let defined = defined_names();
     let rows = table("ARCHITECTURE.md", "## Invariants");
     assert!(entries(&rows) >= 10, "{} invariants", entries(&rows));
     for row in rows.iter().filter(|row| !row.starts_with("| **")) {
-        assert!(tests_named(std::slice::from_ref(row), 1, &there) > 0, "no test: {row}");
+        assert!(tests_named(std::slice::from_ref(row), 1, &defined) > 0, "no test: {row}");
     }
 }
 
 #[test]
-fn every_fault_of_the_guarantees_names_a_test_that_is_there() {
+fn every_listed_failure_names_an_existing_test() {
     let rows = table(TEST_INDEX, "## Failures");
-    let named = tests_named(&rows, 2, &names_there());
+    let named = tests_named(&rows, 2, &defined_names());
     assert!(named >= entries(&rows), "{named} names were found");
 }
 
 #[test]
-fn the_guarantees_have_every_kind_of_fault_that_the_torture_harness_knows() {
+fn test_index_lists_exactly_the_faults_of_the_torture_program() {
     let rows = table(TEST_INDEX, "## Failures");
-    let told: BTreeSet<&str> = rows.iter().flat_map(|row| names(row, 1)).collect();
+    let documented: BTreeSet<&str> = rows.iter().flat_map(|row| names(row, 1)).collect();
+
     let text = sources_of(&["tests/torture/src/fault"]);
     let kinds = text.split("Kind::new(").skip(1).filter_map(|after| after.trim_start().strip_prefix('"'));
     let known: BTreeSet<&str> =
         kinds.filter_map(|after| after.split('"').next()).filter(|name| *name != "name").collect();
+
     assert!(known.len() > 20, "{known:?}");
-    assert_eq!(told, known);
+    assert_eq!(documented, known);
 }
 
-/// A new database is a folder below `connectors/` and a line in the registry.
+/// A new database should need only a folder in `connectors/` and an entry in the registry.
 #[test]
-fn the_engine_knows_no_database() {
+fn engine_does_not_name_any_database() {
     fn code(folder: &Path, found: &mut usize) {
         for entry in fs::read_dir(folder).expect("a folder of the tree") {
             let path = entry.expect("an entry").path();
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
             if path.is_dir() {
-                // Tests, and the search through the protocol, which is one.
+                // The model check is a test too.
                 if !["tests", "model_check"].contains(&&*name) {
                     code(&path, found);
                 }
@@ -127,11 +129,13 @@ fn the_engine_knows_no_database() {
             }
         }
     }
+
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut lines = 0;
     code(&root.join("framework/engine/src"), &mut lines);
-    assert!(lines > 5_000, "{lines} lines were looked at");
-    // Nor does a driver come with what it depends on.
+    assert!(lines > 5_000, "{lines} lines were checked");
+
+    // The engine's dependencies must not enable a database driver either.
     for manifest in ["Cargo.toml", "framework/engine/Cargo.toml"] {
         let text = fs::read_to_string(root.join(manifest)).expect("a manifest");
         let sqlx = text.lines().find(|line| line.starts_with("sqlx = {")).expect("the entry of sqlx");

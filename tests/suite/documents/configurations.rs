@@ -10,21 +10,22 @@ const APART: [&str; 3] =
     ["docs/guides/sink-trait.md", "docs/guides/adding-a-target.md", "docs/guides/decoding-records.md"];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_configuration_of_the_documents_is_one() {
+async fn every_documented_configuration_is_valid() {
     let folder = tempfile::tempdir().expect("a folder");
     for file in ["kafka", "db", "registry", "ca.pem", "app.pem", "app.key"] {
         std::fs::write(folder.path().join(file), "x").expect("a file");
     }
     let here = folder.path().display().to_string();
+
     let mut read = 0;
     for page in pages().into_iter().filter(|page| !APART.contains(&page.name.as_str())) {
         // A configuration can name the schemas that its page shows.
         let first_block = |language: &str| page.blocks(language).first().copied().unwrap_or_default();
         for block in page.blocks("toml").into_iter().filter(|block| !block.starts_with("# Cargo.toml")) {
-            // The pages of the connectors show a sink alone.
+            // The connectors' pages omit the section `[kafka]`.
             let kafka =
                 if block.contains("[kafka]") { "" } else { "[kafka]\nbrokers = \"localhost:9092\"\n" };
-            // Examples of a mapping show its sections alone.
+            // An example of a mapping omits the rest of its sink.
             let sink = if block.contains("topics") {
                 ""
             } else {
@@ -41,5 +42,6 @@ async fn every_configuration_of_the_documents_is_one() {
             read += 1;
         }
     }
+
     assert!(read >= 7, "{read}");
 }

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use oncesink_test_support::documents::{Page, pages, root};
 
-/// Columns of a line of prose. Tables, code and definitions of links may be longer.
+/// The maximum length of a line of prose. Tables, code and link definitions may be longer.
 const WIDTH: usize = 100;
 /// The table of contents of the manual.
 const INDEX: &str = "docs/README.md";
-/// How the pages of the published crates name this repository.
+/// The prefix with which the published crates link to this repository.
 const PUBLISHED: &str = "https://github.com/oncesink/oncesink/blob/main/";
 
-/// Where the links of a page lead.
+/// Returns the targets of a page's links.
 fn links(page: &Page) -> Vec<&str> {
     let lines = page.prose().into_iter().map(|(_, line)| line);
     let links = lines.flat_map(|line| {
@@ -22,7 +22,7 @@ fn links(page: &Page) -> Vec<&str> {
     links.collect()
 }
 
-/// The anchor of a heading, as the viewers of Markdown make it.
+/// Returns the anchor that Markdown viewers generate for a heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.chars().filter(|letter| letter.is_alphanumeric() || " -_".contains(*letter));
     kept.collect::<String>().trim().to_lowercase().replace(' ', "-")
@@ -33,7 +33,7 @@ fn has_heading(page: &Page, wanted: &str) -> bool {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_has_an_existing_target() {
     let mut followed = 0;
     for page in pages() {
         let folder = Path::new(&page.name).parent().expect("its folder");
@@ -66,7 +66,7 @@ fn every_page_is_linked_from_the_index() {
 }
 
 #[test]
-fn every_script_that_is_shown_is_there() {
+fn every_documented_script_exists() {
     let mut shown = 0;
     for page in pages() {
         for words in page.commands().iter().filter(|words| words[0].starts_with("scripts/")) {

@@ -18,14 +18,15 @@ fn row(metric: &Metric) -> String {
 }
 
 #[test]
-fn the_list_is_that_of_the_code() {
+fn metrics_reference_matches_the_code() {
     let mut page = format!("{}{MARK}", Page::read(PAGE).text.split_once(MARK).expect("the mark").0);
     for (title, metrics) in catalog() {
         page += &format!("\n## {title}\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n");
         page.extend(metrics.iter().map(row));
     }
+
     if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
         std::fs::write(root().join(PAGE), &page).expect("writing the page");
     }
-    assert!(Page::read(PAGE).text == page, "{PAGE} is not what the code says: {MARK}");
+    assert!(Page::read(PAGE).text == page, "{PAGE} is out of date: {MARK}");
 }

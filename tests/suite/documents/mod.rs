@@ -12,7 +12,7 @@ mod troubleshooting;
 
 use oncesink_test_support::documents::Page;
 
-/// The first block of a language.
+/// Returns a page's first code block in this language.
 fn first<'p>(page: &'p Page, language: &str) -> &'p str {
     page.blocks(language).first().unwrap_or_else(|| panic!("{} has no {language}", page.name))
 }

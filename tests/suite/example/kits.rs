@@ -21,7 +21,7 @@ fn movement(n: u64) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn custom_connector_keeps_the_promise_on_sqlite() {
+async fn custom_connector_passes_the_conformance_kit_on_sqlite() {
     let kit = Kit::sqlite()
         .schema("CREATE TABLE movements (account, cents); CREATE TABLE balances (account PRIMARY KEY, cents)")
         .config("largest_cents = 1000000")
@@ -35,7 +35,7 @@ const TABLES: &str = "
     CREATE TABLE booking_events (bookings bigint, cents bigint);
     CREATE TABLE totals (bookings bigint, cents bigint);
     INSERT INTO totals VALUES (0, 0);";
-/// Events tell how the records were cut into batches, which differs from run to run; their sums do not.
+/// The events depend on the batch boundaries, which vary between runs, so only their sums are compared.
 const ROWS: &str = "
     SELECT 'booking', account, cents FROM bookings
     UNION ALL SELECT 'total', bookings, cents FROM totals WHERE bookings > 0
@@ -44,7 +44,7 @@ const HOOK: &str = "hook = \"CALL booked({bookings}, {cents})\"";
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn transaction_hook_keeps_the_promise_on_postgres() {
+async fn transaction_hook_passes_the_conformance_kit_on_postgres() {
     let booked = "CREATE PROCEDURE booked(n bigint, c bigint) LANGUAGE sql AS
         'UPDATE totals SET bookings = bookings + n, cents = cents + c'";
     let kit = Kit::postgres()
@@ -58,8 +58,8 @@ async fn transaction_hook_keeps_the_promise_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn transaction_hook_keeps_the_promise_on_mysql() {
-    // An account that may do what the docs say, and nothing else.
+async fn transaction_hook_passes_the_conformance_kit_on_mysql() {
+    // This account will have only the privileges that the manual lists.
     let database = Servers::shared().await.mysql().await.database("kit_grant").await;
     let (url, account) = database.unprivileged_account().await;
     let url = url.replace(database.name(), "");
@@ -74,15 +74,16 @@ async fn transaction_hook_keeps_the_promise_on_mysql() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_server_that_does_not_answer_is_told_once_with_what_names_it() {
-    // Nobody listens at port 1.
+async fn unreachable_server_is_reported_once_with_its_variable() {
+    // No server listens on port 1.
     let mysql = kit::kit().url("mysql://app@127.0.0.1:1").run::<_, mysql::Bookings>().await;
     let postgres = Kit::postgres().url("postgres://app@127.0.0.1:1/shop").config(HOOK);
     let postgres = postgres.run::<_, postgres::Bookings>().await;
+
     for (report, variable) in [(mysql, "ONCESINK_TEST_MYSQL"), (postgres, "ONCESINK_TEST_POSTGRES")] {
-        let told = report.to_string();
-        let says = format!("cannot connect to 127.0.0.1:1, the server given by {variable} or .url(..): ");
-        assert_eq!(told.matches(&says).count(), 1, "{told}");
-        assert!(told.starts_with("the kit could not start") && !report.all_passed(), "{told}");
+        let text = report.to_string();
+        let expected = format!("cannot connect to 127.0.0.1:1, the server given by {variable} or .url(..): ");
+        assert_eq!(text.matches(&expected).count(), 1, "{text}");
+        assert!(text.starts_with("the kit could not start") && !report.all_passed(), "{text}");
     }
 }

@@ -16,7 +16,7 @@ use oncesink_test_support::process::Launch;
 
 use crate::harness::TIMEOUT;
 
-/// The example of this name, beside the command.
+/// Returns the path of an example's binary.
 pub(crate) fn example(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("the folder of the command");
     let path = folder.join("examples").join(name);
@@ -26,13 +26,14 @@ pub(crate) fn example(name: &str) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_connector_of_ones_own_on_sqlite_needs_no_server_and_survives_a_cut() {
+async fn custom_connector_example_resumes_after_an_interruption() {
     let source = std::fs::read_to_string("examples/custom_connector.rs").expect("the example");
     assert!(source.lines().count() < 100, "it should stay short: {} lines", source.lines().count());
+
     let (code, lines) = Launch::new(example("custom_connector")).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
-    let said: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
+    let output: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     let whole = "60000 movements of Some(1799970000) cents, balances of Some(1799970000)";
-    assert!(said.iter().any(|line| line.starts_with("ledger: Stopped: ")), "{said:?}");
-    assert!(said.contains(&&*format!("ledger: Reached: {whole}")), "{said:?}");
+    assert!(output.iter().any(|line| line.starts_with("ledger: Stopped: ")), "{output:?}");
+    assert!(output.contains(&&*format!("ledger: Reached: {whole}")), "{output:?}");
 }

@@ -114,7 +114,7 @@ mod tests {
         ] {
             assert_eq!(path_of(url).unwrap(), Path::new(path), "{url}");
         }
-        for (url, says) in [
+        for (url, expected) in [
             ("sqlite::memory:", "in memory"),
             ("sqlite://:memory:", "in memory"),
             ("sqlite:x?mode=memory", "in memory"),
@@ -125,7 +125,7 @@ mod tests {
             ("postgres://x", "not a SQLite URL"),
         ] {
             let refused = path_of(url).unwrap_err();
-            assert!(refused.contains(says), "{url}: {refused}");
+            assert!(refused.contains(expected), "{url}: {refused}");
         }
     }
 }

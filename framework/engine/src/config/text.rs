@@ -105,22 +105,25 @@ mod tests {
             wide("[kafka]", false),
             wide("[kafka]", true),
         ] {
-            let said = refused(&bytes);
-            assert!(said.starts_with("oncesink.toml: the file is UTF-16, which PowerShell writes"), "{said}");
+            let message = refused(&bytes);
+            assert!(
+                message.starts_with("oncesink.toml: the file is UTF-16, which PowerShell writes"),
+                "{message}"
+            );
         }
-        let said = refused(b"[kafka]\nbrokers = \"caf\xe9:9092\"\n");
+        let message = refused(b"[kafka]\nbrokers = \"caf\xe9:9092\"\n");
         assert!(
-            said.starts_with(
+            message.starts_with(
                 "oncesink.toml:2: the byte 0xE9 is not valid UTF-8: the file was probably saved as Windows-1252"
             ),
-            "{said}"
+            "{message}"
         );
         assert_eq!(without_bom(&decoded(b"\xef\xbb\xbfa = 1".to_vec(), "f").unwrap()), "a = 1");
     }
 
     #[test]
     fn lookalike_characters_are_reported_with_their_column() {
-        for (text, offset, said) in [
+        for (text, offset, message) in [
             ("a = 1\nb = \u{201c}x\u{201d}\n", 10, Some("a curly quote \u{201c} at column 5")),
             ("b\u{a0}= 1", 1, Some("a no-break space or a similar character at column 2")),
             ("\u{201c}a\u{201d} = 1\nb = x", 16, None),
@@ -128,8 +131,8 @@ mod tests {
             ("```toml\nb = 1", 0, Some("``` is Markdown")),
         ] {
             let found = explain_lookalike(text, offset);
-            assert_eq!(found.is_some(), said.is_some(), "{text}: {found:?}");
-            assert!(found.unwrap_or_default().starts_with(said.unwrap_or_default()), "{text}");
+            assert_eq!(found.is_some(), message.is_some(), "{text}: {found:?}");
+            assert!(found.unwrap_or_default().starts_with(message.unwrap_or_default()), "{text}");
         }
     }
 }

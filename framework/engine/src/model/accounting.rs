@@ -300,9 +300,9 @@ mod tests {
         let skipped = Written::records(3).reconcile(&batch, OnBadRecord::Skip).unwrap();
         assert_eq!(sum(&skipped), [(5, counts(3, 2)), (2, counts(0, 2))]);
         assert!(skipped.iter().all(|topic_counts| topic_counts.dead_lettered.is_empty()));
-        let mut told = Written::default();
-        *told.topic("a") = counts(2, 1);
-        assert_eq!(sum(&told.reconcile(&batch, OnBadRecord::Skip).unwrap())[0], (5, counts(2, 3)));
+        let mut reported = Written::default();
+        *reported.topic("a") = counts(2, 1);
+        assert_eq!(sum(&reported.reconcile(&batch, OnBadRecord::Skip).unwrap())[0], (5, counts(2, 3)));
 
         assert!(
             Written::records(3).reconcile(&batch, OnBadRecord::Stop).is_err(),

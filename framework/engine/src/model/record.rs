@@ -292,7 +292,7 @@ mod tests {
     #[test]
     fn json_that_does_not_fit_names_the_field_and_never_a_value() {
         let long = format!(r#"{{"{}":1}}"#, "x".repeat(65));
-        for (value, says) in [
+        for (value, expected) in [
             ("{}", r#"(missing field "cents" at line 1 column 2)"#),
             (r#"{"cents":1,"cents":2}"#, r#"(duplicate field "cents" at line 1 column 18)"#),
             (r#"{"cent":1}"#, r#"(unknown field "cent" at line 1 column 7)"#),
@@ -304,9 +304,9 @@ mod tests {
             (r#"{"cents":1,"kind":"secret"}"#, "(data error at line 1 column 26)"),
             ("secret", "(syntax error at line 1 column 1)"),
         ] {
-            let told = refusal(value);
-            assert!(told.ends_with(says), "{value}: {told}");
-            assert!(!told.contains("secret") && !told.contains("777"), "{told}");
+            let message = refusal(value);
+            assert!(message.ends_with(expected), "{value}: {message}");
+            assert!(!message.contains("secret") && !message.contains("777"), "{message}");
         }
     }
 

@@ -315,7 +315,7 @@ fn leading_zero_byte_is_not_a_schema_id_without_a_registry() {
     assert_eq!(outcome.rows, [r#""\u0000\u0000\u0000\u0000x"|5"#]);
     let (outcome, _) = encode(&section, &[(None, avro(1, &[0]))], &none);
     assert!(
-        matches!(&outcome.bad[..], [(0, "invalid_json", told)] if told.contains("[schema_registry]")),
+        matches!(&outcome.bad[..], [(0, "invalid_json", message)] if message.contains("[schema_registry]")),
         "{outcome:?}"
     );
 }

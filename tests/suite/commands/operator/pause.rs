@@ -73,8 +73,11 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>(
     pipeline.produce(5).await;
     command(&pipeline, "pause @/2 --reason typo").await.assert_failure(1, "the topic has 2 partitions");
     command(&pipeline, "pause other --reason typo").await.assert_failure(1, "does not read topic \"other\"");
-    let said = output(&pipeline, "pause @ --reason migration").await;
-    assert_eq!(said, "ledger: topic @ is paused before its first run\nTo continue, run: oncesink resume @");
+    let printed = output(&pipeline, "pause @ --reason migration").await;
+    assert_eq!(
+        printed,
+        "ledger: topic @ is paused before its first run\nTo continue, run: oncesink resume @"
+    );
     assert_eq!(members(&pipeline, "status", "effective_state").await, json!(["paused", "paused"]));
     let status = output(&pipeline, "status").await;
     assert!(status.contains("ledger: topic @ is paused.\n"), "{status}");
@@ -95,8 +98,11 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>(
         "{status}"
     );
 
-    let said = output(&pipeline, "reset @/1 --to 2 --reason later").await;
-    assert!(said.contains("@/1 is still paused (requested by ") && said.ends_with("resume @/1"), "{said}");
+    let printed = output(&pipeline, "reset @/1 --to 2 --reason later").await;
+    assert!(
+        printed.contains("@/1 is still paused (requested by ") && printed.ends_with("resume @/1"),
+        "{printed}"
+    );
     output(&pipeline, "resume @ --reason done").await;
     command(&pipeline, "resume @").await.assert_failure(1, "is stopped or paused");
     pipeline.run_until_end().await;

@@ -47,10 +47,10 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
     halts_at(&pipeline, "stopped", 3).await;
     logged(&[&process], &format!("run: oncesink resume ledger {}/0 --dead-letter", pipeline.topic), 1).await;
 
-    let said = output(&pipeline, "skip @/0 --expect 3 --dry-run").await;
+    let printed = output(&pipeline, "skip @/0 --expect 3 --dry-run").await;
     assert!(
-        said.starts_with("ledger: would skip @/0@3 (") && said.ends_with("nothing was changed"),
-        "{said}"
+        printed.starts_with("ledger: would skip @/0@3 (") && printed.ends_with("nothing was changed"),
+        "{printed}"
     );
     command(&pipeline, "skip @/0 --expect 4 --reason try --dry-run")
         .await
@@ -62,9 +62,9 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
     command(&pipeline, "resume @/0 --dead-letter --until 63").await.assert_failure(1, "ends at offset 62");
     assert_eq!(pipeline.schema.count("oncesink_events").await, 0);
 
-    let said = output(&pipeline, "resume @/0 --dead-letter --until 25").await;
+    let printed = output(&pipeline, "resume @/0 --dead-letter --until 25").await;
     assert_eq!(
-        said,
+        printed,
         "ledger: @/0 resumes at offset 3, and saves its bad records before offset 25 as dead letters"
     );
     halts_at(&pipeline, "stopped", 25).await;

@@ -5,13 +5,13 @@ use super::fixture::{Row, Run};
 const fn wrong(
     what: &'static str,
     file: &'static [(&'static str, &'static str)],
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
 ) -> Row {
-    Row { what, sql: "", file, exit: 2, says, run: Run::Ends }
+    Row { what, sql: "", file, exit: 2, expected, run: Run::Ends }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_file() {
+async fn invalid_configuration_files_are_rejected() {
     let rows = vec![
         wrong(
             "no topics",
@@ -55,7 +55,7 @@ async fn the_file() {
             &["oncesink.toml:16: unknown option \"tabel\"", "did you mean \"table\"?"],
         ),
         wrong(
-            "a format that the bytes say",
+            "a format that is detected automatically",
             &[("table = \"@t\"", "format = \"avro\"")],
             &["oncesink.toml:16: ", "remove format", "[schema_registry]"],
         ),

@@ -6,14 +6,14 @@ const fn silent(
     what: &'static str,
     sql: &'static str,
     file: &'static [(&'static str, &'static str)],
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
 ) -> Row {
-    Row { what, sql, file, exit: 3, says, run: Run::Waits }
+    Row { what, sql, file, exit: 3, expected, run: Run::Waits }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn servers() {
+async fn database_connection_problems_are_explained() {
     let rows = vec![
         silent(
             "nobody listens",
@@ -78,7 +78,7 @@ async fn servers() {
             sql: "",
             file: &[("@url", "postgres://postgres@@postgres/postgres?sslmod=hunter2")],
             exit: 2,
-            says: &[
+            expected: &[
                 "oncesink.toml:13: sinks.s.target.url: ",
                 "unknown parameter \"sslmod\"; expected one of: sslmode, ",
             ],
@@ -88,9 +88,9 @@ async fn servers() {
     super::all("database", rows).await;
 }
 
-/// Positive control for the rows about passwords: with the right one the server lets the role in.
+/// This is the positive control for the cases about passwords.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_right_password_is_taken() {
+async fn correct_password_is_accepted() {
     use oncesink::sqlx::{Connection, PgConnection};
 
     let postgres = oncesink_test_support::Servers::shared().await.postgres();
@@ -99,6 +99,7 @@ async fn the_right_password_is_taken() {
     schema
         .execute(&format!("CREATE ROLE {role} LOGIN PASSWORD 'right' IN ROLE oncesink_with_password"))
         .await;
+
     for (password, lets_in) in [("right", true), ("wrong", false)] {
         let url = format!("postgres://{role}:{password}@{}/postgres", postgres.address());
         assert_eq!(PgConnection::connect(&url).await.is_ok(), lets_in, "{password}");

@@ -30,7 +30,7 @@ pub(super) struct Row {
     pub(super) file: &'static [(&'static str, &'static str)],
     pub(super) exit: i32,
     /// Texts that the message must contain: the file and key or the database object, and the fix.
-    pub(super) says: &'static [&'static str],
+    pub(super) expected: &'static [&'static str],
     pub(super) run: Run,
 }
 
@@ -39,9 +39,9 @@ pub(super) const fn refused(
     what: &'static str,
     sql: &'static str,
     file: &'static [(&'static str, &'static str)],
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
 ) -> Row {
-    Row { what, sql, file, exit: 3, says, run: Run::Ends }
+    Row { what, sql, file, exit: 3, expected, run: Run::Ends }
 }
 
 /// The servers and the topic that a table of cases shares.
@@ -149,7 +149,7 @@ impl StartupCases {
         &self,
         row: &Row,
         schema: &Schema,
-        verb: &str,
+        subcommand: &str,
         code: i32,
         expected: i32,
         lines: &[Line],
@@ -160,23 +160,24 @@ impl StartupCases {
         // Quotes are escaped in JSON log lines.
         let plain = text.replace("\\\"", "\"").replace("\\\\", "\\");
         let missing: Vec<String> = row
-            .says
+            .expected
             .iter()
             .map(|part| self.named(schema, part))
             .filter(|part| !plain.contains(part.as_str()))
             .collect();
         if plain.contains("hunter2") {
-            problems.push(format!("{verb} tells a secret:\n{text}"));
+            problems.push(format!("{subcommand} tells a secret:\n{text}"));
         }
-        if code != expected || !missing.is_empty() || row.says.is_empty() {
-            problems
-                .push(format!("{verb}: exit {code}, expected {expected}; does not say {missing:?}:\n{text}"));
+        if code != expected || !missing.is_empty() || row.expected.is_empty() {
+            problems.push(format!(
+                "{subcommand}: exit {code}, expected {expected}; does not say {missing:?}:\n{text}"
+            ));
         }
     }
 }
 
-fn launch(file: &str, verb: &[&str]) -> Launch {
-    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(verb.iter().copied())
+fn launch(file: &str, subcommand: &[&str]) -> Launch {
+    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(subcommand.iter().copied())
 }
 
 /// Starts `run`, and stops it once it logs that it is waiting.

@@ -5,14 +5,14 @@ use super::fixture::{Row, Run};
 const fn silent(
     what: &'static str,
     file: &'static [(&'static str, &'static str)],
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
 ) -> Row {
-    Row { what, sql: "", file, exit: 3, says, run: Run::Waits }
+    Row { what, sql: "", file, exit: 3, expected, run: Run::Waits }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn brokers() {
+async fn unreachable_brokers_are_explained() {
     let rows = vec![
         silent(
             "nobody listens",

@@ -15,7 +15,7 @@ mod unique_index;
 
 use fixture::{Row, StartupCases};
 
-/// Runs all rows of a kind, some at a time.
+/// Runs a group of cases, several at a time.
 async fn all(kind: &str, rows: Vec<Row>) {
     let fixture = StartupCases::new(kind).await;
     fixture.all(rows).await;

@@ -5,23 +5,24 @@ use oncesink_test_support::process::Launch;
 
 use crate::harness::{Mysql, TIMEOUT, TestPipeline};
 
-/// An input and its message. `@t` is the topic and its table, `@d` the database, `@s` an account without rights as GRANT names it.
+/// A faulty setup and its expected message. `@t` stands for the topic and its table, `@d` for the database,
+/// and `@s` for an unprivileged account in the syntax of GRANT.
 struct Row {
     what: &'static str,
     sql: &'static str,
     /// The URL to use. `@url` stands for the correct one, `@unprivileged` for that of the account `@s`, and
     /// `@host` for the server.
     url: &'static str,
-    /// `[sinks.ledger.table]`
+    /// The options of `[sinks.ledger.table]`.
     table: &'static str,
     exit: i32,
-    says: &'static [&'static str],
-    /// `run` waits for what does not answer.
+    expected: &'static [&'static str],
+    /// Whether `run` waits instead of exiting, as it does for a server that does not respond.
     waits: bool,
 }
 
-const fn row(what: &'static str, sql: &'static str, says: &'static [&'static str]) -> Row {
-    Row { what, sql, url: "@url", table: "", exit: 3, says, waits: false }
+const fn row(what: &'static str, sql: &'static str, expected: &'static [&'static str]) -> Row {
+    Row { what, sql, url: "@url", table: "", exit: 3, expected, waits: false }
 }
 
 const UPSERT: &str = "mode = \"upsert\"\nkey = [\"seq\"]\nkey_from = \"value\"\ndelete = \"none\"";
@@ -31,7 +32,7 @@ const OURS: &str = "GRANT SELECT, INSERT, UPDATE ON @d.kafka_offsets TO @s; GRAN
     GRANT SELECT ON @d.oncesink_migrations TO @s; GRANT SELECT ON @d.@t TO @s";
 
 fn rows() -> Vec<Row> {
-    let url = |what, url, says| Row { url, ..row(what, "", says) };
+    let url = |what, url, expected| Row { url, ..row(what, "", expected) };
     vec![
         Row {
             waits: true,
@@ -109,8 +110,8 @@ fn rows() -> Vec<Row> {
     ]
 }
 
-/// What is wrong with a row's outcome, for people.
-async fn look(row: &Row) -> Vec<String> {
+/// Runs a case, and describes each way in which its outcome is wrong.
+async fn run_case(row: &Row) -> Vec<String> {
     let pipeline = TestPipeline::<Mysql>::create("start", 1).await;
     let (unprivileged, account) = pipeline.schema.database.unprivileged_account().await;
     let host = Servers::shared().await.mysql().await.address().to_owned();
@@ -138,8 +139,12 @@ async fn look(row: &Row) -> Vec<String> {
         let (code, lines) = launch(subcommand).run(TIMEOUT).await;
         let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
         let plain = text.replace("\\\"", "\"");
-        let missing: Vec<String> =
-            row.says.iter().map(|part| named(part)).filter(|part| !plain.contains(part.as_str())).collect();
+        let missing: Vec<String> = row
+            .expected
+            .iter()
+            .map(|part| named(part))
+            .filter(|part| !plain.contains(part.as_str()))
+            .collect();
         if code != row.exit || !missing.is_empty() || plain.contains("hunter2") {
             problems.push(format!(
                 "## {}: {subcommand} exits {code}, does not say {missing:?}:\n{text}",
@@ -154,16 +159,17 @@ async fn look(row: &Row) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_exactly_once_is_refused_at_the_start() {
+async fn unsuitable_setups_are_reported_at_startup() {
     let mut running = tokio::task::JoinSet::new();
-    let few = std::sync::Arc::new(tokio::sync::Semaphore::new(3));
+    let permits = std::sync::Arc::new(tokio::sync::Semaphore::new(3));
     for row in rows() {
-        let few = std::sync::Arc::clone(&few);
+        let permits = std::sync::Arc::clone(&permits);
         running.spawn(async move {
-            let _turn = few.acquire().await.unwrap();
-            look(&row).await
+            let _turn = permits.acquire().await.unwrap();
+            run_case(&row).await
         });
     }
+
     let problems: Vec<String> = running.join_all().await.into_iter().flatten().collect();
     assert!(problems.is_empty(), "{}", problems.join("\n\n"));
 }

@@ -3,7 +3,7 @@
 use super::fixture::refused;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tables() {
+async fn unusable_internal_tables_are_refused() {
     let rows = vec![
         refused(
             "none",
@@ -18,13 +18,13 @@ async fn tables() {
             &["nowhere.kafka_offsets", "oncesink migrate"],
         ),
         refused(
-            "of the recipe",
+            "a legacy offsets table",
             "DROP TABLE kafka_offsets; CREATE TABLE kafka_offsets (topic text, partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id))",
             &[],
             &["@s.kafka_offsets", "oncesink migrate --adopt next|processed --group G"],
         ),
         refused(
-            "of somebody else",
+            "an unrelated table",
             "DROP TABLE kafka_offsets; CREATE TABLE kafka_offsets (id int)",
             &[],
             &["@s.kafka_offsets is not an offsets table", "choose another name"],

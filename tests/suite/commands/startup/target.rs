@@ -2,7 +2,7 @@
 
 use super::fixture::refused;
 
-/// The extension is made once in a database, the server for each test.
+/// Creates a foreign table. The extension is shared, but each test has its own foreign server.
 const FILE_FDW: &str = "
     SELECT pg_advisory_xact_lock(4711);
     CREATE EXTENSION IF NOT EXISTS file_fdw SCHEMA public;
@@ -10,7 +10,7 @@ const FILE_FDW: &str = "
     DROP TABLE \"@t\"; CREATE FOREIGN TABLE \"@t\" (n bigint) SERVER \"f_@s\" OPTIONS (filename '/dev/null')";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tables() {
+async fn unusable_target_tables_are_refused() {
     let rows = vec![
         refused(
             "no such table",
@@ -91,7 +91,7 @@ async fn tables() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn columns() {
+async fn invalid_column_options_are_refused() {
     let rows = vec![
         refused(
             "no such column",
@@ -129,7 +129,7 @@ async fn columns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_temporary_table() {
+async fn temporary_table_is_refused() {
     use oncesink::sqlx::{self, Executor};
 
     let mut holder = oncesink_test_support::Servers::shared().await.postgres().connection().await;
@@ -139,8 +139,9 @@ async fn a_temporary_table() {
             .fetch_one(&mut holder)
             .await
             .unwrap();
+
     let table: &str = format!("table = \"{schema}.passing\"").leak();
     let file: &[(&str, &str)] = vec![("table = \"@t\"", table)].leak();
-    let says = &["passing is a temporary table", "name a permanent one"];
-    super::all("temporary", vec![refused("temporary", "", file, says)]).await;
+    let expected = &["passing is a temporary table", "name a permanent one"];
+    super::all("temporary", vec![refused("temporary", "", file, expected)]).await;
 }

@@ -5,13 +5,14 @@ use oncesink_test_support::kafka::Record;
 use crate::harness::{TIMEOUT, TestPipeline, row};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_is_not_there_is_told_and_is_read_when_it_comes() {
+async fn missing_topic_is_reported_and_read_once_it_is_created() {
     let pipeline = TestPipeline::new("later", 1).await;
     pipeline.kafka.delete_topic(&pipeline.topic).await;
+
     let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "{lines:?}");
-    let says = format!("topic {} does not exist; run waits for it", pipeline.topic);
-    assert!(lines.iter().any(|line| line.text.contains(&says)), "{lines:?}");
+    let expected = format!("topic {} does not exist; run waits for it", pipeline.topic);
+    assert!(lines.iter().any(|line| line.text.contains(&expected)), "{lines:?}");
 
     let process = pipeline.run();
     let warned =
@@ -20,11 +21,13 @@ async fn one_that_is_not_there_is_told_and_is_read_when_it_comes() {
         warned.text.contains("\"level\":\"WARN\"") && warned.text.contains(&pipeline.topic),
         "{warned:?}"
     );
+
     pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(row(0, 0))]).await;
     pipeline.wait_for_rows(1).await;
-    // Positive control for the rows that say that no group was made: this one is seen.
+    // This is the positive control for the cases which assert that no consumer group was created.
     assert!(pipeline.kafka.has_group(&pipeline.topic).await);
+
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

@@ -53,14 +53,14 @@ async fn a_terminal_is_asked_for_the_confirmation() {
     let folder = Folder::new();
     folder.write("oncesink.toml", pipeline.config());
     for (answer, code, rows) in [("no", 1, 0), ("yes", 0, 1)] {
-        let said = folder
+        let printed = folder
             .assert_output(
                 &format!("echo {answer} | script -qec 'oncesink verify --repair' /dev/null"),
                 code,
                 "Type yes",
             )
             .await;
-        assert!(said.split("Type yes").next().unwrap().contains("erased on request"), "{said}");
+        assert!(printed.split("Type yes").next().unwrap().contains("erased on request"), "{printed}");
         assert_eq!(pipeline.schema.count("t").await, rows);
     }
 }

@@ -9,13 +9,13 @@ use crate::delivery::rebalance::frozen::{
 use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer};
 
-/// What runs on the server runs on whatever becomes of its client, here for a minute; only a KILL ends it.
+/// A running statement continues after its client has frozen, here for a minute. Only KILL ends it.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn successor_takes_over_from_a_process_frozen_during_a_statement() {
     let mut pipeline = pipeline_with_short_session::<Mysql>("runs", PARTITIONS).await;
     let topic = pipeline.topic.clone();
-    // Slow as long as a session of the test's holds a lock by this name, which no other transaction waits for.
+    // The trigger is slow while the test holds this named lock, for which no transaction waits.
     let wait = Mysql::wait(60);
     let trigger =
         Mysql::after_insert("dawdle", &topic, &format!("NEW.seq = 700 AND IS_USED_LOCK('{topic}')"), &wait);
@@ -33,10 +33,10 @@ async fn successor_takes_over_from_a_process_frozen_during_a_statement() {
     resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
-/// By its own defaults the server would hold the rows for hours.
+/// With its default settings, the server would keep the locks for hours.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_server_frees_what_a_frozen_owner_holds_when_nobody_else_does() {
+async fn server_ends_the_transaction_of_a_frozen_owner_without_a_successor() {
     for action in [Action::Hold, Action::StallMidway] {
         let fault = |topic: &str| (Point::Statement(Mysql::writing(topic)), action);
         let (pipeline, proxy, frozen) = start_owner_with_fault::<Mysql>("freed", fault).await;

@@ -31,7 +31,7 @@ async fn fired_once(pipeline: &TestPipeline<Mysql>) {
 #[ignore = "slow"]
 async fn trigger_fires_once_per_record_despite_kills() {
     let mut pipeline = audited("kill9", 3).await;
-    // A bearer of the same name has its partitions back at once, so that there is time for many kills.
+    // A static member gets its partitions back immediately, which leaves time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 300 }".to_owned();
     pipeline.produce(2_000).await;
@@ -48,27 +48,29 @@ async fn trigger_fires_once_per_record_despite_kills() {
     fired_once(&pipeline).await;
 }
 
-/// Ends one session of the sink that holds a transaction now; answers how many were ended.
-async fn end_one(pipeline: &TestPipeline<Mysql>) -> usize {
+/// Kills one of the sink's sessions that has an open transaction. Returns the number of sessions killed.
+async fn kill_one_session(pipeline: &TestPipeline<Mysql>) -> usize {
     let open = pipeline.schema.database.transactions().await;
     let Some(one) = open.first() else { return 0 };
-    // Gone meanwhile, perhaps.
+    // The session may already have ended.
     let kill = format!("KILL {}", one.session);
     usize::from(pipeline.schema.database.root().await.execute(&*kill).await.is_ok())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sessions_ended_again_and_again_cost_no_row() {
+async fn repeatedly_killed_sessions_lose_no_rows() {
     let mut pipeline = audited("ended", 3).await;
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(3_000).await;
     let process = pipeline.run();
     pipeline.wait_for_rows(1).await;
+
     let mut ended = 0;
     while ended < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected_rows() - 500 {
-        ended += end_one(&pipeline).await;
+        ended += kill_one_session(&pipeline).await;
     }
-    assert!(ended > 0, "a transaction was ended");
+    assert!(ended > 0, "no session was killed");
+
     pipeline.wait_for_all_rows().await;
     fired_once(&pipeline).await;
     process.terminate();

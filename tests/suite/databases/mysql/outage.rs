@@ -10,20 +10,21 @@ use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
+async fn rows_are_written_once_despite_repeated_server_crashes() {
     let server = MysqlServer::start().await;
     let pipeline = TestPipeline::<Mysql>::on_server(&server, "killed", 2).await;
     outage::assert_survives_server_crashes(pipeline, || server.kill9(), async || server.restart().await)
         .await;
 }
 
-/// Its log goes to the disk now and then. What a crash takes is noticed by the process that runs on.
+/// The server flushes its log only occasionally. The running process must notice the commits that a crash
+/// loses.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
+async fn unflushed_commits_lost_in_a_crash_are_written_again() {
     let lazy = [
         ("innodb_flush_log_at_trx_commit", "0"),
-        // By default once a second, which a busy machine needs to get from the last commit to the crash.
+        // The default is one second, which can pass between the last commit and the crash on a busy machine.
         ("innodb_flush_log_at_timeout", "2700"),
     ];
     let server = MysqlServer::start_with(&lazy).await;
@@ -32,11 +33,13 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     // forget the offsets that it had committed, and could not notice that they were rewound.
     pipeline.kafka_lines = "session.timeout.ms = 120000".into();
     pipeline.sink_lines = "batch = { rows = 50 }".into();
+
     let process = pipeline.run();
     pipeline.produce(10).await;
     pipeline.wait_for_all_rows().await;
-    // The first rows of a topic are nobody's to lose: a partition without its row stops. One commit that waits for the disk takes all before it there; FLUSH ENGINE LOGS
-    // does nothing under this setting.
+
+    // The offset rows themselves must survive, because a partition without its row stops. One durable commit
+    // flushes all earlier ones, whereas FLUSH ENGINE LOGS does nothing with this setting.
     for sql in [
         "SET GLOBAL innodb_flush_log_at_trx_commit = 1",
         "CREATE TABLE kept (n integer)",
@@ -45,6 +48,7 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     ] {
         pipeline.schema.database.execute_as_root(sql).await;
     }
+
     let rewound = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound'";
     let (mut lost, mut was_recorded) = (0, false);
     for _ in 0..5 {
@@ -60,20 +64,22 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
         // The next crash can lose this event too.
         was_recorded |= pipeline.schema.number(rewound).await > 0;
     }
+
     assert!(lost > 0, "nothing was lost in five crashes");
     eventually_within(TIMEOUT, || pipeline.schema.number(rewound), |events| was_recorded || *events > 0)
         .await;
 }
 
-/// Longer than our timeout of a statement, and than the server's patience with a silent session.
+/// The longest freeze exceeds both our statement timeout and the server's timeout for an idle session.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_server_frozen_and_thawed_again_and_again_keeps_each_row_once() {
+async fn rows_are_written_once_despite_repeated_server_freezes() {
     let server = MysqlServer::start().await;
     let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "server_frozen", 2).await;
     pipeline.sink_lines = "timeout = \"1 s\"\nbatch = { rows = 100 }".into();
     pipeline.produce(2_000).await;
     let process = pipeline.run();
+
     for silence in [1, 3, 12] {
         pipeline.wait_for_rows(1).await;
         server.freeze();
@@ -85,6 +91,7 @@ async fn a_server_frozen_and_thawed_again_and_again_keeps_each_row_once() {
         pipeline.wait_for_all_rows().await;
         pipeline.produce(1_000).await;
     }
+
     pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("committing again after"), "{}", process.text());
 }

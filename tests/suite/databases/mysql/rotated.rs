@@ -15,10 +15,12 @@ async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
             pipeline.schema.database.name()
         ))
         .await;
+
     let (_, place) = pipeline.url.split_once('@').expect("a URL with an account");
     let url = format!("mysql://{account}@{place}");
     let change = format!("ALTER USER {account}@'%' IDENTIFIED BY 'second-4711'");
-    // One after the other until none is left: MySQL has no word for all of an account.
+
+    // MySQL has no statement that kills all sessions of an account, so this procedure kills them one by one.
     let ends = format!(
         "CREATE PROCEDURE ends_all()
          BEGIN
@@ -32,5 +34,6 @@ async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
     );
     pipeline.schema.database.execute_as_root(&ends).await;
     let end = format!("CALL {}.ends_all()", pipeline.schema.database.name());
+
     rotated::assert_survives_password_rotation(pipeline, &url, [&change, &end], "1045").await;
 }

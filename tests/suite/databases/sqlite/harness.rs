@@ -31,7 +31,7 @@ impl TestPipeline<Sqlite> {
 }
 
 /// Waits until the process prints a line that contains `words`.
-pub(super) async fn says(process: &Process, words: &str) {
+pub(super) async fn wait_for_log(process: &Process, words: &str) {
     let words = words.to_owned();
     process.wait_for_line(move |line| line.text.contains(&words), TIMEOUT).await;
 }

@@ -21,7 +21,7 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
             pipeline.topic
         ))
         .await;
-    // A bearer of the same name has its partitions back at once, so that there is time for many kills.
+    // A static member gets its partitions back immediately, which leaves time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 100 }".to_owned();
     let mut inside = 0;
@@ -49,23 +49,25 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
     );
 }
 
-/// A bad record is kept once, and the good ones around it are there once, whatever is killed meanwhile.
+/// Each bad record must have one dead letter, and each valid record one row.
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_records_are_kept_once_under_kills_on_sqlite() {
     const RECORDS: i64 = 600;
     let mut pipeline = TestPipeline::<Sqlite>::create("kill9bad", 1).await;
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 50 }\non_bad_record = \"dead-letter\"".to_owned();
-    let spoilt = |seq: i64| seq % 37 == 5;
+
+    let is_bad = |seq: i64| seq % 37 == 5;
     let records = (0..RECORDS).map(|seq| {
         let good = row(0, seq);
-        Record::to(0).value(if spoilt(seq) {
+        Record::to(0).value(if is_bad(seq) {
             good.replace("\"seq\":", "\"seq\":\"x\",\"seq2\":")
         } else {
             good
         })
     });
     pipeline.kafka.produce(&pipeline.topic, records).await;
+
     for _ in 0..2 {
         let before = pipeline.count().await;
         let process = pipeline.run();
@@ -73,17 +75,19 @@ async fn bad_records_are_kept_once_under_kills_on_sqlite() {
         process.kill9();
     }
     pipeline.cli("run --until-end").await.assert_success();
-    let bad = (0..RECORDS).filter(|seq| spoilt(*seq)).count() as i64;
+
+    let bad = (0..RECORDS).filter(|seq| is_bad(*seq)).count() as i64;
     let good: i64 =
         pipeline.schema.file.value(&format!("SELECT count(DISTINCT seq) FROM \"{}\"", pipeline.topic)).await;
     assert_eq!((pipeline.count().await, good), (RECORDS - bad, RECORDS - bad));
+
     let kept: Vec<String> = pipeline
         .schema
         .file
         .column("SELECT reason || ' ' || record_offset FROM oncesink_dead_letters ORDER BY record_offset")
         .await;
     let expected: Vec<_> =
-        (0..RECORDS).filter(|seq| spoilt(*seq)).map(|seq| format!("unknown_field {seq}")).collect();
+        (0..RECORDS).filter(|seq| is_bad(*seq)).map(|seq| format!("unknown_field {seq}")).collect();
     assert_eq!(kept, expected);
     assert_eq!(pipeline.offset_and_state(0).await, format!("{RECORDS} ended"));
 }

@@ -12,7 +12,7 @@ use super::directory::Directory;
 use super::lines::offsets;
 use crate::harness::{CommandOutput, TIMEOUT, command_output};
 
-/// A topic, a directory and the program between them.
+/// A topic, a directory, and the example program that copies from one to the other.
 pub(super) struct FileStorePipeline {
     pub(super) kafka: &'static Kafka,
     pub(super) topic: String,
@@ -20,7 +20,7 @@ pub(super) struct FileStorePipeline {
     partitions: i32,
     kafka_lines: &'static str,
     pub(super) sink_lines: &'static str,
-    /// Further keys of the target, with a comma in front.
+    /// Extra options of the target, with a leading comma.
     pub(super) target: &'static str,
     pub(super) produced: i64,
 }
@@ -65,7 +65,7 @@ impl FileStorePipeline {
         self.launch().args(["run"]).env("RUST_LOG", "info").start()
     }
 
-    /// `count` records more for each partition.
+    /// Produces `count` more records to each partition.
     pub(super) async fn produce(&mut self, count: i64) {
         let first = self.produced;
         self.produced += count;
@@ -82,7 +82,7 @@ impl FileStorePipeline {
         eventually_within(TIMEOUT, async || self.count(), |found| *found >= count).await;
     }
 
-    /// Every record's line, once and in its partition's order.
+    /// Checks that each record has exactly one line, in the order of its partition.
     pub(super) fn each_once(&self) {
         let found = offsets(&self.directory());
         assert_eq!(found.len() as i32, self.partitions);
@@ -92,7 +92,7 @@ impl FileStorePipeline {
     }
 }
 
-async fn says(process: &Process, words: &str) {
+async fn wait_for_log(process: &Process, words: &str) {
     let words = words.to_owned();
     process.wait_for_line(move |line| line.text.contains(&words), TIMEOUT).await;
 }
@@ -111,23 +111,25 @@ async fn the_configuration_in_the_guide_is_valid() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn lines_are_there_once_through_kills() {
+async fn lines_are_written_once_despite_kills() {
     const KILLS: usize = 8;
     let mut fixture = FileStorePipeline::new("filekills", 3).await;
-    // A bearer of the same name has its partitions back at once, so that there is time for many kills.
+    // A static member gets its partitions back immediately, which leaves time for many kills.
     fixture.kafka_lines = "group.instance.id = \"one\"";
     fixture.sink_lines = "batch = { rows = 100 }";
+
     for _ in 0..KILLS {
         fixture.produce(2_000).await;
         let (before, process) = (fixture.count(), fixture.run());
         fixture.count_reaches(before + 1).await;
         process.kill9();
     }
+
     fixture.command("run --until-end").await.assert_success();
     fixture.each_once();
 }
 
-/// Two processes share the topic; one is stopped in its tracks, replaced, and woken up.
+/// The first process is frozen, replaced by a second one, and then thawed.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
@@ -135,22 +137,26 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     fixture.kafka_lines = "session.timeout.ms = 6000";
     fixture.sink_lines = "batch = { rows = 50 }";
     fixture.produce(3_000).await;
+
     let first = fixture.run();
     fixture.count_reaches(500).await;
     first.freeze();
     let frozen_at = fixture.count();
     assert!(frozen_at < 12_000, "it was done before it could be frozen");
+
     let second = fixture.run();
     fixture.count_reaches(12_000).await;
     fixture.each_once();
+
     first.thaw();
-    // Both share the topic again, and write.
+    // Wait until both processes own partitions, so that both write the next records.
     let shared = async || {
         let store = EntryStore::new(Directory::at(fixture.directory()), &fixture.topic, "test");
         let rows = store.entries().status(&fixture.topic).await.expect("the status");
         std::collections::BTreeSet::from_iter(rows.into_iter().map(|row| row.owner)).len()
     };
     eventually_within(TIMEOUT, shared, |owners| *owners == 2).await;
+
     fixture.produce(500).await;
     fixture.count_reaches(14_000).await;
     assert!(first.is_running() && second.is_running(), "{}\n{}", first.text(), second.text());
@@ -160,7 +166,7 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_third_partys_program_has_every_command() {
     let mut fixture = FileStorePipeline::new("fileverbs", 1).await;
-    // The bundled kinds are there as well, and its own keys are read like theirs.
+    // The custom connector's options are validated like those of the bundled ones, which remain available.
     fixture.target = ", larges_line = 5";
     fixture.command("check").await.assert_failure(
         2,
@@ -191,7 +197,7 @@ async fn a_third_partys_program_has_every_command() {
     assert_eq!(fixture.count(), 0, "nothing was written by looking");
 
     let process = fixture.run();
-    says(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
+    wait_for_log(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
     let http = Http::of(&process).await;
     http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_stored_offset", &[]) == 2.0).await;
     let status = async || fixture.command("status").await.assert_success();
@@ -199,8 +205,8 @@ async fn a_third_partys_program_has_every_command() {
     eventually_within(TIMEOUT, status, stopped).await;
     fixture.command("skip @/0 --expect 1 --reason no").await.assert_failure(1, "is at offset 2, not at 1");
     fixture.command("skip @/0 --expect 2 --reason known").await.assert_success();
-    says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", fixture.topic)).await;
-    // The line in the log comes before the word in the store.
+    wait_for_log(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", fixture.topic)).await;
+    // The stop is logged before it is stored.
     let status = async || fixture.command("status").await.assert_success();
     eventually_within(TIMEOUT, status, |status: &String| status.contains("stopped")).await;
     process.terminate();
@@ -224,18 +230,20 @@ async fn a_third_partys_program_has_every_command() {
     assert!(line.ends_with("\"value\":{\"n\": 1.00}}"), "the value is as it was written: {line}");
 }
 
-/// A directory that has lines which no offset of this group accounts for is not filled without a word.
+/// The directory has lines that the offsets of the new group do not account for.
 #[tokio::test(flavor = "multi_thread")]
-async fn another_group_needs_a_word_before_it_writes_everything_again() {
+async fn new_group_needs_into_rows_to_write_everything_again() {
     let mut fixture = FileStorePipeline::new("fileagain", 1).await;
     fixture.produce(5).await;
     fixture.command("run --until-end").await.assert_success();
+
     let renamed = fixture.config().replace(&format!("group = \"{}\"", fixture.topic), "group = \"another\"");
     let launch = |file: &str| {
         let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
         launch.args(["run", "--until-end"]).run(TIMEOUT)
     };
     command_output(launch(&renamed).await).assert_failure(3, "lines holds rows already");
+
     let accepted = renamed.replace("group = ", "into_rows = \"accept\"\ngroup = ");
     command_output(launch(&accepted).await).assert_success();
     assert_eq!(fixture.count(), 10);

@@ -19,7 +19,8 @@ const TABLES: &str = "
     CREATE TABLE filler (n int);
     INSERT INTO filler SELECT n FROM JSON_TABLE(concat('[0', repeat(',0', 4999), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) AS n";
 
-/// Waits until the test has said that it is blocked by row 1, and then asks for row 2, which the test holds.
+/// Locks row 1, waits until the test signals that it is blocked by that row, and then requests row 2, which
+/// the test holds.
 const CROSSES: &str = "
     UPDATE locks SET n = n + 1 WHERE id = 1;
     WHILE (SELECT count(*) FROM told) = 0 DO DO SLEEP(0.02); END WHILE;
@@ -27,16 +28,16 @@ const CROSSES: &str = "
 
 struct HookPipeline {
     pipeline: TestPipeline<Mysql>,
-    /// Keys of the target beside the connection.
-    keys: String,
+    /// The target's options other than its connection.
+    options: String,
 }
 
 impl HookPipeline {
-    async fn new(stem: &str, records: i32, keys: &str) -> Self {
+    async fn new(stem: &str, records: i32, options: &str) -> Self {
         let mut pipeline = TestPipeline::<Mysql>::create(stem, 2).await;
         pipeline.sink_lines = "writers = 1\nbatch = { rows = 200 }".to_owned();
         pipeline.schema.database.execute(TABLES).await;
-        let fixture = Self { pipeline, keys: keys.to_owned() };
+        let fixture = Self { pipeline, options: options.to_owned() };
         fixture
             .procedure(
                 "booked(n bigint, c bigint)",
@@ -58,7 +59,7 @@ impl HookPipeline {
 
     fn launch(&self) -> Launch {
         let config =
-            self.pipeline.config().replace("\"mysql\"", &format!("\"bookings-mysql\", {}", self.keys));
+            self.pipeline.config().replace("\"mysql\"", &format!("\"bookings-mysql\", {}", self.options));
         Launch::new(super::super::example("custom_sinks")).file("oncesink.toml", &config)
     }
 
@@ -66,7 +67,8 @@ impl HookPipeline {
         command_output(self.launch().args(["run", "--until-end"]).run(TIMEOUT).await)
     }
 
-    /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
+    /// Returns the totals of the bookings, of the procedure and of the events. One statement reads all three,
+    /// because the last COMMIT of a killed process may still be in flight.
     async fn sums(&self) -> [String; 3] {
         let text: String = self
             .pipeline.schema.database
@@ -88,12 +90,13 @@ impl HookPipeline {
         self.pipeline.schema.database.value(&sql).await
     }
 
-    /// Ended with 4, the connector named, and nothing changed; and it goes on well with a hook that behaves.
-    async fn broke(mut self, ended: CommandOutput, told: &str) {
+    /// Checks that the run exited with code 4, named the connector and changed nothing. A run with a correct
+    /// hook must then succeed.
+    async fn assert_failed_without_changes(mut self, ended: CommandOutput, expected: &str) {
         assert!(ended.err.contains("bookings-mysql"), "{}", ended.err);
-        ended.assert_failure(4, told);
+        ended.assert_failure(4, expected);
         assert_eq!((self.sums().await, self.stored().await), (["0 0"; 3].map(str::to_owned), 0));
-        self.keys = "hook = \"CALL booked({bookings}, {cents})\"".to_owned();
+        self.options = "hook = \"CALL booked({bookings}, {cents})\"".to_owned();
         self.until_end().await.assert_success();
         assert_eq!((self.sums().await, self.stored().await), (["200 19900"; 3].map(str::to_owned), 200));
     }
@@ -101,9 +104,10 @@ impl HookPipeline {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
+async fn rows_procedure_and_event_are_applied_once_despite_kills_on_mysql() {
     let mut fixture = HookPipeline::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
     fixture.pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
+
     for _ in 0..3 {
         let before = fixture.pipeline.schema.database.count("bookings").await;
         let process = fixture.launch().args(["run"]).start();
@@ -116,6 +120,7 @@ async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
         .await;
         process.kill9();
     }
+
     fixture.until_end().await.assert_success();
     let sum = (0..6_000).sum::<i64>();
     assert_eq!(fixture.sums().await, [(); 3].map(|()| format!("6000 {sum}")));
@@ -123,7 +128,7 @@ async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn one_that_ends_the_transaction_is_refused_before_anything_is_committed_on_mysql() {
+async fn hook_that_ends_the_transaction_commits_nothing_on_mysql() {
     for (stem, hook) in [
         ("hookcommit", "COMMIT"),
         ("hookback", "ROLLBACK"),
@@ -132,7 +137,7 @@ async fn one_that_ends_the_transaction_is_refused_before_anything_is_committed_o
     ] {
         let fixture = HookPipeline::new(stem, 200, &format!("hook = \"{hook}\"")).await;
         let ended = fixture.until_end().await;
-        fixture.broke(ended, "XA").await;
+        fixture.assert_failed_without_changes(ended, "XA").await;
     }
 }
 
@@ -143,20 +148,20 @@ async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_comm
         let fixture = HookPipeline::new(stem, 200, "hook = \"CALL ends()\"").await;
         fixture.procedure("ends()", body).await;
         let ended = fixture.until_end().await;
-        fixture.broke(ended, "XA").await;
+        fixture.assert_failed_without_changes(ended, "XA").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_swallowed_refusal_to_commit_changes_nothing_either_on_mysql() {
+async fn ignored_error_of_a_commit_in_the_hook_changes_nothing_on_mysql() {
     let fixture = HookPipeline::new("hookwallow", 200, "hook = \"COMMIT\", ignore_errors = true").await;
     let ended = fixture.until_end().await;
-    fixture.broke(ended, "continued after a statement had failed").await;
+    fixture.assert_failed_without_changes(ended, "continued after a statement had failed").await;
 }
 
-/// Holds row 2 in a transaction that has written more than the sink's, so that a deadlock ends the other one.
-async fn holds(fixture: &HookPipeline) -> MySqlConnection {
+/// Locks row 2 in a transaction that is larger than the sink's, so that the sink is the victim of a deadlock.
+async fn lock_row_2(fixture: &HookPipeline) -> MySqlConnection {
     let mut holder = fixture.pipeline.schema.database.connection().await;
     holder.execute("BEGIN").await.unwrap();
     holder.execute("UPDATE filler SET n = n + 1").await.unwrap();
@@ -169,7 +174,7 @@ async fn holds(fixture: &HookPipeline) -> MySqlConnection {
 async fn ignored_lock_timeout_is_retried_on_mysql() {
     let hook = "hook = \"UPDATE locks SET n = n + 1 WHERE id = 2\", ignore_errors = true";
     let fixture = HookPipeline::new("hooktimeout", 200, hook).await;
-    let holder = holds(&fixture).await;
+    let holder = lock_row_2(&fixture).await;
 
     let running = fixture.launch().args(["run", "--until-end"]).start();
     running.wait_for_line(|line| line.text.contains("Lock wait timeout"), TIMEOUT).await;
@@ -188,23 +193,25 @@ async fn a_lock_timeout_that_the_procedure_swallows_changes_nothing_and_is_named
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
     fixture.procedure("swallows()", &format!("{handler} UPDATE locks SET n = n + 1 WHERE id = 2;")).await;
 
-    let holder = holds(&fixture).await;
+    let holder = lock_row_2(&fixture).await;
     let ended = fixture.until_end().await;
     holder.close().await.unwrap();
 
-    fixture.broke(ended, "swallowed an error").await;
+    fixture.assert_failed_without_changes(ended, "swallowed an error").await;
 }
 
-/// The sink's transaction is the victim of a deadlock within the hook, which passes over it.
-async fn deadlocked(stem: &str, keys: &str, handler: &str) {
-    let fixture = HookPipeline::new(stem, 200, keys).await;
+/// Makes the sink the victim of a deadlock inside a hook that ignores the error.
+async fn deadlocked(stem: &str, options: &str, handler: &str) {
+    let fixture = HookPipeline::new(stem, 200, options).await;
     fixture.procedure("crosses()", &format!("{handler} {CROSSES}")).await;
-    let mut holder = holds(&fixture).await;
+    let mut holder = lock_row_2(&fixture).await;
     let running = fixture.launch().args(["run", "--until-end"]).start();
-    // The procedure has row 1.
+
+    // Wait until the procedure has locked row 1.
     let free = "SELECT id FROM locks WHERE id = 1 FOR UPDATE SKIP LOCKED";
     let taken = async || fixture.pipeline.schema.database.rows(free).await.is_empty();
     eventually_within(TIMEOUT, taken, |taken| *taken).await;
+
     let crossing = tokio::spawn(async move {
         holder.execute("UPDATE locks SET n = n + 1 WHERE id = 1").await.unwrap();
         holder.execute("ROLLBACK").await.unwrap();

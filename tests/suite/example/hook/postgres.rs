@@ -13,12 +13,12 @@ const TABLES: &str = "
 
 struct HookPipeline {
     pipeline: TestPipeline,
-    /// Keys of the target beside the connection.
-    keys: String,
+    /// The target's options other than its connection.
+    options: String,
 }
 
 impl HookPipeline {
-    async fn new(stem: &str, records: i32, keys: &str) -> Self {
+    async fn new(stem: &str, records: i32, options: &str) -> Self {
         let pipeline = TestPipeline::new(stem, 2).await;
         for statement in TABLES.split(';') {
             pipeline.schema.execute(statement).await;
@@ -35,11 +35,12 @@ impl HookPipeline {
             .kafka
             .produce(&pipeline.topic, (0..records).map(|n| Record::to(n % 2).value(booking(n))))
             .await;
-        Self { pipeline, keys: keys.to_owned() }
+        Self { pipeline, options: options.to_owned() }
     }
 
     fn launch(&self) -> Launch {
-        let config = self.pipeline.config().replace("\"postgres\"", &format!("\"bookings\", {}", self.keys));
+        let config =
+            self.pipeline.config().replace("\"postgres\"", &format!("\"bookings\", {}", self.options));
         Launch::new(super::super::example("custom_sinks")).file("oncesink.toml", &config)
     }
 
@@ -47,7 +48,8 @@ impl HookPipeline {
         command_output(self.launch().args(["run", "--until-end"]).run(TIMEOUT).await)
     }
 
-    /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
+    /// Returns the totals of the bookings, of the procedure and of the events. One statement reads all three,
+    /// because the last COMMIT of a killed process may still be in flight.
     async fn sums(&self) -> [(i64, i64); 3] {
         let text: String = self
             .pipeline
@@ -59,8 +61,8 @@ impl HookPipeline {
             )
             .await;
         let sums: Vec<i64> = text.split(' ').map(|sum| sum.parse().expect("a number")).collect();
-        let [bookings, cents, procedure, booked, events, told] = sums.try_into().expect("six");
-        [(bookings, cents), (procedure, booked), (events, told)]
+        let [bookings, cents, procedure, booked, events, expected] = sums.try_into().expect("six");
+        [(bookings, cents), (procedure, booked), (events, expected)]
     }
 
     async fn stored(&self) -> i64 {
@@ -69,10 +71,11 @@ impl HookPipeline {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rows_procedure_and_event_are_there_once_through_kills() {
+async fn rows_procedure_and_event_are_applied_once_despite_kills() {
     let mut fixture = HookPipeline::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
     fixture.pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     fixture.pipeline.sink_lines = "batch = { rows = 100 }".to_owned();
+
     for _ in 0..3 {
         let before = fixture.pipeline.schema.count("bookings").await;
         let process = fixture.launch().args(["run"]).start();
@@ -81,26 +84,28 @@ async fn rows_procedure_and_event_are_there_once_through_kills() {
         let [rows, procedure, event] = fixture.sums().await;
         assert!(rows == procedure && rows == event, "{rows:?} {procedure:?} {event:?}");
     }
+
     fixture.until_end().await.assert_success();
     let sum = (0..6_000).sum::<i64>();
     assert_eq!(fixture.sums().await, [(6_000, sum); 3]);
 }
 
-/// What a hook does to the transaction is said by the connector's name, and ends the sink with 4.
-async fn broken(stem: &str, keys: &str, told: &str) -> HookPipeline {
-    let fixture = HookPipeline::new(stem, 200, keys).await;
+/// Runs a faulty hook, and checks that the sink exits with code 4 and names the connector.
+async fn run_faulty_hook(stem: &str, options: &str, expected: &str) -> HookPipeline {
+    let fixture = HookPipeline::new(stem, 200, options).await;
     let ended = fixture.until_end().await;
     assert!(ended.err.contains("\"bookings\"") || ended.err.contains("\\\"bookings\\\""), "{}", ended.err);
-    ended.assert_failure(4, told);
+    ended.assert_failure(4, expected);
     fixture
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_commits_is_fatal_and_named_and_its_rows_stand_with_their_offset() {
-    let fixture = broken("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
-    // The server did as it was told; the offset was part of it, so that nothing comes twice.
+async fn hook_that_commits_is_fatal_and_its_rows_match_the_offset() {
+    let fixture = run_faulty_hook("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
+    // The hook's COMMIT included the offset, so nothing is written twice.
     assert_eq!(fixture.pipeline.schema.count("bookings").await, fixture.stored().await);
-    let fixed = HookPipeline { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
+
+    let fixed = HookPipeline { options: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
     fixed.until_end().await.assert_success();
     assert_eq!((fixed.pipeline.schema.count("bookings").await, fixed.stored().await), (200, 200));
 }
@@ -113,6 +118,7 @@ async fn a_procedure_that_commits_is_fatal_and_named_and_changes_nothing() {
         .schema
         .execute("CREATE PROCEDURE commits() LANGUAGE plpgsql AS 'BEGIN COMMIT; END'")
         .await;
+
     let ended = fixture.until_end().await;
     assert!(ended.err.contains("bookings"), "{}", ended.err);
     ended.assert_failure(4, "invalid transaction termination");
@@ -120,21 +126,21 @@ async fn a_procedure_that_commits_is_fatal_and_named_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_rolls_back_is_fatal_and_named_and_changes_nothing() {
-    let fixture = broken("hookback", "hook = \"ROLLBACK\"", "ended the transaction by itself").await;
-    // What ran after it, an event, was in no transaction of ours.
+async fn hook_that_rolls_back_is_fatal_and_changes_nothing() {
+    let fixture = run_faulty_hook("hookback", "hook = \"ROLLBACK\"", "ended the transaction by itself").await;
+    // The event was inserted after the rollback, outside our transaction, so it is not checked.
     assert_eq!((fixture.pipeline.schema.count("bookings").await, fixture.stored().await), (0, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ignored_error_stops_the_partition_and_changes_nothing() {
-    let keys = "hook = \"SELECT 1 / 0\", ignore_errors = true";
-    let fixture = broken("hookswallow", keys, "swallowed an error").await;
+    let options = "hook = \"SELECT 1 / 0\", ignore_errors = true";
+    let fixture = run_faulty_hook("hookswallow", options, "swallowed an error").await;
     assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_error_raised_in_the_procedure_is_a_bad_record_that_is_found() {
+async fn error_raised_in_the_procedure_stops_at_the_responsible_record() {
     let fixture = HookPipeline::new("hookraise", 100, "hook = \"CALL refuses({cents})\"").await;
     fixture
         .pipeline
@@ -144,6 +150,7 @@ async fn an_error_raised_in_the_procedure_is_a_bad_record_that_is_found() {
              $$BEGIN IF EXISTS (SELECT FROM bookings WHERE cents = 41) THEN RAISE 'not 41'; END IF; END$$",
         )
         .await;
+
     let ended = fixture.until_end().await;
     ended.assert_failure(4, &format!("{}/1", fixture.pipeline.topic));
     assert_eq!(fixture.pipeline.stored_offset(1).await, 20, "41 is the record 20 of partition 1");

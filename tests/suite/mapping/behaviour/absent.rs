@@ -107,7 +107,7 @@ fn a_newer_record_without_a_required_field_needs_its_row() -> Case {
     partial_upserts(r#","newer":"n""#, ["1|a|6", "2|b|3"]).books([3, 1, 1, 0])
 }
 
-/// Each record carries other fields: 64 shapes, each key many times.
+/// Returns records with 64 different sets of fields. With `by_key`, each key occurs many times.
 fn many_shapes(by_key: bool) -> impl Iterator<Item = super::case::Rec> {
     (0..128_u32).map(move |n| {
         let fields = (0..6).filter(|bit| n >> bit & 1 == 1).map(|bit| format!("\"f{bit}\":{n}"));
@@ -120,7 +120,7 @@ fn many_shapes(by_key: bool) -> impl Iterator<Item = super::case::Rec> {
 const SHAPES: &str = "CREATE TABLE t (id integer PRIMARY KEY, f0 integer DEFAULT -1, f1 integer DEFAULT -1, f2 integer DEFAULT -1, f3 integer DEFAULT -1, \
                       f4 integer DEFAULT -1, f5 integer DEFAULT -1)";
 
-/// What stands in the end: for each key and field the number of the last record that carries it.
+/// Each column must end up with the number of the last record that has its key and its field.
 fn records_of_many_shapes_keep_the_order_of_each_key() -> Case {
     let last = |id: u32, bit: u32| (0..128_u32).rev().find(|n| n % 5 == id && n >> bit & 1 == 1).unwrap();
     let row = |id: u32| {

@@ -1,10 +1,10 @@
 //! A case consists of tables, options, records and the expected result. On databases with schemas, `{schema}`
 //! stands for the schema in which the case runs.
 
-/// A database that the table runs on.
+/// A database on which the cases run.
 pub(crate) use oncesink::plan::capability::Target as Database;
 
-/// A record. Its offset is its place among those of its partition.
+/// A record. Its offset is its index among the records of its partition.
 #[derive(Clone, Debug)]
 pub(crate) struct Rec {
     pub(crate) topic: String,
@@ -32,7 +32,7 @@ impl Rec {
     }
 }
 
-/// A record of topic `t`, partition 0.
+/// Returns a record for partition 0 of the topic `t`.
 fn rec(key: Option<&[u8]>, value: Option<&[u8]>) -> Rec {
     Rec {
         topic: "t".to_owned(),
@@ -44,25 +44,25 @@ fn rec(key: Option<&[u8]>, value: Option<&[u8]>) -> Rec {
     }
 }
 
-/// Without a key.
+/// Returns a record with a value and no key.
 pub(crate) fn v(value: &str) -> Rec {
     rec(None, Some(value.as_bytes()))
 }
 
-/// With a key.
+/// Returns a record with a key and a value.
 pub(crate) fn kv(key: &str, value: &str) -> Rec {
     rec(Some(key.as_bytes()), Some(value.as_bytes()))
 }
 
-/// A key without a value.
+/// Returns a tombstone.
 pub(crate) fn gone(key: &str) -> Rec {
     rec(Some(key.as_bytes()), None)
 }
 
-/// A bad record: topic, partition and offset, the reason's code, the column.
+/// The topic, partition, offset, reason code and column of a bad record.
 pub(crate) type BadAt = (&'static str, i32, i64, &'static str, Option<&'static str>);
 
-/// What the records of a case become, when they come in one batch.
+/// The record counts of a case that is written in one batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Books {
     pub(crate) read: usize,
@@ -73,7 +73,7 @@ pub(crate) struct Books {
     pub(crate) bad: usize,
 }
 
-/// What must be there afterwards, on one database or on all.
+/// The expected result of a case.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Expected {
     pub(crate) rows: Vec<(String, Vec<String>)>,
@@ -81,7 +81,7 @@ pub(crate) struct Expected {
     pub(crate) books: Option<Books>,
 }
 
-/// Where a database differs, and why.
+/// A different expected result for one database, and its reason.
 #[derive(Clone, Debug)]
 pub(crate) struct Differs {
     pub(crate) database: Database,
@@ -89,29 +89,29 @@ pub(crate) struct Differs {
     pub(crate) expected: Expected,
 }
 
-/// A case.
+/// Tables, their mappings, some records and the expected result.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Case {
     ddl: Vec<(Option<Database>, String)>,
-    /// `{"table":{...},"tables":{...}}`, as the file has it.
+    /// The sink's options as JSON, in the form `{"table":{...},"tables":{...}}`.
     pub(crate) keys: String,
     pub(crate) records: Vec<Rec>,
-    /// What its records name.
+    /// The schemas to which the records refer.
     pub(crate) schemas: oncesink::schemas::Schemas,
     expected: Expected,
     differs: Vec<Differs>,
-    /// Records that make the batch large: `{n}` becomes a number.
+    /// Templates for records that enlarge a batch. `{n}` is replaced with a number.
     pub(crate) fillers: Vec<Rec>,
-    /// Takes their rows away again.
+    /// The statement that deletes the rows of those records.
     pub(crate) unfill: String,
-    /// A type that not every server of a kind has.
+    /// A required column type that some servers lack.
     pub(crate) needs: Option<&'static str>,
-    /// So many records that they are not written one by one, but in halves.
+    /// Whether the records are too many to be written one by one, and are written in halves instead.
     pub(crate) whole: bool,
 }
 
 impl Case {
-    /// Tables on every database, and the keys of `[sinks.x.table]`.
+    /// Creates a case from the DDL for all databases and the options of `[sinks.x.table]`.
     pub(crate) fn new(ddl: &str, table: &str) -> Self {
         Self {
             ddl: vec![(None, ddl.to_owned())],
@@ -120,25 +120,25 @@ impl Case {
         }
     }
 
-    /// Statements for one database, behind those for all.
+    /// Adds statements for one database, which run after the common ones.
     pub(crate) fn then_on(mut self, database: Database, ddl: &str) -> Self {
         self.ddl.push((Some(database), ddl.to_owned()));
         self
     }
 
-    /// Keys by topic instead of one table for all.
+    /// Replaces the common mapping with one for each topic.
     pub(crate) fn tables(mut self, tables: &str) -> Self {
         self.keys = format!(r#"{{"tables":{{{tables}}}}}"#);
         self
     }
 
-    /// Only where the server has this type.
+    /// Skips the case on servers that lack this type.
     pub(crate) fn needs(mut self, type_name: &'static str) -> Self {
         self.needs = Some(type_name);
         self
     }
 
-    /// Too many records to be written one by one.
+    /// Marks the case as too large to be written one record at a time.
     pub(crate) fn whole(mut self) -> Self {
         self.whole = true;
         self
@@ -149,7 +149,7 @@ impl Case {
         self
     }
 
-    /// What a query answers in the end: columns joined by `|`.
+    /// Expects these rows from a query, with `|` between their columns.
     pub(crate) fn rows<const N: usize>(mut self, query: &str, rows: [&str; N]) -> Self {
         self.expected.rows.push((query.to_owned(), rows.map(str::to_owned).to_vec()));
         self
@@ -160,13 +160,13 @@ impl Case {
         self
     }
 
-    /// Written, collapsed, deleted and skipped, when all records come in one batch.
+    /// Expects these counts when all records are written in one batch.
     pub(crate) fn books(mut self, [written, collapsed, deleted, skipped]: [usize; 4]) -> Self {
         self.expected.books = Some(Books { written, collapsed, deleted, skipped, ..Books::default() });
         self
     }
 
-    /// Another outcome on one database, with the reason.
+    /// Expects a different result on one database, for the given reason.
     pub(crate) fn differs(
         mut self,
         database: Database,
@@ -178,13 +178,14 @@ impl Case {
         self
     }
 
-    /// Forgets the rows expected so far; within [`Case::differs`].
+    /// Clears the expected rows, for use inside [`Case::differs`].
     pub(crate) fn no_rows(mut self) -> Self {
         self.expected.rows.clear();
         self
     }
 
-    /// Records of the case's shapes, `{n}` in them a number from 1,000 on, and the statement that takes their rows away.
+    /// Adds templates for filler records, and the statement that deletes their rows. `{n}` is replaced with
+    /// numbers from 1,000 upwards.
     pub(crate) fn fillers(mut self, fillers: impl IntoIterator<Item = Rec>, unfill: &str) -> Self {
         self.fillers.extend(fillers);
         self.unfill = unfill.to_owned();
@@ -196,7 +197,7 @@ impl Case {
         self.ddl.iter().filter(move |(on, _)| here(on)).map(|(_, sql)| sql.as_str())
     }
 
-    /// What is expected of a database, the books complete.
+    /// Returns the expected result on a database, with all counts filled in.
     pub(crate) fn expected_on(&self, database: Database) -> Expected {
         let differs = self.differs.iter().find(|differs| differs.database == database);
         if let Some(differs) = differs {

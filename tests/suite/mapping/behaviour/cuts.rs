@@ -15,7 +15,7 @@ use super::world::World;
 
 /// With this many rows, every connector uses its statements for large batches.
 const LARGE: usize = 1001;
-/// Where a case's records end and the fillers' partition begins.
+/// The partition of the filler records, which no case uses.
 const FILLERS_PARTITION: i32 = 99;
 
 /// A record and its offset.
@@ -39,7 +39,8 @@ pub(crate) async fn run<W: World>(name: &str, case: Case) {
     }
 }
 
-/// One cut into batches of so many records; with fillers, each batch goes the large way.
+/// Writes a case in batches of `size` records. With `large`, each batch gets fillers, so that it takes the
+/// path for large batches.
 pub(super) async fn written<W: World>(
     name: &str,
     case: &Case,
@@ -48,7 +49,7 @@ pub(super) async fn written<W: World>(
 ) -> (W, Vec<BadRecord>, Books) {
     let ddl: Vec<String> = case.ddl_on(W::DATABASE).map(W::dialect).collect();
     let ddl: Vec<&str> = ddl.iter().map(String::as_str).collect();
-    // Names of schemas are cut beyond 63 bytes, and the part behind this one tells them apart.
+    // Schema names are truncated to 63 bytes, so leave room for the unique suffix.
     let world = W::new(name.get(..32).unwrap_or(name), &ddl).await;
     let placed = placed(&case.records);
     let mut written = Books::default();
@@ -84,7 +85,7 @@ pub(super) async fn written<W: World>(
     (world, bad, written)
 }
 
-/// The same, held against what the case expects.
+/// Writes a case like [`written`], and checks the result.
 async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
     let (world, bad, written) = written::<W>(name, case, size, large).await;
     let context =
@@ -144,7 +145,7 @@ async fn open<W: World>(
     (sink.unwrap_or_else(|error| panic!("{error}")), world.store().rollback(tx).await)
 }
 
-/// Writes one batch, and knows its bad records.
+/// Writes one batch, and collects its bad records.
 struct Writer<'w, W: World> {
     world: &'w W,
     sink: &'w W::Sink,
@@ -155,7 +156,8 @@ struct Writer<'w, W: World> {
 }
 
 impl<W: World> Writer<'_, W> {
-    /// In one transaction, without the records that are found bad; where the server refuses one and does not say which, in halves, the first one first.
+    /// Writes the records in one transaction, without the bad ones. If the server rejects a record without
+    /// identifying it, the two halves are written in order.
     async fn write(&mut self, records: &[Placed]) {
         loop {
             let rest: Vec<&Placed> =
@@ -227,7 +229,7 @@ fn place((rec, offset): &Placed) -> Place {
     (rec.topic.clone(), rec.partition, *offset)
 }
 
-/// What the framework makes of a refusal once a record is alone.
+/// Converts the server's error for a single record into a bad record, as the engine does.
 fn refused((rec, offset): &Placed, failure: Failure) -> BadRecord {
     let data = failure.data.expect("what the server refused");
     BadRecord {

@@ -21,7 +21,7 @@ fn delete_uses_only_the_key() -> Case {
     .books([1, 0, 1, 0])
 }
 
-/// In every mode, and with every word on tombstones.
+/// This covers every mode and every way to handle tombstones.
 fn no_value_leaks_from_one_record_into_another() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id varchar(5) PRIMARY KEY, a integer);");
     let records = |topic: &'static str| {
@@ -53,17 +53,17 @@ fn deletes_and_writes_are_applied_in_order() -> Case {
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
     )
     .records([
-        // Made, deleted, made again: the row of the last one, with nothing left of the first.
+        // Insert, delete and insert again. Nothing of the first row may remain.
         kv("1", r#"{"v":1,"w":1}"#),
         gone("1"),
         kv("1", r#"{"v":2}"#),
-        // Made and deleted.
+        // Insert and delete.
         kv("2", r#"{"v":3}"#),
         gone("2"),
-        // Deleted, then made with other fields.
+        // Delete, and then insert with other fields.
         gone("3"),
         kv("3", r#"{"w":4}"#),
-        // The same of rows that were there.
+        // The same sequences are applied to existing rows.
         gone("4"),
         kv("4", r#"{"v":9}"#),
         kv("5", r#"{"v":9}"#),
@@ -93,7 +93,8 @@ fn null_value_is_a_tombstone_and_empty_value_is_bad() -> Case {
     .books([0, 0, 2, 0])
 }
 
-/// A foreign key from a table to itself: what a delete takes with it depends on the records before it, so they keep their places.
+/// With a self-referencing foreign key, the effect of a delete depends on the earlier records, so their order
+/// must be kept.
 fn a_deleted_parent_takes_only_the_rows_that_are_its_children_then() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, parent integer, kept integer DEFAULT 7, FOREIGN KEY (parent) REFERENCES t (id) ON DELETE CASCADE);
@@ -101,7 +102,8 @@ fn a_deleted_parent_takes_only_the_rows_that_are_its_children_then() -> Case {
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
     )
     .records([
-        // 3 moves away before its parent goes, 4 does not; 5 comes and goes with it.
+        // Row 3 gets another parent before the delete, but row 4 does not. The new row 5 is deleted with row
+        // 4.
         kv("3", r#"{"parent":2}"#),
         kv("5", r#"{"parent":4}"#),
         gone("1"),

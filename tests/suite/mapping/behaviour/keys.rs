@@ -33,7 +33,7 @@ fn last_record_of_a_key_wins() -> Case {
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-/// All columns of one type, the key not the first, the fields in another order than the columns.
+/// All columns have the same type, the key is last, and the fields are in a different order than the columns.
 fn values_are_bound_by_name() -> Case {
     let shape = |id: &str, value: i32| format!(r#"{{"id":{id},"value":{value},"other":{}}}"#, value + 1);
     let ddl = "(other integer, value integer, id integer PRIMARY KEY)";
@@ -169,7 +169,7 @@ fn equal_keys_are_one_key_however_they_are_written() -> Case {
     .books([2, 8, 2, 0])
 }
 
-/// Numbers are compared by value whatever their storage class, texts are no numbers.
+/// Numbers are compared by value in any storage class, but a string never equals a number.
 fn equal_keys_in_a_column_without_a_type() -> Case {
     Case::new("CREATE TABLE t (id PRIMARY KEY, v integer)", r#""mode":"upsert","key":["id"],"delete":"none""#)
         .records([kv("1", r#"{"v":1}"#), kv("1.0", r#"{"v":2}"#), kv("\"1\"", r#"{"v":3}"#)])
@@ -268,7 +268,7 @@ fn two_topics_write_one_table_by_one_key() -> Case {
         )
 }
 
-/// What one topic stages is not taken up by the other.
+/// The pending changes of one topic must not be written in the other topic's mode.
 fn two_modes_write_one_table_in_one_transaction() -> Case {
     let keys = |mode: &str| format!(r#"{{"table":"t","mode":"{mode}","key":["id"],"delete":"none"}}"#);
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, v integer); INSERT INTO t VALUES (1, 0), (2, 0)", "")
@@ -299,7 +299,8 @@ fn two_thousand_keys_twice_in_one_batch() -> Case {
     .books([2000, 2000, 0, 0])
 }
 
-/// One by one each of these is right; in one statement, in the order of the keys, the first one is not: no record is bad for it.
+/// Each change is valid in record order, but the first would conflict in key order. No record may be rejected
+/// for that.
 fn rows_that_change_places_under_a_unique_index() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, place integer UNIQUE); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",

@@ -14,7 +14,7 @@ use crate::mapping::payloads::case::from_hex;
 /// `tables::the_example_of_the_manual_gives_its_rows`.
 const TESTED_ELSEWHERE: &str = "docs/guides/schema-evolution.md";
 
-/// A schema in the block before an example has the number 1.
+/// Registers the schema in the block before an example under the id 1.
 fn schemas(block: Option<&(&str, &str)>) -> Schemas {
     let (language, text) = match block {
         Some(("avro", text)) => (Language::Avro, text),

@@ -13,7 +13,7 @@ mod world;
 
 pub(crate) use world::World;
 
-/// One test for each case and database. `only` and `but` leave databases out, and say why.
+/// Defines a test for each case and database. `only` and `but` exclude databases, and require a reason.
 macro_rules! cases {
     ($($name:ident $(only $one:ident $only_why:literal)? $(but $other:ident $but_why:literal)?),+ $(,)?) => {
         $( cases!(@tests $name $(only $one)? $(but $other)?); )+

@@ -15,7 +15,8 @@ cases!(
 
 const ROWS: &str = "WITH RECURSIVE n (i) AS (SELECT 1000 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)";
 
-/// A trigger leaves out row 13 in silence: the server counts a row less, and nobody minds. A row that an update misses is another matter.
+/// A trigger silently skips row 13, which lowers the server's row count but is not an error. An update of a
+/// missing row is one.
 fn affected_row_counts_do_not_change_the_outcome() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); CREATE TABLE u (id integer PRIMARY KEY, v integer); INSERT INTO u VALUES (1, 1)",
@@ -55,7 +56,8 @@ fn affected_row_counts_do_not_change_the_outcome() -> Case {
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-/// Never deleted and made anew: a column that no record carries keeps its value, a child row stays, a trigger sees one change of the row.
+/// An upsert never deletes and reinserts its row. An absent column keeps its value, a child row stays, and a
+/// trigger sees one update.
 fn an_absent_column_a_child_and_a_trigger_see_a_change_in_place() -> Case {
     let trigger = |op: &str, row: &str| {
         format!(
@@ -143,7 +145,7 @@ fn insert_ignore_leaves_what_is_there() -> Case {
         v(r#"{"id":1,"a":1}"#),
         v(r#"{"id":9,"a":2,"b":2}"#),
         v(r#"{"id":2,"a":3}"#),
-        // The first of a key counts, whatever the shapes and the groups that they fall into.
+        // The first record of a key wins, even if the others have different fields.
         v(r#"{"id":2,"a":4,"b":4}"#),
         v(r#"{"id":2}"#),
     ])

@@ -10,8 +10,8 @@ use oncesink_test_support::mysql::Database as TestDatabaseServer;
 use super::case::Database;
 use super::world::World;
 
-/// Of the cases' own sessions, which write SQL as the other databases have it: names in double quotes, long recursions; the zone in which instants are shown.
-/// What stands in comments is for MariaDB, and for MySQL.
+/// Lets the cases use the same SQL as on the other databases: double-quoted names, deep recursion and UTC.
+/// The first conditional comment is for MariaDB, and the second for MySQL.
 const SESSION: &str = "SET SESSION sql_mode = 'ANSI_QUOTES,STRICT_ALL_TABLES', time_zone = '+00:00' /*M! , max_recursive_iterations = 100000 */ /*!80003 , cte_max_recursion_depth = 100000 */";
 
 pub(crate) struct Mysql {
@@ -71,7 +71,7 @@ impl World for Mysql {
     async fn rows(&self, query: &str) -> Vec<String> {
         let query = self.named(query);
         let mut connection = self.connection().await;
-        // Without parameters the server answers in text.
+        // Without parameters, the server uses the text protocol.
         let rows = connection.fetch_all(sqlx::raw_sql(&query)).await;
         let rows = rows.unwrap_or_else(|error| panic!("{query}: {error}"));
         let Some(first) = rows.first() else { return Vec::new() };
@@ -86,7 +86,7 @@ impl World for Mysql {
 }
 
 impl Mysql {
-    /// Of the account that may do everything, for other databases and grants.
+    /// Connects as root, because some cases create databases and grant privileges.
     async fn connection(&self) -> MySqlConnection {
         let mut connection = self.place.root().await;
         connection.execute(SESSION).await.expect("a session of the case's own");
@@ -94,13 +94,13 @@ impl Mysql {
     }
 }
 
-/// The driver calls everything bytes that is compared by its bytes, documents of MariaDB among it.
+/// The driver reports every column with a binary collation as binary, including MariaDB's JSON.
 fn may_be_bytes(row: &MySqlRow, column: usize) -> bool {
     let name = row.column(column).type_info().name();
     name.ends_with("BLOB") || name.ends_with("BINARY")
 }
 
-/// For each column of a query whether it holds bytes, by what a table of them would be.
+/// Returns whether each column of a query is really binary, by creating a table from the query.
 async fn bytes(connection: &mut MySqlConnection, query: &str) -> Vec<bool> {
     let shape = format!("CREATE TEMPORARY TABLE shape AS SELECT * FROM ({query}) AS asked LIMIT 0");
     connection.execute(sqlx::raw_sql(&shape)).await.unwrap_or_else(|error| panic!("{shape}: {error}"));

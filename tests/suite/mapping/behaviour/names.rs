@@ -9,7 +9,7 @@ cases!(
     a_field_that_differs_from_its_column_by_case_is_unknown,
 );
 
-/// The search path of the sessions holds a table of the same name with another shape.
+/// The search path has a table with the same name and different columns.
 fn qualified_table_is_looked_up_only_in_its_schema() -> Case {
     Case::new(
         "CREATE SCHEMA {schema}_sales; CREATE TABLE {schema}_sales.orders (id integer PRIMARY KEY, v integer);

@@ -1,4 +1,4 @@
-//! Where values come from: `columns.x`, `by_name`, `unknown_fields`, `as`.
+//! Tests the options that select and read values: `columns.x`, `by_name`, `unknown_fields` and `as`.
 
 use super::case::{Case, Database, gone, kv, v};
 
@@ -69,14 +69,14 @@ fn unknown_fields_are_ignored_or_kept_where_the_file_says_so() -> Case {
         ])
         .rows("SELECT id, a, extra FROM lax", ["1|1|null"])
         .rows(
-            // MySQL puts blanks between the parts of a document.
+            // MySQL adds spaces to a JSON document.
             "SELECT id, a, replace(CAST(extra AS char(99)), ' ', '') FROM kept ORDER BY id",
             [r#"1|1|{"x":"q","y":[1,{"b":2}]}"#, "2|2|null", r#"3|3|{"extra":1}"#],
         )
         .bad([("kept", 0, 3, "invalid_json", None)])
 }
 
-/// 2023-11-14 22:13:20 UTC, and what Kafka calls a record's time.
+/// The values stand for 2023-11-14 22:13:20 UTC. The record's Kafka timestamp is tested too.
 fn readings_say_what_a_number_or_a_string_means() -> Case {
     let read = |name: &str, unit: &str| format!(r#""{name}":{{"as":"{unit}"}}"#);
     let columns =

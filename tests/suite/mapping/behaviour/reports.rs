@@ -3,14 +3,15 @@
 use super::case::{Case, Database, kv, v};
 
 cases!(
-    what_a_path_leaves_of_an_object_is_a_field_like_any_other,
+    unmapped_rest_of_an_object_counts_as_an_unknown_field,
     what_a_path_leaves_of_the_key_is_a_field_like_any_other,
     times_without_seconds_and_short_offsets_are_one_moment,
     a_date_takes_a_time_that_is_midnight,
 );
 
-/// `rest` is where the file does not say what becomes of unknown fields: there such a record was always a row.
-fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() -> Case {
+/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object does not reject a
+/// record.
+fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id integer, customer_id integer, rest json);");
     let keys = |table: &str, words: &str| {
         format!(r#""{table}":{{"columns":{{"customer_id":"value.customer.id"}}{words}}}"#)
@@ -37,7 +38,7 @@ fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() -> Case {
         .records(["strict", "kept", "lax", "unsaid"].into_iter().flat_map(records))
         .rows("SELECT id, customer_id FROM strict ORDER BY id", ["1|7", "5|null"])
         .rows(
-            // MySQL 8 puts blanks between the parts of a document.
+            // MySQL 8 adds spaces to a JSON document.
             "SELECT id, customer_id, replace(cast(rest AS char(99)), ' ', '') FROM kept ORDER BY id",
             [
                 "1|7|null",

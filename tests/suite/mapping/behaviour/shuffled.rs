@@ -8,7 +8,7 @@ use super::sections::{ORDERS, SET_OR_ADD, WITH_LINES};
 use super::{World, mysql, postgres, sqlite};
 
 const TABLE: &str = "CREATE TABLE t (id integer PRIMARY KEY, a integer, b varchar(40), v integer, gone boolean); INSERT INTO t (id, v) VALUES (0, 5), (1, 5), (2, 5), (3, 5)";
-/// `#` is the record's number.
+/// In these templates, `#` is replaced with the record's number.
 const PLAIN: &[&str] = &[r#"{"a":#}"#, r#"{"b":#}"#, r#"{"a":#,"b":#}"#];
 const EVENTS: &[&str] = &[
     r#"{"op":"u","after":{"a":#,"b":#}}"#,
@@ -16,7 +16,7 @@ const EVENTS: &[&str] = &[
     r#"{"op":"d","before":{}}"#,
 ];
 
-async fn one_batch_ends_as_its_records_one_by_one<W: World>() {
+async fn assert_batch_equals_single_records<W: World>() {
     let mut pipelines = vec![
         (
             ORDERS,
@@ -47,23 +47,26 @@ async fn one_batch_ends_as_its_records_one_by_one<W: World>() {
             ));
         }
     }
+
     let seeds = if std::env::var_os("ONCESINK_TEST_EVERYTHING").is_some() { 12 } else { 1 };
     for (seed, (ddl, keys, values, query)) in
         pipelines.iter().cycle().take(seeds * pipelines.len()).enumerate()
     {
         let records = (0..40).map(|nth| {
-            let die = |what: &str, sides: usize| {
+            let choose = |what: &str, sides: usize| {
                 let mut hasher = DefaultHasher::new();
                 (seed, nth, what).hash(&mut hasher);
                 hasher.finish() as usize % sides
             };
-            // The records of a key stand together, so that they meet in a stage.
+            // The records of a key are adjacent, so that they are merged in one stage.
             let key = (nth / 5).to_string();
             let record = values
-                .get(die("value", values.len() + 1))
+                .get(choose("value", values.len() + 1))
                 .map_or(gone(&key), |value| kv(&key, &value.replace('#', &nth.to_string())));
-            record
-                .header("v", Some(die("version", 10).to_string()).filter(|version| version != "0").as_deref())
+            record.header(
+                "v",
+                Some(choose("version", 10).to_string()).filter(|version| version != "0").as_deref(),
+            )
         });
         let case = Case::new(ddl, "").tables(keys).records(records);
         let end = async |size| {
@@ -77,18 +80,18 @@ async fn one_batch_ends_as_its_records_one_by_one<W: World>() {
 }
 
 #[tokio::test]
-async fn on_postgres() {
-    one_batch_ends_as_its_records_one_by_one::<postgres::Postgres>().await;
+async fn batch_equals_single_records_on_postgres() {
+    assert_batch_equals_single_records::<postgres::Postgres>().await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn on_mysql() {
-    one_batch_ends_as_its_records_one_by_one::<mysql::Mysql>().await;
+async fn batch_equals_single_records_on_mysql() {
+    assert_batch_equals_single_records::<mysql::Mysql>().await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn on_sqlite() {
-    one_batch_ends_as_its_records_one_by_one::<sqlite::Sqlite>().await;
+async fn batch_equals_single_records_on_sqlite() {
+    assert_batch_equals_single_records::<sqlite::Sqlite>().await;
 }

@@ -27,7 +27,7 @@ fn each_amount_is_added_once_and_exactly() -> Case {
     .fillers([amount("{n}", "1")], "DELETE FROM t WHERE id >= 1000")
 }
 
-/// The first two amounts together are more than the column holds, their sum with the row's is not.
+/// The sum of the first two amounts exceeds the column's range, but fits once the stored value is added.
 fn a_sum_that_outgrows_its_column_is_bad() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, n smallint); INSERT INTO t VALUES (1, -30000)",

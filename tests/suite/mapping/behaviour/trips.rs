@@ -13,7 +13,7 @@ use oncesink_test_support::proxy::Proxy;
 
 const MOST: u64 = 7;
 
-/// Claims partition 0 of topic `t`, in tables that are there.
+/// Claims partition 0 of the topic `t`. The internal tables must exist.
 async fn claimed<S: Store>(store: &S) -> Fence {
     let topic = TopicIdentity { name: "t".into(), id: "id".into(), target: "s: t".into() };
     let identity = Identity {
@@ -118,7 +118,7 @@ async fn round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
     let mut session = store.connect().await.unwrap();
 
     let mut taken = Vec::new();
-    // The first one prepares statements.
+    // The first transaction prepares the statements, so it is not counted.
     for (rows, batch) in sizes.into_iter().zip(batches) {
         let before = proxy.seen().trips;
         session = transaction(&store, session, &sink, fence, batch).await;

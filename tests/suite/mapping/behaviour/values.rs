@@ -14,10 +14,10 @@ cases!(
     enum_label_must_match_exactly but sqlite "there are no enum types",
 );
 
-/// SQLite writes times as texts of one width.
+/// The reason why SQLite's results differ.
 const TIMES: &str = "times are stored as fixed-width text, which sorts in chronological order";
 
-/// MySQL writes six digits of a second where the column has them.
+/// The reason why MySQL's results differ.
 const DIGITS: &str =
     "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
@@ -78,7 +78,7 @@ fn times_before_the_epoch_are_exact() -> Case {
         })
 }
 
-/// The hour that summer time skips is no time; of the hour that comes twice, the first one is meant.
+/// Daylight saving time skips one hour in March, and repeats one in October.
 fn skipped_local_time_is_bad_and_repeated_one_is_the_earlier() -> Case {
     Case::new("CREATE TABLE t (id integer, at timestamptz)", r#""zone":"Europe/Berlin""#)
         .records([
@@ -191,7 +191,7 @@ fn enum_label_must_match_exactly() -> Case {
         )
 }
 
-/// Neither 1970 nor NULL by accident; a substitute only where the file names one.
+/// A zero date must not silently become 1970 or NULL. A substitute is written only if it is configured.
 fn zero_dates_are_not_valid_times() -> Case {
     Case::new(
         "CREATE TABLE t (id integer, d timestamp, day date); CREATE TABLE s (id integer, day date NOT NULL)",

@@ -12,22 +12,22 @@ pub(crate) trait World: Sized {
     type Store: Store;
     type Sink: Sink<Self::Store, Config = ConfiguredTableMappings>;
 
-    /// A new one in which these statements were run.
+    /// Creates a database, and runs these statements in it.
     async fn new(stem: &str, ddl: &[&str]) -> Self;
 
     fn store(&self) -> &Self::Store;
 
-    /// Puts the schema in its place.
+    /// Replaces the placeholder for the schema's name.
     fn named(&self, text: &str) -> String {
         text.to_owned()
     }
 
-    /// Definitions of tables with this database's names for types of times.
+    /// Translates the names of time types in a table definition for this database.
     fn dialect(ddl: &str) -> String {
         ddl.to_owned()
     }
 
-    /// Whether the server has a type: MySQL lacks some of MariaDB's.
+    /// Returns whether the server has a type. MySQL lacks some of MariaDB's.
     async fn has_type(_: &str) -> bool {
         true
     }
@@ -35,6 +35,6 @@ pub(crate) trait World: Sized {
     /// Runs statements.
     async fn execute(&self, sql: &str);
 
-    /// Rows as text: columns joined by `|`, null as `null`.
+    /// Returns the rows of a query as text, with `|` between columns and `null` for NULL.
     async fn rows(&self, query: &str) -> Vec<String>;
 }

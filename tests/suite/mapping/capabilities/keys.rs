@@ -9,8 +9,8 @@ use crate::mapping::behaviour::World;
 const TABLE: &str =
     "CREATE TABLE t (id integer PRIMARY KEY, v integer, extra json); INSERT INTO t (id, v) VALUES (1, 0)";
 
-/// What a mode needs, and nothing else.
-fn least(mode: Mode) -> String {
+/// Returns only the options that a mode requires.
+fn required_options(mode: Mode) -> String {
     let rules = capability::rules(mode);
     let mut keys = format!(r#""mode":"{}""#, mode.name());
     if rules.key == OptionRule::Must {
@@ -33,15 +33,15 @@ pub(super) async fn modes<W: World>(target: Target) {
     for mode in Mode::ALL {
         let rules = capability::rules(*mode);
         let world = W::new("mode", &[TABLE]).await;
-        // Of the row that is there, or beside it where rows are only added.
+        // Use the key of the existing row, except for a plain insert.
         let id = if *mode == Mode::Insert { 2 } else { 1 };
         let record = format!(r#"{{"id":{id},"v":5}}"#);
-        let outcome = attempt(&world, &least(*mode), Some((&id.to_string(), &record))).await;
+        let outcome = attempt(&world, &required_options(*mode), Some((&id.to_string(), &record))).await;
         match capability::mode(*mode).on(target) {
             Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{mode:?}"),
             Support::No(why) | Support::Absent(why) => {
-                let told = outcome.expect_err(mode.name());
-                assert!(told.contains(why), "{mode:?}: {told}");
+                let message = outcome.expect_err(mode.name());
+                assert!(message.contains(why), "{mode:?}: {message}");
                 continue;
             }
         }
@@ -77,8 +77,8 @@ pub(super) async fn modes<W: World>(target: Target) {
     }
 }
 
-/// The keys of the section that show a choice; none for those that the section does not hold.
-fn shown(choice: OptionalFeature, world_name: &str) -> Option<String> {
+/// Returns the mapping options that use a feature, or `None` if it is not a feature of a mapping.
+fn options_for(choice: OptionalFeature, world_name: &str) -> Option<String> {
     let upsert = r#""mode":"upsert","key":["id"]"#;
     Some(match choice {
         OptionalFeature::Tombstone => format!(r#"{upsert},"delete":"tombstone""#),
@@ -88,7 +88,7 @@ fn shown(choice: OptionalFeature, world_name: &str) -> Option<String> {
         OptionalFeature::ExtraColumn => r#""unknown_fields":"column:extra""#.to_owned(),
         OptionalFeature::Zone => r#""zone":"Europe/Berlin""#.to_owned(),
         OptionalFeature::Schema => format!(r#""table":"{world_name}.t""#),
-        // Shown by the command: `dead_letters`, `faults`, `sqlite`, `secured`, `startup`, and by the stores' own suites.
+        // These features are covered by the tests of the command and of the stores.
         OptionalFeature::DeadLetters
         | OptionalFeature::ForeignKeyWait
         | OptionalFeature::Writers
@@ -106,10 +106,10 @@ pub(super) async fn choices<W: World>(target: Target) {
     let mut seen = 0;
     for choice in OptionalFeature::ALL {
         let world = W::new("choice", &[TABLE, "CREATE UNIQUE INDEX other ON t (v)"]).await;
-        // A schema that every database would find if it had any.
+        // Any database that supports schemas would find this one.
         let schema = world.named("{schema}");
-        let Some(keys) = shown(*choice, &schema) else { continue };
-        // Else the other index is refused first, whatever is asked for.
+        let Some(keys) = options_for(*choice, &schema) else { continue };
+        // Otherwise, the second index would be refused before the feature is checked.
         if target == Target::Mysql && *choice != OptionalFeature::AcceptUniqueIndexes {
             world.execute("DROP INDEX other ON t").await;
         }
@@ -117,8 +117,8 @@ pub(super) async fn choices<W: World>(target: Target) {
         match capability::option(*choice).on(target) {
             Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{choice:?}"),
             Support::No(why) | Support::Absent(why) => {
-                let told = outcome.expect_err(choice.name());
-                assert!(told.contains(why), "{choice:?}: {told}");
+                let message = outcome.expect_err(choice.name());
+                assert!(message.contains(why), "{choice:?}: {message}");
             }
         }
         seen += 1;

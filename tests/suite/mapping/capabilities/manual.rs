@@ -164,7 +164,7 @@ pub(crate) fn assert_current(page: &str, text: &str) {
 }
 
 #[test]
-fn the_manual_is_what_the_table_says() {
+fn manual_matches_the_capability_table() {
     let mut text = CAPABILITIES.to_owned();
     for part in [modes, options, column_types] {
         part(&mut text);

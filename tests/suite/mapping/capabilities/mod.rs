@@ -6,7 +6,7 @@ mod sample;
 mod trial;
 mod types;
 
-/// One module for each database, with every part of the table.
+/// Defines a module for each database, which tests every part of the capability table.
 macro_rules! on {
     ($($(#[$attribute:meta])? $module:ident $world:ident $target:ident),+ $(,)?) => { $(
         mod $module {
@@ -16,25 +16,25 @@ macro_rules! on {
 
             #[tokio::test]
             $(#[$attribute])?
-            async fn a_mode_holds_where_the_table_says_so() {
+            async fn modes_are_supported_as_listed() {
                 super::keys::modes::<World>(Target::$target).await;
             }
 
             #[tokio::test]
             $(#[$attribute])?
-            async fn a_key_of_the_file_holds_where_the_table_says_so() {
+            async fn options_are_supported_as_listed() {
                 super::keys::choices::<World>(Target::$target).await;
             }
 
             #[tokio::test]
             #[ignore = "slow"]
-            async fn a_type_is_written_where_the_table_says_so() {
+            async fn column_types_are_supported_as_listed() {
                 super::types::written::<World>(Target::$target).await;
             }
 
             #[tokio::test]
             #[ignore = "slow"]
-            async fn a_type_is_a_key_where_the_table_says_so() {
+            async fn key_types_are_supported_as_listed() {
                 super::types::as_key::<World>(Target::$target).await;
             }
         }

@@ -3,13 +3,13 @@
 use oncesink::plan::capability::{Class, Target};
 use oncesink_test_support::postgres::extension;
 
-/// A column for a type, and a value as JSON.
+/// A column of some type, and a JSON value for it.
 pub(super) struct Sample {
-    /// Statements before the table is made.
+    /// The statements to run before the table is created.
     pub(super) before: String,
-    /// Type and what must be said with it.
+    /// The column's type with its required modifiers.
     pub(super) column: String,
-    /// Behind the columns of the table.
+    /// The options that follow the list of columns.
     pub(super) table_options: &'static str,
     pub(super) value: &'static str,
     /// The `as` that such a value needs.
@@ -17,7 +17,7 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// Of a type by the name that the table of capabilities has for it.
+    /// Returns the sample for a type, by its name in the capability table.
     pub(super) fn of(target: Target, class: Class, name: &str) -> Self {
         let citext = extension("citext");
         let (before, column) = match (target, name) {

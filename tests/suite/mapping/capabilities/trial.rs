@@ -8,10 +8,11 @@ use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 
 use crate::mapping::behaviour::World;
 
-/// What became of an attempt.
+/// Success, or the error message.
 pub(super) type Outcome = Result<(), String>;
 
-/// Opens a sink with these keys of `[sinks.x.table]` on topic `t`, and writes one record if there is one.
+/// Opens a sink for the topic `t` with these options of `[sinks.x.table]`, and writes the record if one is
+/// given.
 pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&str, &str)>) -> Outcome {
     let config: ConfiguredTableMappings =
         serde_json::from_str(&format!(r#"{{"table":{{{keys}}}}}"#)).map_err(|error| error.to_string())?;
@@ -22,7 +23,7 @@ pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&st
         Ok(sink) => sink,
         Err(error) => {
             store.rollback(tx).await;
-            return Err(told(error));
+            return Err(describe_error(error));
         }
     };
     let Some((key, value)) = record else {
@@ -37,10 +38,10 @@ pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&st
             batch.set_encoded(encoded);
             match sink.write(&mut tx, &batch).await {
                 Ok(_) => store.guard(&mut tx).await.map_err(|failure| failure.to_string()),
-                Err(error) => Err(told(error)),
+                Err(error) => Err(describe_error(error)),
             }
         }
-        Err(error) => Err(told(error)),
+        Err(error) => Err(describe_error(error)),
     };
     match written {
         Ok(()) => {
@@ -54,7 +55,7 @@ pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&st
     }
 }
 
-fn told(error: SinkError) -> String {
+fn describe_error(error: SinkError) -> String {
     match error {
         SinkError::Bad(bad) => bad.iter().map(|bad| format!("bad record: {}", bad.message)).collect(),
         SinkError::Failed(failure) => failure.message,

@@ -6,7 +6,7 @@ use super::sample::Sample;
 use super::trial::attempt;
 use crate::mapping::behaviour::World;
 
-/// Every type that a database has.
+/// Returns every type of a database, with its class.
 fn each(target: Target) -> impl Iterator<Item = (Class, &'static str)> {
     Class::ALL.iter().flat_map(move |class| class.types(target).iter().map(|name| (*class, *name)))
 }
@@ -39,9 +39,9 @@ pub(super) async fn written<W: World>(target: Target) {
                 assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
             Support::No(why) | Support::Absent(why) => {
-                let told = outcome.expect_err(name);
-                assert!(told.contains("bad record") && told.contains(why), "{name}: {told}");
-                // As long as no record brings a value, the column is in nobody's way.
+                let message = outcome.expect_err(name);
+                assert!(message.contains("bad record") && message.contains(why), "{name}: {message}");
+                // An unsupported column is harmless as long as no record has a value for it.
                 assert_eq!(attempt(&world, "", Some(("k", r#"{"id":2,"c":null}"#))).await, Ok(()), "{name}");
             }
         }
@@ -54,12 +54,13 @@ pub(super) async fn as_key<W: World>(target: Target) {
             continue;
         }
         let holds = capability::as_key(class).on(target);
-        // A column that an index stands on with a length only is no key on its own account.
+        // A column that allows only a prefix index cannot be a key.
         if holds.holds() && target == Target::Mysql && indexed_in_part(name) {
             continue;
         }
         let sample = Sample::of(target, class, name);
-        // What is refused is refused by its class, before anybody looks for an index; some of it can have none.
+        // An unsupported key is refused for its type before its index is checked. Some such types cannot be
+        // indexed.
         let world: W = table(target, &sample, if holds.holds() { ", UNIQUE (c)" } else { "" }).await;
         let keys =
             format!(r#""mode":"upsert","key":["c"],"key_from":"value","delete":"none",{}"#, columns(&sample));
@@ -71,14 +72,14 @@ pub(super) async fn as_key<W: World>(target: Target) {
                 assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
             Support::No(why) | Support::Absent(why) => {
-                let told = outcome.expect_err(name);
-                assert!(told.contains("key column") && told.contains(why), "{name}: {told}");
+                let message = outcome.expect_err(name);
+                assert!(message.contains("key column") && message.contains(why), "{name}: {message}");
             }
         }
     }
 }
 
-/// Types of MySQL on which a unique index stands only with a length, which makes it no key.
+/// Returns whether MySQL allows only a prefix index on this type.
 fn indexed_in_part(name: &str) -> bool {
     name.ends_with("text") || name.ends_with("blob")
 }

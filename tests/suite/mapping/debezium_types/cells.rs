@@ -50,15 +50,16 @@ pub(super) async fn run<W: World>(world: &W, database: usize, has_extensions: bo
             let sink = open(world, &mapping(&options, &cells)).await.expect("a sink");
             let mut accepted = Vec::new();
             for mut cell in cells {
-                let said = complaints::<W>(&sink, &cell);
-                match (cell.missing.iter().position(|option| names(&said, option)), &cell.expected) {
+                let messages = complaints::<W>(&sink, &cell);
+                match (cell.missing.iter().position(|option| names(&messages, option)), &cell.expected) {
                     (Some(nth), _) => {
                         cell.options.insert(cell.missing.remove(nth));
                         pending.push(cell);
                     }
-                    (None, Ok(_)) if said.is_empty() && cell.missing.is_empty() => accepted.push(cell),
-                    (None, Err(advice)) if said.contains(advice) => {}
-                    _ => failures.push(format!("{}: lacks {:?} and gets {said:?}", cell.name, cell.missing)),
+                    (None, Ok(_)) if messages.is_empty() && cell.missing.is_empty() => accepted.push(cell),
+                    (None, Err(advice)) if messages.contains(advice) => {}
+                    _ => failures
+                        .push(format!("{}: lacks {:?} and gets {messages:?}", cell.name, cell.missing)),
                 }
             }
             for nth in 0..2 {

@@ -1,4 +1,4 @@
-//! The files of `tests/payloads`, whose README says what their members mean.
+//! Reads the files in `tests/payloads`. Their README explains the format.
 //!
 //! Unknown members are rejected, because a misspelt expectation would otherwise go unchecked.
 
@@ -14,7 +14,7 @@ use serde_json::value::RawValue;
 
 use super::schemas::{self, Numbers, Schema};
 
-/// Parts of names, with commas between them.
+/// The variable that selects cases by comma-separated parts of their names.
 pub(crate) const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
 const DATABASES: [&str; 3] = ["postgres", "mysql", "sqlite"];
 
@@ -40,13 +40,13 @@ pub(crate) struct Case {
 }
 
 impl Case {
-    /// Its records as Kafka gets them, once its schemas are registered.
+    /// Registers the case's schemas, and returns its encoded records.
     pub(crate) async fn produced(&self) -> Vec<Record> {
         let numbers = schemas::register(self).await;
         self.records.iter().map(|sent| sent.record(&numbers)).collect()
     }
 
-    /// Keys of the whole sink would hold for the other cases too.
+    /// A case with sink-wide options cannot share a sink, because they would apply to the other cases too.
     pub(crate) fn can_share_a_sink(&self, database: &str) -> bool {
         let keys: BTreeMap<String, Value> = self.keys.on(database);
         !self.alone && keys.keys().all(|key| key == "table" || key == "tables")
@@ -104,12 +104,12 @@ impl Sent {
     }
 }
 
-/// Not parsed, so that JSON keeps its blanks, its order and its digits.
+/// A key or a value. Its JSON is not parsed, so that it keeps its spaces, order and digits.
 #[derive(Deserialize)]
 pub(crate) struct Bytes(BTreeMap<String, Box<RawValue>>);
 
 impl Bytes {
-    /// Sets them as key or value, with the id of their schema in front or in this header.
+    /// Sets the record's key or value, with the schema id as a prefix or in this header.
     fn put(
         &self,
         record: Record,
@@ -130,7 +130,7 @@ impl Bytes {
         }
     }
 
-    /// Without the id of a schema.
+    /// Returns the bytes without a schema id.
     pub(crate) fn bytes(&self) -> Vec<u8> {
         let string = |raw| serde_json::from_str::<String>(raw).expect("a string");
         let forms = self.0.iter().map(|(form, raw)| (form.as_str(), raw.get()));
@@ -151,7 +151,7 @@ pub(crate) fn from_hex(digits: &str) -> Vec<u8> {
     (0..digits.len()).step_by(2).map(byte).collect()
 }
 
-/// All cases, or those that the variable names.
+/// Returns all cases, or those that [`ONLY`] selects.
 pub(crate) fn chosen() -> Vec<Case> {
     let only = std::env::var(ONLY).unwrap_or_default();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/payloads");

@@ -21,11 +21,12 @@ use self::case::Case;
 use self::trial::Connector;
 use crate::harness::{Mysql, Sqlite, TestDatabase};
 
-/// A trial mostly waits, and has a dozen connections to a server that other tests use too.
+/// The number of concurrent trials. Each mostly waits, but has a dozen connections to a shared server.
 const SIDE_BY_SIDE: usize = 4;
-/// Cases of one sink, which looks at its topics one after the other when it starts.
+/// The number of cases that share a sink, which checks its topics sequentially at startup.
 const GOOD_TOGETHER: usize = 24;
-/// Fewer with bad records, for each of which it reads its tables again.
+/// The same limit for cases with bad records. It is lower, because each bad record makes the sink reread its
+/// tables.
 const BAD_TOGETHER: usize = 6;
 
 /// The cases that the outside connector refuses at startup, each with a part of its message.
@@ -49,20 +50,22 @@ async fn all_cases<H: TestDatabase>(connector: Connector) {
     let mut cases = case::chosen();
     cases.retain(|case| case.ddl.contains_key(H::KIND));
     cases.retain(|case| connector == Connector::Bundled || refusal_outside(case).is_none());
-    // Together, so that few sinks wait for the registry to start.
+    // Group the cases that have schemas, so that few sinks wait for the registry to start.
     cases.sort_by_key(|case| case.schemas.is_empty());
     let apart = [case::ONLY, "ONCESINK_TEST_EVERYTHING"].iter().any(|name| std::env::var_os(name).is_some());
     let (sharing, mut alone): (Vec<_>, Vec<_>) =
         cases.iter().partition(|case| !apart && case.can_share_a_sink(H::KIND));
-    // The search for a record that the server refuses cuts the batch of all others too.
+
+    // Cases with bad records are separated, because the search for such a record splits the whole batch.
     let (good, bad): (Vec<_>, Vec<_>) = sharing.into_iter().partition(|case| case.bad.is_none());
+
     let mut failed = Vec::new();
-    let companies = stream::iter(good.chunks(GOOD_TOGETHER).chain(bad.chunks(BAD_TOGETHER)));
-    let trials = companies.map(async |company| (company, attempt::<H>(connector, company).await));
-    for (company, outcome) in trials.buffer_unordered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
+    let groups = stream::iter(good.chunks(GOOD_TOGETHER).chain(bad.chunks(BAD_TOGETHER)));
+    let trials = groups.map(async |group| (group, attempt::<H>(connector, group).await));
+    for (group, outcome) in trials.buffer_unordered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
         failed.extend(outcome.unwrap_or_else(|why| {
-            alone.extend(company);
-            vec![format!("== {} cases in one sink, then tried one by one\n{why:.1500}", company.len())]
+            alone.extend(group);
+            vec![format!("== {} cases in one sink, then tried one by one\n{why:.1500}", group.len())]
         }));
     }
     let trials = stream::iter(alone).map(async |case| {

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::case::Case;
 
-/// The word behind one of these is a name that another case may have too.
+/// These keywords precede a name that could collide with one in another case.
 const CREATED: [&str; 10] = [
     "TABLE",
     "VIEW",
@@ -27,13 +27,13 @@ const CREATED: [&str; 10] = [
 pub(super) struct Named<'a> {
     pub(super) case: &'a Case,
     pub(super) database: &'static str,
-    /// Behind its topics, with the dot.
+    /// The suffix of the case's topics, including the dot.
     pub(super) suffix: String,
-    /// Behind its tables; empty for a case that is alone.
+    /// The suffix of its tables, which is empty if the case runs alone.
     number: String,
 }
 
-/// Words, parameters with their colon, and each other character by itself.
+/// Splits SQL into words, parameters with their colon, and single other characters.
 fn pieces(sql: &str) -> impl Iterator<Item = &str> {
     let in_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii();
     let pieces = sql.as_bytes().chunk_by(move |&one, &next| (in_word(one) || one == b':') && in_word(next));
@@ -50,7 +50,7 @@ impl<'a> Named<'a> {
         format!("{name}{}", self.suffix)
     }
 
-    /// With their numbers of partitions.
+    /// Returns the case's topics with their numbers of partitions.
     pub(super) fn topics(&self) -> BTreeMap<String, i32> {
         let mut topics = BTreeMap::new();
         for record in &self.case.records {
@@ -63,7 +63,7 @@ impl<'a> Named<'a> {
     pub(super) fn sql(&self, sql: &str) -> String {
         let ddl = self.case.ddl[self.database].iter().flat_map(|statement| pieces(statement));
         let words: Vec<&str> = ddl.filter(|piece| piece.starts_with(char::is_alphabetic)).collect();
-        // A table may be made by the sink.
+        // A table that the sink creates appears only among the expected rows.
         let is_created = |piece: &str| {
             self.case.rows.contains_key(piece)
                 || words.windows(2).any(|pair| pair[1] == piece && CREATED.contains(&pair[0]))
@@ -71,7 +71,7 @@ impl<'a> Named<'a> {
         pieces(sql).flat_map(|piece| [piece, if is_created(piece) { &self.number } else { "" }]).collect()
     }
 
-    /// Its lines of a sink's section.
+    /// Returns the case's lines for a sink's section.
     pub(super) fn keys(&self) -> String {
         let mut keys: Map<String, Value> = self.case.keys.on(self.database);
         let common = keys.remove("table").unwrap_or_else(|| Map::new().into());
@@ -104,7 +104,7 @@ impl<'a> Named<'a> {
     }
 }
 
-/// Strings, numbers and booleans are written alike in JSON and TOML.
+/// Converts JSON to inline TOML. Strings, numbers and booleans have the same syntax in both.
 fn toml(value: &Value) -> String {
     match value {
         Value::Array(elements) => format!("[{}]", elements.iter().map(toml).collect::<Vec<_>>().join(", ")),

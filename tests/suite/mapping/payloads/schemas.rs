@@ -1,4 +1,4 @@
-//! The schemas of a case, in a registry that is started only for cases that have some.
+//! Registers the schemas of a case. The registry is started only if a case needs it.
 
 use std::collections::BTreeMap;
 
@@ -16,16 +16,16 @@ pub(crate) struct Schema {
     subject: String,
     #[serde(rename = "type")]
     language: String,
-    /// Not parsed: the order of a JSON Schema's properties is that of the columns.
+    /// This is not parsed, because the order of a JSON Schema's properties determines that of the columns.
     schema: Box<RawValue>,
     #[serde(default)]
     references: Vec<Value>,
 }
 
-/// By the names that the case has for its schemas.
+/// The registry's id for each schema name in a case.
 pub(super) type Numbers<'c> = BTreeMap<&'c str, u32>;
 
-/// Under subjects of the case's own; a second time changes nothing.
+/// Registers the schemas under subjects that are unique to the case. Repeating this changes nothing.
 pub(super) async fn register(case: &Case) -> Numbers<'_> {
     let own = |subject: &str| format!("{}-{subject}", case.name);
     let mut numbers = Numbers::new();
@@ -46,7 +46,7 @@ pub(super) async fn register(case: &Case) -> Numbers<'_> {
     numbers
 }
 
-/// The lines of a configuration that these cases need.
+/// Returns the section `[schema_registry]` if one of these cases needs it.
 pub(super) async fn section(cases: &[&Case]) -> String {
     if cases.iter().all(|case| case.schemas.is_empty()) {
         return String::new();

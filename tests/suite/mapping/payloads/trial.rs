@@ -40,17 +40,17 @@ struct Trial<'a> {
     cases: Vec<Named<'a>>,
     database: &'static str,
     kafka: &'static Kafka,
-    /// With their numbers of partitions.
+    /// The topics with their numbers of partitions.
     topics: BTreeMap<String, i32>,
-    /// The first half of the records of each case, with their topics, and the rest.
+    /// The first and the second half of each case's records, with their topics.
     halves: [Vec<(String, Record)>; 2],
-    /// Behind the name of a way, it is the name of its group.
+    /// The suffix of the consumer groups, each of which starts with the name of a way to write the records.
     group: String,
-    /// `[schema_registry]`, if a case needs it.
+    /// The section `[schema_registry]`, if a case needs it.
     registry: String,
 }
 
-/// A text for each case that ends otherwise than it says; an error if the end is not reached.
+/// Returns a message for each case with an unexpected result. Fails if the records cannot all be processed.
 pub(super) async fn run<H: TestDatabase>(
     connector: Connector,
     cases: &[&Case],
@@ -69,7 +69,7 @@ pub(super) async fn run<H: TestDatabase>(
     let mut failed = Vec::new();
     for named in &trial.cases {
         let Case { name, idea, records, skipped, .. } = named.case;
-        // Ways that fail alike are told once.
+        // A failure that several ways share is reported once.
         let mut faults = BTreeMap::<String, Vec<&str>>::new();
         for ((way, _), session) in ways.iter().zip(&mut sessions) {
             let mut wrong = verdict::differences(named, session).await;
@@ -83,10 +83,10 @@ pub(super) async fn run<H: TestDatabase>(
             }
         }
         if !faults.is_empty() {
-            let told: String =
+            let description: String =
                 faults.iter().map(|(wrong, ways)| format!("{}:\n  {wrong}\n", ways.join(", "))).collect();
             let log = sinks.warnings_and_errors(&named.suffix);
-            failed.push(format!("== {name}: {idea}\n{told}{log}").replace(&named.suffix, ""));
+            failed.push(format!("== {name}: {idea}\n{description}{log}").replace(&named.suffix, ""));
         }
     }
     if connector == Connector::Bundled {
@@ -106,7 +106,7 @@ pub(super) async fn start_outside(case: &Case) -> (i32, String) {
     (process.wait_exit(TIMEOUT).await, process.text())
 }
 
-/// The counters of records of one process, each with its fate.
+/// The record counters of one process, each with the outcome that it counts.
 struct Counts(Vec<(&'static str, Sample)>);
 
 impl Counts {
@@ -123,7 +123,7 @@ impl Counts {
         self.0.iter().map(|(_, sample)| sample.value as usize).sum()
     }
 
-    /// `read` stands for all fates.
+    /// Counts the records of a case that have this outcome. `read` includes all outcomes.
     fn some(&self, fate: &str, way: &str, case: &Named<'_>) -> usize {
         let chosen = self.0.iter().filter(|(its, Sample { labels, .. })| {
             ["read", its].contains(&fate)
@@ -159,7 +159,7 @@ impl<'a> Trial<'a> {
         Self { connector, cases, database, kafka, topics, halves, group: unique(""), registry }
     }
 
-    /// Makes tables and topics; gives a session in the place of each way.
+    /// Creates the tables and topics, and returns a session on the database of each way.
     async fn prepare(&self, ways: &[(&str, &str)]) -> Result<Vec<Session>, String> {
         let migrate = self.command("migrate", ways).start();
         if migrate.wait_exit(TIMEOUT).await != 0 {
@@ -175,13 +175,14 @@ impl<'a> Trial<'a> {
             }
             sessions.push(session);
         }
-        // Or the broker would delete records for their old timestamps.
+        // Without this setting, the broker would delete the records that have old timestamps.
         self.kafka.create_topics(&self.topics, &[("retention.ms", "-1")]).await;
         Ok(sessions)
     }
 
-    /// Sends all records, of which the first half is committed; gives the metrics of that. On a server the kill comes when more is written and only its
-    /// COMMIT is missing. Nothing can stand in front of a file: there it comes between two transactions.
+    /// Sends all records, and kills the sink after it has committed the first half. Returns its metrics. On a
+    /// server, the kill comes just before the next COMMIT. SQLite has no proxy, so there it comes between two
+    /// transactions.
     async fn kill_in_the_middle(&self, url: &str) -> Result<Scrape, String> {
         let [first, rest] = &self.halves;
         let proxy = (self.database != "sqlite").then(|| Proxy::start(url));
@@ -246,7 +247,7 @@ impl<'a> Trial<'a> {
     }
 
     fn command(&self, subcommand: &str, ways: &[(&str, &str)]) -> Launch {
-        // By its instance's name the second process has the partitions of the first at once.
+        // As a static member, the second process gets the partitions of the first immediately.
         let mut file = format!(
             "[kafka]\nbrokers = {:?}\ngroup.instance.id = \"only\"\nfetch.wait.max.ms = 200\n[http]\nlisten = \"127.0.0.1:0\"\n",
             self.kafka.bootstrap()
@@ -259,7 +260,7 @@ impl<'a> Trial<'a> {
         let topics: Vec<&String> = self.topics.keys().collect();
         let keys: String = self.cases.iter().map(Named::keys).collect();
         for &(way, url) in ways {
-            // A batch is full with its last record, and lingers until then.
+            // The batch lingers until its last record fills it.
             let rows = match way {
                 WHOLE => self.records(),
                 ONE_BY_ONE => 1,

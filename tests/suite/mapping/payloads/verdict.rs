@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::case::from_hex;
 use super::names::Named;
 
-/// How Postgres and MariaDB print types, and how people write them.
+/// Type names as Postgres and MariaDB print them, and their usual spellings.
 const SPELLINGS: [(&str, &str); 8] = [
     ("character varying", "varchar"),
     (" without time zone", ""),
@@ -35,7 +35,7 @@ struct Bad {
 enum Cell {
     Json(Value),
     Hex(String),
-    /// Of a dead letter, what the case does not name.
+    /// Matches any value. It stands for a part of a dead letter that the case leaves unspecified.
     #[serde(skip)]
     Any,
     #[serde(untagged)]
@@ -72,7 +72,7 @@ fn shown(value: Option<&[u8]>) -> String {
     value.map_or("null".to_owned(), |bytes| format!("\"{}\"", bytes.escape_ascii()))
 }
 
-/// A line for each.
+/// Returns a line for each difference between the database and the case's expectations.
 pub(super) async fn differences(named: &Named<'_>, session: &mut Session) -> Vec<String> {
     let Named { case, database, suffix, .. } = named;
     let mut lines = Vec::new();

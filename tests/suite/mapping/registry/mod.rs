@@ -16,7 +16,7 @@ use crate::harness::{TIMEOUT, TestPipeline};
 
 const PASSWORD: &str = "first-4711";
 
-/// A sink that keeps dead letters, so that a record which is called bad is missed among the rows.
+/// A pipeline with dead letters, so that a wrongly rejected record shows as a missing row.
 struct RegistryPipeline {
     pipeline: TestPipeline,
     front: RegistryProxy,
@@ -33,7 +33,7 @@ impl RegistryPipeline {
         fixture
     }
 
-    /// Three more records for each partition.
+    /// Produces three more records to each partition.
     async fn send(&mut self, schema: u32) {
         let next = self.pipeline.produced_per_partition()[0];
         let records =
@@ -46,16 +46,16 @@ impl RegistryPipeline {
         self.pipeline.schema.count("oncesink_dead_letters").await
     }
 
-    async fn verb(&self, line: &str) -> (i32, String) {
+    async fn run_command(&self, line: &str) -> (i32, String) {
         let (code, lines) = self.pipeline.command(&Vec::from_iter(line.split(' '))).run(TIMEOUT).await;
         (code, lines.iter().map(|line| format!("{}\n", line.text)).collect())
     }
 
-    async fn says(&self, line: &str, succeeds: bool, words: &str) {
-        let (code, said) = self.verb(line).await;
+    async fn assert_command_output(&self, line: &str, succeeds: bool, words: &str) {
+        let (code, output) = self.run_command(line).await;
         assert!(
-            (code == 0) == succeeds && said.contains(words),
-            "{line}: {code}, without {words:?}:\n{said}"
+            (code == 0) == succeeds && output.contains(words),
+            "{line}: {code}, without {words:?}:\n{output}"
         );
     }
 }
@@ -76,12 +76,12 @@ async fn schema_named(registry: &Registry, name: &str) -> u32 {
         .await
 }
 
-/// One that no process has fetched.
+/// Registers a schema that no process has fetched yet.
 async fn new_schema(registry: &Registry) -> u32 {
     schema_named(registry, &unique("row")).await
 }
 
-/// Avro writes a number below 64 as one byte, doubled.
+/// Avro encodes a number below 64 as one byte with twice its value.
 fn records(schema: u32, partition: i32, seqs: Range<i64>) -> impl Iterator<Item = Record> {
     seqs.map(move |seq| Record::to(partition).value(framed(schema, &[2 * partition as u8, 2 * seq as u8])))
 }

@@ -19,13 +19,13 @@ impl RegistryPipeline {
         .await;
     }
 
-    /// Waits until `/readyz`, the metric and `status` all tell it, or none does.
+    /// Waits until `/readyz`, the metric and `status` all report the problem, or until none of them does.
     async fn shown(&self, http: &Http, words: &str, is_shown: bool) {
         eventually(TIMEOUT, || async {
             let places = [
                 http.get("/readyz").await.1.contains(words),
                 http.scrape().await.sum("oncesink_standstills", &[("cause", "registry")]) > 0.0,
-                self.verb("status").await.1.contains(words),
+                self.run_command("status").await.1.contains(words),
             ];
             (places == [is_shown; 3]).then_some(())
         })
@@ -39,32 +39,35 @@ impl RegistryPipeline {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_wait_for_a_registry_that_is_away() {
+async fn records_wait_for_an_unavailable_registry() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
     fixture.front.set_mode(RegistryMode::Unavailable);
     fixture.send(new_schema(registry).await).await;
+
     let process = fixture.pipeline.run();
     fixture.logged(&process, "HTTP 503").await;
+
     fixture.front.set_mode(RegistryMode::RequiresLogin("sink:first-4711"));
     fixture.all_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_standstill_is_told_in_four_places() {
+async fn registry_stall_is_shown_in_log_readiness_metrics_and_status() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
     let process = fixture.pipeline.run();
     let http = Http::of(&process).await;
     // An outage during the start is also logged by the check of the first records.
     fixture.logged(&process, "2 partitions claimed").await;
-    for (mood, words) in [
+
+    for (mode, words) in [
         (RegistryMode::Unavailable, "is not available"),
         (RegistryMode::RequiresLogin("sink:other"), "refuses the login"),
         (RegistryMode::Unresponsive, "is slow to answer"),
     ] {
-        fixture.front.set_mode(mood);
+        fixture.front.set_mode(mode);
         let before = process.text().matches(words).count();
         fixture.send(new_schema(registry).await).await;
         fixture.shown(&http, words, true).await;
@@ -105,6 +108,7 @@ async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
     let both = async |registry: &Registry| {
         [schema_named(registry, "old").await, schema_named(registry, "new").await]
     };
+
     let [old, new] = both(&registry).await;
     fixture.send(old).await;
     let process = fixture.pipeline.run();
@@ -119,7 +123,7 @@ async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
 
     registry.restart().await;
     fixture.logged(&process, "has lost schemas").await;
-    // Empty for longer than a follower may lag.
+    // The registry stays empty for longer than the sink waits for a lagging one.
     tokio::time::sleep(Duration::from_secs(12)).await;
     assert_eq!(both(&registry).await, [old, new]);
     fixture.all_are_rows().await;
@@ -127,12 +131,13 @@ async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
+async fn unresponsive_registry_delays_neither_a_rebalance_nor_a_shutdown() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
     fixture.send(new_schema(registry).await).await;
     let waiting = fixture.pipeline.run();
     fixture.all_are_rows().await;
+
     fixture.front.set_mode(RegistryMode::Unresponsive);
     fixture.send(new_schema(registry).await).await;
     fixture.logged(&waiting, "is slow to answer").await;
@@ -155,7 +160,8 @@ async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     let unknown = (1_000_000..1_000_100).flat_map(|schema| records(schema, 0, 0..1));
     fixture.pipeline.kafka.produce(&fixture.pipeline.topic, Vec::from_iter(unknown)).await;
     fixture.send(new_schema(registry).await).await;
-    // At 2 s each it would not end within its deadline.
+
+    // With a wait of 2 s for each id, this run would miss its deadline.
     fixture.pipeline.run_until_end().await;
     fixture.pipeline.assert_exactly_once().await;
     assert_eq!(

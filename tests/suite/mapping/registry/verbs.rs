@@ -8,29 +8,39 @@ use crate::harness::Folder;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn check_and_preview_read_by_the_schema_or_say_why_not() {
+async fn check_and_preview_use_the_registry_and_report_its_failures() {
     let registry = Registry::shared().await;
     let (mut fixture, schema) = (RegistryPipeline::new(registry, 1).await, new_schema(registry).await);
     fixture.send(schema).await;
-    fixture.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
-    fixture.says("preview", true, "partition_id = 0\n       seq = 2").await;
-    fixture.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
+    fixture
+        .assert_command_output(
+            "check",
+            true,
+            &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields"),
+        )
+        .await;
+    fixture.assert_command_output("preview", true, "partition_id = 0\n       seq = 2").await;
+    fixture.assert_command_output("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
+
     fixture.front.set_mode(RegistryMode::Unavailable);
-    fixture.says("check", false, "cannot be fetched").await;
-    fixture.says("preview", false, "HTTP 503").await;
+    fixture.assert_command_output("check", false, "cannot be fetched").await;
+    fixture.assert_command_output("preview", false, "HTTP 503").await;
+
     fixture.pipeline.kafka_lines = section(&format!("{},{}", fixture.front.url(), registry.url()));
-    fixture.says("check", true, "WARN  is not available").await;
+    fixture.assert_command_output("check", true, "WARN  is not available").await;
+
     for wrong in [registry.url().replace("/apis/ccompat/v7", ""), registry.url().replace("v7", "v0")] {
         fixture.pipeline.kafka_lines = section(&wrong);
-        fixture.says("check", false, "Check schema_registry.url").await;
+        fixture.assert_command_output("check", false, "Check schema_registry.url").await;
     }
+
     fixture.pipeline.kafka_lines.clear();
-    fixture.says("check", false, "[schema_registry]").await;
+    fixture.assert_command_output("check", false, "[schema_registry]").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
+async fn wrong_registry_does_not_turn_a_whole_topic_into_dead_letters() {
     let registry = Registry::shared().await;
     let fixture = RegistryPipeline::new(registry, 1).await;
     new_schema(registry).await;
@@ -39,48 +49,53 @@ async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
         .kafka
         .produce(&fixture.pipeline.topic, Vec::from_iter(records(1_000_000, 0, 0..20)))
         .await;
-    fixture.says("run --until-end", false, "would reject the whole topic").await;
+    fixture.assert_command_output("run --until-end", false, "would reject the whole topic").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
+async fn replay_decodes_dead_letters_and_newer_records_with_their_schemas() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 1).await;
     let topic = fixture.pipeline.topic.clone();
     fixture.pipeline.schema.execute(&format!("ALTER TABLE {topic} ADD PRIMARY KEY (seq)")).await;
     fixture.pipeline.sink_lines += "table = { mode = \"upsert\", key_from = \"value\", delete = \"none\" }";
-    let forgotten = std::mem::take(&mut fixture.pipeline.kafka_lines);
+
+    let registry_section = std::mem::take(&mut fixture.pipeline.kafka_lines);
     fixture.send(new_schema(registry).await).await;
     fixture.pipeline.run_until_end().await;
     assert_eq!(fixture.letters().await, 3);
 
-    fixture.pipeline.kafka_lines = forgotten;
+    fixture.pipeline.kafka_lines = registry_section;
     fixture
         .pipeline
         .kafka
         .produce(&topic, Vec::from_iter(records(new_schema(registry).await, 0, 1..2)))
         .await;
     fixture.pipeline.run_until_end().await;
+
     fixture.front.set_mode(RegistryMode::Unavailable);
-    fixture.says("dead-letters replay", false, "HTTP 503").await;
+    fixture.assert_command_output("dead-letters replay", false, "HTTP 503").await;
+
     fixture.front.set_mode(RegistryMode::Healthy);
-    fixture.says("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
-    fixture.says("dead-letters replay --force", true, "1 replayed").await;
+    fixture.assert_command_output("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
+    fixture.assert_command_output("dead-letters replay --force", true, "1 replayed").await;
     fixture.pipeline.assert_exactly_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn init_asks_the_registry_and_test_says_that_it_does_not() {
+async fn init_contacts_the_registry_and_test_does_not() {
     let registry = Registry::shared().await;
     let (mut fixture, folder) = (RegistryPipeline::new(registry, 1).await, Folder::new());
     fixture.send(new_schema(registry).await).await;
+
     let init =
         format!("oncesink init {} --brokers {} --create", fixture.pipeline.topic, fixture.pipeline.brokers);
     folder.assert_output(&format!("! {init}"), 0, "--registry").await;
     folder.assert_output(&format!("{init} --registry {}", registry.url()), 0, "3 records sampled").await;
     folder.assert_output("oncesink preview", 0, "seq = 2").await;
+
     let record = r#"echo '{"value":"\u0000\u0000\u0000\u0000\u0001"}' > records"#;
     folder
         .assert_output(
@@ -93,13 +108,14 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn init_goes_by_the_schemas_of_key_and_value() {
+async fn init_uses_the_schemas_of_key_and_value() {
     let registry = Registry::shared().await;
     let (pipeline, folder) = (RegistryPipeline::new(registry, 1).await.pipeline, Folder::new());
     let note = r#"{"type":"record","name":"Note","fields":[{"name":"note","type":"string"}]}"#;
     let key = framed(registry.register("note-key", "AVRO", "\"long\"", &[]).await, &[0xa0, 0x9c, 0x01]);
     let value = framed(registry.register("note-value", "AVRO", note, &[]).await, b"\x142026-01-01");
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key(key).value(value)]).await;
+
     let init = format!(
         "oncesink init {} --brokers {} --create --registry {}",
         pipeline.topic,

@@ -55,7 +55,7 @@ async fn no_column_is_added_beside_one_that_differs_only_by_case<H: TestDatabase
     pipeline.schema.execute("CREATE TABLE made (id integer, boatname text)").await;
     pipeline.kafka.produce(&pipeline.topic, [typed(1, &["boatName", "colour"])]).await;
     let sink = pipeline.run();
-    logs(&sink, "differs only by case from column").await;
+    wait_for_log(&sink, "differs only by case from column").await;
     drop(sink);
     assert_eq!(columns(&pipeline, "made").await, "id boatname");
 

@@ -5,15 +5,16 @@ use crate::harness::{TestDatabaseServer, on_both};
 
 on_both!(
     #[slow_on(mysql)]
-    a_long_name_is_not_cut,
+    overlong_column_name_is_refused_instead_of_truncated,
     #[ignore = "slow"]
-    without_rights_the_statement_waits_for_the_owner,
+    sink_without_ddl_privileges_waits_for_the_owner_to_run_the_statement,
     #[ignore = "slow"]
-    a_lock_is_not_waited_for_long_and_a_view_is_left_alone
+    view_is_refused_and_a_locked_table_is_altered_later
 );
 
 trait Grants: TestDatabaseServer {
-    /// The URL of an account that may write all tables, later ones too, and neither make nor alter any.
+    /// Returns the URL of an account that may write to all current and future tables, but not create or alter
+    /// them.
     async fn writer(&self) -> String;
 }
 
@@ -47,55 +48,61 @@ async fn skipping<P: TestDatabaseServer>() -> TestPipeline<P> {
     pipeline
 }
 
-/// The statement in the reason of the partition's row, once there is one that begins so.
+/// Waits until the partition's stored reason suggests a statement with this beginning, and returns that
+/// statement.
 async fn statement<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, begins: &str) -> String {
-    let question =
+    let query =
         format!("SELECT state_reason FROM kafka_offsets WHERE state_reason LIKE '%The statement: {begins}%'");
-    let reasons = || pipeline.schema.texts(&question);
+    let reasons = || pipeline.schema.texts(&query);
     let reason = oncesink_test_support::eventually_within(TIMEOUT, reasons, |reasons| !reasons.is_empty())
         .await
         .remove(0);
     reason.split("The statement: ").nth(1).and_then(|rest| rest.split(';').next()).expect(&reason).to_owned()
 }
 
-async fn a_long_name_is_not_cut<P: TestDatabaseServer>() {
+async fn overlong_column_name_is_refused_instead_of_truncated<P: TestDatabaseServer>() {
     let pipeline = skipping::<P>().await;
     pipeline.kafka.produce(&pipeline.topic, [typed(1, &[&"n".repeat(65)])]).await;
-    says(&pipeline, "check", 3, "The statement: CREATE TABLE").await;
-    logs(&pipeline.run(), "is longer than 6").await;
+    assert_command_output(&pipeline, "check", 3, "The statement: CREATE TABLE").await;
+    wait_for_log(&pipeline.run(), "is longer than 6").await;
     assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored_offset(0).await), ("", 0));
 }
 
-async fn without_rights_the_statement_waits_for_the_owner<P: Grants>() {
+async fn sink_without_ddl_privileges_waits_for_the_owner_to_run_the_statement<P: Grants>() {
     let mut pipeline = skipping::<P>().await;
     pipeline.url = pipeline.schema.writer().await;
     pipeline.kafka.produce(&pipeline.topic, [typed(1, &[])]).await;
-    says(&pipeline, "check", 3, "GRANT").await;
+    assert_command_output(&pipeline, "check", 3, "GRANT").await;
+
     let _sink = pipeline.run();
     pipeline.schema.execute(&statement(&pipeline, "CREATE").await).await;
-    passed(&pipeline, 1).await;
+    wait_until_consumed(&pipeline, 1).await;
+
     pipeline.kafka.produce(&pipeline.topic, [typed(2, &["more"])]).await;
     let add = statement(&pipeline, "ALTER").await;
     if P::KIND == "postgres" {
-        says(&pipeline, "check", 3, "only its owner").await;
+        assert_command_output(&pipeline, "check", 3, "only its owner").await;
     }
+
     pipeline.schema.execute(&add).await;
-    passed(&pipeline, 2).await;
+    wait_until_consumed(&pipeline, 2).await;
     assert_eq!(rows(&pipeline, "made", "id, more").await, "1 2|x");
 }
 
-async fn a_lock_is_not_waited_for_long_and_a_view_is_left_alone<P: TestDatabaseServer>() {
+async fn view_is_refused_and_a_locked_table_is_altered_later<P: TestDatabaseServer>() {
     let pipeline = skipping::<P>().await;
     pipeline.kafka.produce(&pipeline.topic, [typed(1, &["more"])]).await;
     pipeline.schema.execute("CREATE VIEW made AS SELECT 1 AS id").await;
-    says(&pipeline, "run --until-end", 3, "is a view").await;
+    assert_command_output(&pipeline, "run --until-end", 3, "is a view").await;
+
     pipeline.schema.execute("DROP VIEW made; CREATE TABLE made (id integer)").await;
     let mut reader = pipeline.schema.foreign().await;
     P::run(&mut reader, "BEGIN; SELECT * FROM made").await;
     let sink = pipeline.run();
-    logs(&sink, "cannot be altered").await;
+    wait_for_log(&sink, "cannot be altered").await;
     assert_eq!((pipeline.schema.count("made").await, pipeline.stored_offset(0).await), (0, 0));
+
     P::run(&mut reader, "COMMIT").await;
-    passed(&pipeline, 1).await;
+    wait_until_consumed(&pipeline, 1).await;
     assert_eq!(rows(&pipeline, "made", "id, more").await, "1|x");
 }

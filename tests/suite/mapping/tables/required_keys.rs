@@ -30,8 +30,10 @@ async fn clusters_with_group_replication_get_a_key_and_refuse_tables_without_one
     sink.db.execute("CREATE TABLE made (id int, name text)").await;
     sink.run(&config, "migrate", 0).await;
     assert!(sink.run(&config, "run --until-end", 3).await.contains("has no primary key"));
-    let said = sink.run(&config, "check", 3).await;
-    sink.db.execute(said.lines().find_map(|line| line.split("requires. Run: ").nth(1)).expect(&said)).await;
+    let output = sink.run(&config, "check", 3).await;
+    sink.db
+        .execute(output.lines().find_map(|line| line.split("requires. Run: ").nth(1)).expect(&output))
+        .await;
     sink.fills(&config, "made").await;
 
     // A unique index on NOT NULL columns is enough for the server.
@@ -53,7 +55,7 @@ async fn clusters_with_group_replication_get_a_key_and_refuse_tables_without_one
     sink.db.execute("CREATE TABLE made (id int, name text)").await;
     sink.run(&config, "migrate", 0).await;
     let process = command("run").file("oncesink.toml", &config).start();
-    logs(&process, "Each table needs InnoDB and a primary key").await;
+    wait_for_log(&process, "Each table needs InnoDB and a primary key").await;
     sink.db.execute("ALTER TABLE made ADD PRIMARY KEY (id)").await;
     oncesink_test_support::eventually_within(TIMEOUT, || sink.db.count("made"), |rows| *rows == 2).await;
 }

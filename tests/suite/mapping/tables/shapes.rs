@@ -5,16 +5,16 @@ use crate::harness::on_all;
 
 on_all!(
     #[slow_on(postgres, sqlite)]
-    names_stay_names_and_only_a_record_without_schema_is_bad,
+    unusual_names_become_columns_but_schemaless_fields_do_not,
     #[slow_on(postgres, mysql)]
-    every_type_takes_its_value,
+    created_column_of_every_type_accepts_its_value,
     #[ignore = "slow"]
-    change_events_of_a_regex_begin_with_a_delete,
+    tables_are_created_for_change_events_that_begin_with_a_delete,
     #[slow_on(postgres, mysql)]
-    an_order_and_its_lines
+    tables_for_an_order_and_its_lines_are_created_and_extended
 );
 
-async fn names_stay_names_and_only_a_record_without_schema_is_bad<H: TestDatabase>() {
+async fn unusual_names_become_columns_but_schemaless_fields_do_not<H: TestDatabase>() {
     const ODD: [&str; 2] = ["a\" text); -- `'", "b` int; $1 ? @now@ \\"];
     let mut pipeline = pipeline::<H>(BOTH).await;
     pipeline.sink_lines += "\non_bad_record = 'dead-letter'";
@@ -23,6 +23,7 @@ async fn names_stay_names_and_only_a_record_without_schema_is_bad<H: TestDatabas
         .kafka
         .produce(&pipeline.topic, [typed(1, &ODD[..1]), typed(2, &ODD), plain, typed(4, &["a\nb"])])
         .await;
+
     pipeline.run_until_end().await;
     assert_eq!(columns(&pipeline, "made").await, format!("id {}", ODD.join(" ")));
     assert_eq!(rows(&pipeline, "made", "id").await, "1 2");
@@ -32,7 +33,7 @@ async fn names_stay_names_and_only_a_record_without_schema_is_bad<H: TestDatabas
     );
 }
 
-async fn every_type_takes_its_value<H: TestDatabase>() {
+async fn created_column_of_every_type_accepts_its_value<H: TestDatabase>() {
     let named =
         |name: &str, parameters: Value| json!({ "type": "bytes", "name": name, "parameters": parameters });
     let debezium = |name: &str| named(&format!("io.debezium.{name}"), json!({ "length": "10" }));
@@ -42,6 +43,7 @@ async fn every_type_takes_its_value<H: TestDatabase>() {
             json!({ "scale": scale, "connect.decimal.precision": precision }),
         )
     };
+
     let types = [
         (json!("int16"), json!(-32768), ["smallint", "smallint", "SMALLINT"]),
         (json!("int64"), json!(i64::MAX), ["bigint", "bigint", "BIGINT"]),
@@ -79,16 +81,21 @@ async fn every_type_takes_its_value<H: TestDatabase>() {
         ),
         (json!({ "type": "array", "items": structure(&[]) }), json!([{}]), ["jsonb", "json", "JSON"]),
     ];
+
     let names: Vec<String> = (0..types.len()).map(|nth| format!("c{nth}")).collect();
     let each = || names.iter().map(String::as_str).zip(&types);
     let fields = Vec::from_iter(each().map(|(name, (of, ..))| (name, of.clone())));
     let payload = each().map(|(name, (_, value, _))| (name, value.clone())).collect();
+
     let pipeline = pipeline::<H>("create = true, columns.at = 'timestamp'").await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(envelope(&fields, payload))]).await;
-    let said = says(&pipeline, "run --until-end", 0, "ran CREATE TABLE").await.replace(['"', '`', '\\'], "");
+    let output = assert_command_output(&pipeline, "run --until-end", 0, "ran CREATE TABLE")
+        .await
+        .replace(['"', '`', '\\'], "");
+
     let database = ["postgres", "mysql", "sqlite"].iter().position(|kind| *kind == H::KIND).unwrap();
     for (name, (.., declared)) in each() {
-        assert!(said.contains(&format!("{name} {},", declared[database])), "{name}: {said}");
+        assert!(output.contains(&format!("{name} {},", declared[database])), "{name}: {output}");
     }
     assert_eq!(
         pipeline.schema.count(&format!("made WHERE {} IS NOT NULL", names.join(" IS NOT NULL AND "))).await,
@@ -96,7 +103,7 @@ async fn every_type_takes_its_value<H: TestDatabase>() {
     );
 }
 
-async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
+async fn tables_are_created_for_change_events_that_begin_with_a_delete<H: TestDatabase>() {
     let event = |op: &str, code: &str, version: i32, more: &[(&str, Value)]| {
         let of = structure(&[&[("version", json!("int32")), ("code", json!("string"))], more].concat());
         let mut row = json!({ "code": code, "version": version });
@@ -108,6 +115,7 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
         );
         Record::to(0).key(envelope(&[("code", json!("string"))], json!({ "code": code }))).value(value)
     };
+
     let mut pipeline = pipeline::<H>(BOTH).await;
     let (own, boats) = (pipeline.topic.clone(), format!("{}.boats", pipeline.topic));
     pipeline.more_topics = format!(", '^{own}[.].*'");
@@ -115,6 +123,7 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
         "batch.rows = 1\ntable = {{ {BOTH}, format = 'debezium', table = '${{topic[1]}}' }}\n\
          tables.{own} = {{ {BOTH}, format = 'debezium', table = 'made', delete = 'soft:gone', newer = 'version' }}"
     );
+
     pipeline.kafka.create_topics(&[(boats.clone(), 1)].into(), &[]).await;
     for topic in [&own, &boats] {
         pipeline
@@ -131,7 +140,8 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
             .await;
     }
     pipeline.run_until_end().await;
-    // The same sink, now that its tables are there.
+
+    // Run the same sink again, now that its tables exist.
     pipeline.kafka.produce(&boats, [event("u", "A", 2, &[("name", json!("string"))])]).await;
     pipeline.run_until_end().await;
     assert_eq!(columns(&pipeline, "boats").await, "code version name");
@@ -139,7 +149,7 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
     assert_eq!(rows(&pipeline, "made WHERE gone", "code, version").await, "a|5");
 }
 
-async fn an_order_and_its_lines<H: TestDatabase>() {
+async fn tables_for_an_order_and_its_lines_are_created_and_extended<H: TestDatabase>() {
     let order = |id: i32, texts: &[&str], count: usize| {
         let of = structure(&Vec::from_iter(texts.iter().map(|name| (*name, json!("string")))));
         let object: Value = texts.iter().map(|name| (*name, json!(name))).collect();
@@ -148,6 +158,7 @@ async fn an_order_and_its_lines<H: TestDatabase>() {
         tombstone(id)
             .value(envelope(&fields, json!({ "id": id, "by": object, "lines": vec![&object; count] })))
     };
+
     let mut pipeline = pipeline::<H>(BOTH).await;
     pipeline.sink_lines = format!(
         "batch.rows = 1\ntable = [
@@ -155,11 +166,13 @@ async fn an_order_and_its_lines<H: TestDatabase>() {
          {{ {BOTH}, table = 'history', flatten = '_', columns.nr = 'value.id' }},
          {{ {BOTH}, table = 'items', mode = 'replace', rows = 'value.lines', key = ['nr'], columns = {{ nr = 'key.id', nth = 'index' }} }}]"
     );
+
     pipeline
         .kafka
         .produce(&pipeline.topic, [order(1, &["a"], 0), order(2, &["a"], 3), order(2, &["a", "b"], 2)])
         .await;
     pipeline.run_until_end().await;
+
     for (table, names, expected) in [
         ("orders", "id by_a by_b", "1|a 2|a|b"),
         ("history", "by_a nr by_b", "a|1 a|2 a|2|b"),

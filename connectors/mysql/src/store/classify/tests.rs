@@ -173,14 +173,14 @@ fn error_location_is_parsed_without_the_value() {
 #[test]
 fn rejected_login_is_fatal_and_keeps_its_reason() {
     let blocked = "Access denied for user 'app'@'h'. Account is blocked for 1 day(s) (1 day(s) remaining) due to 3 consecutive failed logins.";
-    for (number, text, says) in [
+    for (number, text, expected) in [
         (3118, "Access denied for user 'app'@'h'. Account is locked.", "Account is locked"),
         (3955, blocked, "consecutive failed logins"),
         (1862, "Your password has expired. To log in you must change it", "expired"),
     ] {
         let failure = classify_error(number, "HY000", text);
         assert_eq!((failure.class, failure.session_alive), (Class::Fatal, false), "{failure}");
-        assert!(failure.message.contains(says) && failure.message.contains("ALTER USER"), "{failure}");
+        assert!(failure.message.contains(expected) && failure.message.contains("ALTER USER"), "{failure}");
     }
 }
 

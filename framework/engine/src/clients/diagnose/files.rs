@@ -121,9 +121,9 @@ mod tests {
                 "the.certificate = /nowhere/at/all.pem: cannot be read",
             ),
         ];
-        for (files, says) in cases {
+        for (files, expected) in cases {
             let flaw = files.flaw(&KEYS).expect("a flaw");
-            assert!(flaw.contains(says), "{flaw}");
+            assert!(flaw.contains(expected), "{flaw}");
         }
         std::fs::remove_file(text).unwrap();
         assert_eq!(

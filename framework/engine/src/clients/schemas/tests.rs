@@ -96,7 +96,7 @@ fn schema_counts_as_unknown_only_if_the_registry_has_other_schemas() {
     assert!(fetch(&full, &[]).unwrap().is_none());
     assert!(fetch(&without_it("[]"), &[SchemaId::Number(2), SchemaId::Number(1)]).unwrap().is_none());
     assert!(fetch(&full, &[SchemaId::Number(2)]).unwrap_err().contains("has lost schemas"));
-    for (urls, says) in [
+    for (urls, expected) in [
         (without_it("[]"), "is empty"),
         (always(404, NOT_FOUND), "is empty"),
         (always(404, r#"{"error_code":404}"#), "HTTP 404, not as a registry"),
@@ -110,8 +110,8 @@ fn schema_counts_as_unknown_only_if_the_registry_has_other_schemas() {
         (serve(None, |_| None), "does not answer"),
         (format!("{full},{}", always(503, "")), "not available"),
     ] {
-        let why = fetch(&urls, &[]).expect_err(says);
-        assert!(why.contains(says) && !why.contains("secret"), "{why}");
+        let why = fetch(&urls, &[]).expect_err(expected);
+        assert!(why.contains(expected) && !why.contains("secret"), "{why}");
     }
 }
 

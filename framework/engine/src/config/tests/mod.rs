@@ -259,7 +259,7 @@ fn schema_registry_section_is_redacted_and_validated() {
     {
         assert!(all.contains(line) && !all.contains("hunter2") && !all.contains("4711"), "{line}: {all}");
     }
-    for (lines, says) in [
+    for (lines, expected) in [
         ("url = 'http://r'\nheaders = 'hunter2'", "expected a table"),
         ("url = 'http://r'\nheaders.'a b' = 'hunter2'", "not a valid name"),
         ("url = 'http://r'\nheaders.a = \"hunter2\\nb: c\"", "one line"),
@@ -278,8 +278,11 @@ fn schema_registry_section_is_redacted_and_validated() {
         ("url = 'http://r'\nca = 'a'", "https://"),
         ("url = 'https://r'\ncertificate = 'a'\nkey = '-----BEGIN hunter2'", "file names"),
     ] {
-        let said = load(&with(lines), &[]).unwrap_err().to_string();
-        assert!(said.contains(says) && !said.contains("hunter2") && said.lines().count() == 1, "{said}");
+        let message = load(&with(lines), &[]).unwrap_err().to_string();
+        assert!(
+            message.contains(expected) && !message.contains("hunter2") && message.lines().count() == 1,
+            "{message}"
+        );
     }
 }
 

@@ -129,7 +129,7 @@ fn top_level_union_resolves_each_branch_with_its_own_references() {
 
 #[test]
 fn invalid_bytes_are_reported_with_their_position() {
-    for (of, digits, says) in [
+    for (of, digits, expected) in [
         (json!("int"), "0200", "extra bytes after its end at byte 1"),
         (json!("int"), "80", r#"too few bytes at byte 1, in field "f""#),
         (json!("int"), "8080808010", "a number too large"),
@@ -142,8 +142,8 @@ fn invalid_bytes_are_reported_with_their_position() {
         (json!({"type": "enum", "name": "E", "symbols": ["A"]}), "01", "a union branch or enum symbol"),
         (array(json!("int")), "01040200", "an invalid length"),
     ] {
-        let told = field(&of, digits).unwrap_err();
-        assert!(told.starts_with(&format!("invalid_record: Avro with {says}")), "{told}");
+        let message = field(&of, digits).unwrap_err();
+        assert!(message.starts_with(&format!("invalid_record: Avro with {expected}")), "{message}");
     }
     for (of, digits) in [(json!("float"), "0000c07f"), (json!(["int", "double"]), "02000000000000f07f")] {
         assert!(field(&of, digits).unwrap_err().starts_with("infinity or NaN"));
@@ -156,7 +156,7 @@ fn small_record_cannot_cause_excessive_time_or_memory() {
         record(&format!("T{nth}"), &[("a", inner), ("b", json!(format!("T{}", nth - 1)))])
     });
     let long_symbol = json!({"type": "enum", "name": "E", "symbols": ["A".repeat(5000)]});
-    for (of, digits, says) in [
+    for (of, digits, expected) in [
         (doubling, String::new(), "it expands"),
         (array(long_symbol), format!("7e{}", "00".repeat(64)), "it expands"),
         (array(json!("null")), "feffffffffffffffff0100".to_owned(), "far more items"),
@@ -164,8 +164,8 @@ fn small_record_cannot_cause_excessive_time_or_memory() {
         (json!(["null", "Top"]), "02".repeat(64) + "00", "more than 64 levels"),
         (json!("Top"), String::new(), "more than 64 levels"),
     ] {
-        let told = field(&of, &digits).err().unwrap_or_default();
-        assert!(told.starts_with("invalid_record: ") && told.contains(says), "{told}");
+        let message = field(&of, &digits).err().unwrap_or_default();
+        assert!(message.starts_with("invalid_record: ") && message.contains(expected), "{message}");
     }
     field(&json!(["null", "Top"]), &("02".repeat(63) + "00")).unwrap();
 }
@@ -173,7 +173,7 @@ fn small_record_cannot_cause_excessive_time_or_memory() {
 #[test]
 fn invalid_schema_is_reported_with_its_cause() {
     let tower = (1..100).map(|nth| record(&format!("T{nth}"), &[("a", json!(format!("T{}", nth - 1)))]));
-    for (of, says) in [
+    for (of, expected) in [
         (json!("Nobody"), r#"uses the type "Nobody""#),
         (json!([["int"]]), "has a union directly within"),
         (json!({"type": "array"}), "lacks a type"),
@@ -185,8 +185,8 @@ fn invalid_schema_is_reported_with_its_cause() {
         ),
         (std::iter::once(record("T0", &[])).chain(tower).collect(), "is nested more than 64"),
     ] {
-        let told = field(&of, "").unwrap_err();
-        assert!(told.starts_with(says), "{told}");
+        let message = field(&of, "").unwrap_err();
+        assert!(message.starts_with(expected), "{message}");
     }
 }
 
