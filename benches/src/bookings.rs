@@ -1,15 +1,16 @@
-//! Bookings on accounts, each as key and value: plain, and as change events in the form of Debezium's source for Postgres.
+//! Generates the keys and values of account bookings, as plain JSON and as change events of Debezium's
+//! Postgres source.
 
 use std::sync::LazyLock;
 
-/// A multiple of the partitions, so that each account has one.
+/// This is a multiple of the number of partitions, so that each account stays in one partition.
 pub(crate) const ACCOUNTS: u64 = 12_000;
 
-/// The same in all databases.
+/// This definition works on all databases.
 pub(crate) const TABLE: &str =
     "CREATE TABLE accounts (account bigint PRIMARY KEY, amount decimal(14,2), note varchar(40))";
 
-/// The amount of the n-th booking.
+/// Returns the amount of the n-th booking.
 pub(crate) fn cents(n: u64) -> u64 {
     n % 9973 + 1
 }
@@ -42,7 +43,7 @@ pub(crate) fn event_with_schema(n: u64) -> (String, String) {
     (wrapped(&SCHEMAS.0, key), wrapped(&SCHEMAS.1, value))
 }
 
-/// The members of the schemas of key and value.
+/// Returns the JSON members of the key's schema and of the value's schema.
 fn schemas() -> (String, String) {
     let fields = |members: &str, names: &str| {
         names
@@ -56,6 +57,7 @@ fn schemas() -> (String, String) {
     let object = |name: &str, fields: &[String]| {
         format!(r#""type":"struct","fields":[{}],"optional":true,"name":"{name}""#, fields.join(","))
     };
+
     let row = [numbers("account"), texts("amount note")];
     let source = [
         texts("version connector name snapshot db schema table sequence"),

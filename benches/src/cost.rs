@@ -1,9 +1,9 @@
-//! What processes cost, from /proc: CPU time on the schedulers' books, memory at its peak.
+//! Reads the CPU time and the peak memory of processes from /proc.
 
 use std::collections::BTreeMap;
 use std::fs;
 
-/// CPU seconds by thread name, and the peak of resident memory, at one moment.
+/// The CPU seconds by thread name and the peak resident memory of a process at one moment.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sample {
     /// Seconds since 1970.
@@ -12,7 +12,7 @@ pub(crate) struct Sample {
     pub(crate) peak_mb: f64,
 }
 
-/// The threads and the memory of a process; none when it is gone.
+/// Samples a process. Returns `None` if it has exited.
 pub(crate) fn sample(pid: u32) -> Option<Sample> {
     let mut threads = BTreeMap::new();
     for task in fs::read_dir(format!("/proc/{pid}/task")).ok()?.flatten() {
@@ -21,13 +21,14 @@ pub(crate) fn sample(pid: u32) -> Option<Sample> {
         let nanos: f64 = schedule.split(' ').next()?.parse().ok()?;
         *threads.entry(name.trim().to_owned()).or_insert(0.0) += nanos / 1e9;
     }
+
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
     let kilobytes: f64 = peak.trim().trim_end_matches(" kB").trim().parse().ok()?;
     Some(Sample { at: now(), threads, peak_mb: kilobytes / 1024.0 })
 }
 
-/// Seconds since 1970, by the clock that the server's commit times come from.
+/// Returns the seconds since 1970, from the same clock as the server's commit times.
 pub(crate) fn now() -> f64 {
     std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
@@ -35,7 +36,7 @@ pub(crate) fn now() -> f64 {
         .as_secs_f64()
 }
 
-/// CPU seconds by thread within a time, from the samples next to its ends.
+/// Returns each thread's CPU seconds in an interval, using the samples that are nearest to its ends.
 pub(crate) fn within(samples: &[Sample], from: f64, to: f64) -> BTreeMap<String, f64> {
     let near = |time: f64| samples.iter().min_by(|a, b| (a.at - time).abs().total_cmp(&(b.at - time).abs()));
     let (Some(first), Some(last)) = (near(from), near(to)) else { return BTreeMap::new() };
@@ -45,8 +46,8 @@ pub(crate) fn within(samples: &[Sample], from: f64, to: f64) -> BTreeMap<String,
     last.threads.iter().map(spent).collect()
 }
 
-/// CPU seconds of a process and all of its children, those that have ended and were waited for among them.
-pub(crate) fn family(pid: u32) -> f64 {
+/// Returns the CPU seconds of a process and its children, including those that have exited and been reaped.
+pub(crate) fn cpu_with_children(pid: u32) -> f64 {
     let own = stat(pid).map_or(0.0, |stat| stat.own + stat.waited_for);
     let children = fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(|entry| {
         let child = entry.file_name().to_str()?.parse().ok()?;
@@ -62,10 +63,10 @@ struct Stat {
 }
 
 fn stat(pid: u32) -> Option<Stat> {
-    /// Linux reports in hundredths of a second, whatever the kernel's own tick.
+    /// Linux reports these times in hundredths of a second, regardless of the kernel's tick rate.
     const TICKS: f64 = 100.0;
     let text = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name stands in parentheses and may hold blanks.
+    // The process name is in parentheses, and may contain spaces.
     let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
     let seconds = |index: usize| Some(fields.get(index)?.parse::<f64>().ok()? / TICKS);
     Some(Stat {
@@ -75,7 +76,7 @@ fn stat(pid: u32) -> Option<Stat> {
     })
 }
 
-/// How busy the machine is, so that a reader knows what the absolute figures are worth.
+/// Prints the load average, which shows how reliable the absolute figures are.
 pub(crate) fn print_load() {
     let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
     let cores = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);

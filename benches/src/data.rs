@@ -1,13 +1,13 @@
-//! The order records that everything is measured with, and their table.
+//! Generates the order records that most benchmarks use.
 
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
-/// Columns of the table, which has no key: nothing but the work of inserting is measured.
+/// The columns of the table. It has no key, so that index maintenance is not measured.
 pub(crate) const COLUMNS: &str = "order_id text, customer_id bigint, amount numeric(12,2), status text, payload jsonb, created_at timestamptz";
 
-/// The n-th record, about 280 bytes of JSON, in the order of the table's columns.
+/// Returns the n-th order as about 280 bytes of JSON, with its fields in the order of the columns.
 pub(crate) fn order(n: u64) -> String {
     let (whole, cents, micros) = (n % 9973, n % 100, n % 1_000_000);
     let (second, minute, hour) = (n % 60, n / 60 % 60, n / 3600 % 24);
@@ -36,7 +36,7 @@ pub(crate) struct Orders {
 pub(crate) const NESTED: Orders =
     Orders { columns: COLUMNS, record: order, partitions: 6, are_events: false };
 
-/// Without an object within, which a JDBC sink does not take.
+/// Orders without a nested object, which a JDBC sink would reject.
 pub(crate) const FLAT: Orders = Orders {
     columns: "order_id text, customer_id bigint, amount numeric(12,2), status text, note text, created_at timestamptz",
     record: flat,
@@ -53,7 +53,7 @@ pub(crate) const EVENTS: Orders = Orders {
     ..FLAT
 };
 
-/// The n-th of these, about 187 bytes.
+/// Returns the n-th flat order, which has about 187 bytes.
 pub(crate) fn flat(n: u64) -> String {
     let order = order(n);
     let (front, rest) = order.split_once("\"payload\"").expect("a payload");

@@ -1,4 +1,5 @@
-//! A batch into the bytes of a COPY, against a parse of the same bytes into a borrowed struct by serde_json, which converts nothing.
+//! Measures the encoding of a batch for COPY. The baseline is serde_json, which parses the same bytes into a
+//! borrowed struct and converts nothing.
 
 use std::hint::black_box;
 use std::time::Instant;
@@ -12,10 +13,10 @@ use crate::report::{Figure, least, median, span};
 use crate::transaction::{Bench, batch};
 
 pub(crate) const RECORDS: u64 = 10_000;
-/// Turns of each side in a round.
+/// The number of runs of each side in a round.
 pub(crate) const TURNS: usize = 20;
 
-/// What a program of one's own would read a record into.
+/// The struct into which a handwritten consumer would parse a record.
 #[derive(Deserialize)]
 struct Order<'r> {
     order_id: &'r str,
@@ -33,6 +34,7 @@ pub(crate) async fn encode(postgres: &PostgresServer, rounds: usize) -> Figure {
     let values: Vec<_> = (0..RECORDS).map(data::order).collect();
     let bytes = values.iter().map(String::len).sum::<usize>() / values.len();
     let batch = batch(0, RECORDS);
+
     let (mut ratios, mut ours, mut theirs) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..rounds {
         let (mut encoded, mut parsed) = (Vec::new(), Vec::new());
@@ -40,11 +42,13 @@ pub(crate) async fn encode(postgres: &PostgresServer, rounds: usize) -> Figure {
             encoded.push(nanos(|| drop(black_box(bench.sink.encode(&batch).expect("good records")))));
             parsed.push(nanos(|| values.iter().for_each(|value| parse(value))));
         }
-        // What others do on this machine only ever adds; the least of the turns is nearest to the work itself.
+
+        // Other load on the machine can only add time, so the fastest run is the most accurate.
         ours.push(least(&encoded));
         theirs.push(least(&parsed));
         ratios.push(least(&encoded) / least(&parsed));
     }
+
     let note = format!(
         "{} ns a record of {bytes} bytes, the parse {} ns; median of the rounds' best turns, ratio of them {:.3}",
         span(&ours),
@@ -67,7 +71,7 @@ fn parse(value: &str) {
     ));
 }
 
-/// Nanoseconds a record.
+/// Runs `work`, and returns the nanoseconds per record.
 pub(crate) fn nanos(work: impl FnOnce()) -> f64 {
     let began = Instant::now();
     work();

@@ -59,9 +59,9 @@ async fn server_seconds(kafka: &Kafka, postgres: &PostgresServer, topic: &str, k
     process::run(&process::built(), &config, &["migrate"]).await;
     schema.execute("CHECKPOINT").await;
 
-    let before = cost::family(postgres.pid());
+    let before = cost::cpu_with_children(postgres.pid());
     process::run(&process::built(), &config, &["run", "--until-end"]).await;
-    let seconds = cost::family(postgres.pid()) - before;
+    let seconds = cost::cpu_with_children(postgres.pid()) - before;
 
     assert_eq!(schema.count("orders").await as u64, rows);
     schema.execute("DROP TABLE orders").await;

@@ -86,11 +86,13 @@ pub(crate) async fn measure(kafka: &Kafka, postgres: &Postgres, rows: u64, round
     for chunk in Vec::from_iter(0..rows).chunks(50_000) {
         kafka.produce(&topic, chunk.iter().map(record)).await;
     }
+
     let (mut handler, mut sink) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
         sink.push(run(kafka, postgres, &topic, rows, false).await);
         handler.push(run(kafka, postgres, &topic, rows, true).await);
     }
+
     Figure {
         name: NAME,
         against: "the same logic written as a Sink (rows/s)",
@@ -108,6 +110,7 @@ async fn run(kafka: &Kafka, postgres: &Postgres, topic: &str, rows: u64, as_hand
         .execute("CREATE TABLE movements (account bigint, cents bigint) WITH (autovacuum_enabled = off)")
         .await;
     schema.execute("CHECKPOINT").await;
+
     let shared = ledger.clone();
     if as_handler {
         let consumer = Consumer::postgres(&name, kafka.bootstrap(), schema.url()).state(shared);
@@ -125,6 +128,7 @@ async fn run(kafka: &Kafka, postgres: &Postgres, topic: &str, rows: u64, as_hand
             SinkTask::new::<_, Ledger>(settings, Arc::new(store), Arc::new(move || Ok(shared.clone())));
         oncesink::run(vec![task], std::future::pending()).await.remove(0).1.into_result().unwrap();
     }
+
     assert_eq!(schema.count("movements").await as u64, rows);
     schema.execute("DROP TABLE movements").await;
     ledger.rows_per_second(rows)

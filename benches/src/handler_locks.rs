@@ -57,6 +57,7 @@ pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgr
         if name == MYSQL { Some(MysqlServer::start_with(&crate::loads::MYSQL_SETTINGS).await) } else { None };
     let topic = kafka.topic("bench_locks", PARTITIONS).await;
     kafka.fill(&topic, PARTITIONS, ORDERS, |number| product(number).to_string()).await;
+
     let mut percentiles = Vec::new();
     for _ in 0..rounds {
         percentiles.push(match &mysql {
@@ -64,6 +65,7 @@ pub(crate) async fn measure(name: &'static str, kafka: &Kafka, postgres: &Postgr
             None => run(name, kafka, &topic, postgres.schema("bench").await.url()).await,
         });
     }
+
     Figure {
         name,
         against: "300 ms (99th percentile of the application's updates)",
@@ -88,6 +90,7 @@ async fn run(name: &str, kafka: &Kafka, topic: &str, url: &str) -> Duration {
          CREATE TABLE orders (id serial PRIMARY KEY, product bigint)"
     );
     session.execute(&tables).await.expect("creating the tables");
+
     let proxy = DelayProxy::start(url, DELAY);
     let mut times = Vec::new();
     let application = async { times = update_stock(&mut session).await };
@@ -105,6 +108,7 @@ async fn run(name: &str, kafka: &Kafka, topic: &str, url: &str) -> Duration {
             .await
     };
     ended.expect("running the consumer");
+
     times.sort();
     times[UPDATES * 99 / 100]
 }
@@ -115,6 +119,7 @@ async fn update_stock(session: &mut Session) -> Vec<Duration> {
         assert!(started.elapsed() < START_WITHIN, "the handler has committed nothing");
         tokio::time::sleep(PAUSE).await;
     }
+
     let before = orders(session).await;
     let mut times = Vec::new();
     for number in 0..UPDATES as u64 {
@@ -124,6 +129,7 @@ async fn update_stock(session: &mut Session) -> Vec<Duration> {
         times.push(began.elapsed());
         tokio::time::sleep(PAUSE).await;
     }
+
     let after = orders(session).await;
     assert!(before < after && after < ORDERS, "the handler was not busy: {before} and then {after} orders");
     eprintln!("  the handler has applied {} orders meanwhile", after - before);

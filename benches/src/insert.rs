@@ -1,8 +1,9 @@
-//! End to end: a topic that is full already, the released command, a table without a key; against psql's COPY of the same rows.
+//! Measures the command as it loads a full topic into a table without a key. The baseline is psql's COPY of
+//! the same rows.
 //!
-//! What is measured: rows after the first commit, divided by the time from the first commit to the last, by the commit times that the server keeps of
-//! every row's transaction. So neither the start of the process nor the join of the group counts, for neither side: of psql's `\copy` it is the time that psql gives for the
-//! command, from its beginning to its commit, without its start and connection.
+//! The speed is the number of rows after the first commit, divided by the time from the first commit to the
+//! last. These times come from the server, so starting the process and joining the group are excluded. For
+//! psql, the time is the one that it reports for `\copy`, which excludes its startup and connection.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -15,7 +16,7 @@ use crate::data::{self, Orders};
 use crate::report::{Figure, least, median, most, span};
 use crate::{cost, process, psql};
 
-/// Records that are made at once.
+/// The number of records that are generated at a time.
 const PRODUCE_CHUNK: u64 = 50_000;
 
 /// One run of the command.
@@ -48,10 +49,10 @@ pub(crate) struct Insert<'s> {
     runs: usize,
 }
 
-/// What to run: each round psql, then every side.
+/// The runs of a benchmark. Each round runs psql and then every side.
 pub(crate) struct Plan {
     pub(crate) orders: Orders,
-    /// Of the figures with one writer and with two.
+    /// The names of the figures for one writer and for two.
     pub(crate) names: [&'static str; 2],
     pub(crate) rows: u64,
     pub(crate) rounds: usize,
@@ -67,11 +68,12 @@ pub(crate) struct Side {
 pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan: &Plan) -> Vec<Figure> {
     eprintln!("insert: {} records in {} partitions ...", plan.rows, plan.orders.partitions);
     let mut insert = Insert::new(kafka, postgres, plan.orders, plan.rows).await;
-    // By the earlier build, where there is one: it would refuse the tables of a later one.
+    // The earlier build migrates if there is one, because it would refuse the tables of a later build.
     process::run(&plan.sides.last().expect("a side").binary, &insert.config(1), &["migrate"]).await;
+
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("orders.copy");
-    // Warms the servers up, and gives the rows that psql is to write.
+    // This run warms up the servers, and produces the rows that psql will load.
     insert.run(&Side { writers: 1, binary: process::built() }).await;
     psql::dump(insert.schema.url(), &file);
 
@@ -81,9 +83,10 @@ pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan
         let psql = insert.psql(&file).await;
         let mut line = format!("round {round}: psql {:.0} rows/s", psql.rows_per_second);
         by_psql.push(psql);
+
         let mut turns: Vec<_> = plan.sides.iter().zip(&mut runs).collect();
         if round % 2 == 0 {
-            // No side always comes right behind the same other one.
+            // Alternate the order, so that no side always follows the same one.
             turns.reverse();
         }
         for (side, runs) in turns {
@@ -100,6 +103,7 @@ pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan
         }
         eprintln!("{line}");
     }
+
     let figures = plan.sides.iter().zip(&runs).map(|(side, runs)| figure(plan, side, runs, &by_psql));
     figures.collect()
 }
@@ -108,6 +112,7 @@ fn figure(plan: &Plan, side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure 
     let ratios = runs.iter().zip(by_psql).map(|(run, psql)| run.rows_per_second / psql.rows_per_second);
     let all = |of: fn(&Run) -> f64| runs.iter().map(of).collect::<Vec<_>>();
     let psql = |of: fn(&Loaded) -> f64| by_psql.iter().map(of).collect::<Vec<_>>();
+
     let mut note = format!(
         "{} rows/s, psql {} rows/s\n\
          {:.0} transactions of {:.0} rows (median); first commit {:.2} s after the start; peak memory {:.0} MB\n\
@@ -125,6 +130,7 @@ fn figure(plan: &Plan, side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure 
         median(&psql(|psql| psql.postgres_cpu)),
         median(&all(|run| run.kafka_cpu)),
     );
+
     if let Some(last) = runs.last() {
         let threads = last.threads.iter().map(|(name, cpu)| format!("{name} {cpu:.2}"));
         let phases = last.phases.iter().map(|(phase, took)| format!("{phase} {:.1}", took * 1000.0));
@@ -132,10 +138,12 @@ fn figure(plan: &Plan, side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure 
             (threads.collect::<Vec<_>>().join(", "), phases.collect::<Vec<_>>().join(", "));
         let _ = write!(note, "\nlast run: µs a row by thread: {threads}; ms a transaction: {phases}");
     }
+
     let base = side.binary != process::built();
     if base {
         let _ = write!(note, "\nby {}", side.binary.display());
     }
+
     let (name, target) =
         if side.writers == 1 { (plan.names[0], ">= 0.8") } else { (plan.names[1], ">= 0.9") };
     let against = "one psql binary \\copy of the same rows (rows/s)";
@@ -160,11 +168,12 @@ impl<'s> Insert<'s> {
             kafka.produce(&topic, records).await;
             first = last;
         }
+
         let schema = postgres.schema("bench_insert").await;
         Self { kafka, postgres, orders, schema, topic, rows, runs: 0 }
     }
 
-    /// The defaults, but for the number of writers.
+    /// Returns a configuration with default settings and this number of writers.
     pub(crate) fn config(&self, writers: usize) -> String {
         let format = if self.orders.are_events { ", format = \"debezium\"" } else { "" };
         format!(
@@ -177,13 +186,13 @@ impl<'s> Insert<'s> {
         )
     }
 
-    /// A new one for each empty table.
+    /// Returns the consumer group, which changes whenever the table is emptied.
     pub(crate) fn group(&self) -> String {
         format!("{}-{}", self.topic, self.runs)
     }
 
-    /// An empty table, and no checkpoint due that the side before left behind.
-    pub(crate) async fn fresh(&mut self) {
+    /// Recreates the table and runs a checkpoint, so that the previous run leaves no work behind.
+    pub(crate) async fn reset(&mut self) {
         self.runs += 1;
         let columns = self.orders.columns;
         let sql = format!(
@@ -194,34 +203,38 @@ impl<'s> Insert<'s> {
     }
 
     async fn psql(&mut self, file: &Path) -> Loaded {
-        self.fresh().await;
-        let before = cost::family(self.postgres.pid());
+        self.reset().await;
+        let before = cost::cpu_with_children(self.postgres.pid());
         let (url, path) = (self.schema.url().to_owned(), file.to_owned());
         let seconds = tokio::task::spawn_blocking(move || psql::load(&url, &path)).await.expect("psql");
-        let spent = cost::family(self.postgres.pid()) - before;
+        let spent = cost::cpu_with_children(self.postgres.pid()) - before;
+
         let rows = self.rows as f64;
         assert_eq!(self.schema.count("orders").await as u64, self.rows);
         Loaded { rows_per_second: rows / seconds, postgres_cpu: spent * 1e6 / rows }
     }
 
     pub(crate) async fn run(&mut self, side: &Side) -> Run {
-        self.fresh().await;
+        self.reset().await;
         let broker = self.kafka.broker(1).pid();
-        let before = (cost::family(self.postgres.pid()), cost::family(broker));
+        let before = (cost::cpu_with_children(self.postgres.pid()), cost::cpu_with_children(broker));
         let started = cost::now();
         let watched = process::run(&side.binary, &self.config(side.writers), &["run", "--until-end"]).await;
-        let after = (cost::family(self.postgres.pid()), cost::family(broker));
+        let after = (cost::cpu_with_children(self.postgres.pid()), cost::cpu_with_children(broker));
+
         let commits = self.commits().await;
         let (Some(first), Some(last)) = (commits.first().copied(), commits.last().copied()) else {
             panic!("no commit");
         };
-        let a_row = |seconds: f64, rows: f64| seconds * 1e6 / rows;
+
+        let micros_per_row = |seconds: f64, rows: f64| seconds * 1e6 / rows;
         let counted = self.rows as f64 - first.1;
         let threads = cost::within(&watched.samples, first.0, last.0);
         let mut threads: Vec<_> =
-            threads.into_iter().map(|(name, cpu)| (name, a_row(cpu, counted))).collect();
+            threads.into_iter().map(|(name, cpu)| (name, micros_per_row(cpu, counted))).collect();
         threads.sort_by(|a, b| b.1.total_cmp(&a.1));
         threads.retain(|(_, cpu)| *cpu >= 0.005);
+
         let phases = ["advance", "write", "guard", "commit"].map(|phase| {
             let value = |part: &str| {
                 let name = format!(
@@ -232,24 +245,27 @@ impl<'s> Insert<'s> {
             };
             (phase, value("sum") / value("count"))
         });
+
         Run {
             rows_per_second: counted / (last.0 - first.0),
             transactions: commits.len(),
             rows_median: median(&commits.iter().map(|(_, rows)| *rows).collect::<Vec<_>>()),
             cpu: threads.iter().map(|(_, cpu)| cpu).sum(),
             threads,
-            postgres_cpu: a_row(after.0 - before.0, self.rows as f64),
-            kafka_cpu: a_row(after.1 - before.1, self.rows as f64),
+            postgres_cpu: micros_per_row(after.0 - before.0, self.rows as f64),
+            kafka_cpu: micros_per_row(after.1 - before.1, self.rows as f64),
             peak_mb: watched.samples.last().map_or(0.0, |sample| sample.peak_mb),
             first_commit: first.0 - started,
             phases: phases.to_vec(),
         }
     }
 
-    /// Time and rows of every transaction, in the order of their commits; every record is there once.
+    /// Checks that each record has one row. Returns the commit time and the row count of each transaction, in
+    /// order.
     pub(crate) async fn commits(&self) -> Vec<(f64, f64)> {
         let distinct: i64 = self.schema.value("SELECT count(DISTINCT order_id) FROM orders").await;
         assert_eq!((distinct as u64, self.schema.count("orders").await as u64), (self.rows, self.rows));
+
         let sql = "SELECT extract(epoch FROM pg_xact_commit_timestamp(id))::float8, rows::float8
              FROM (SELECT xmin AS id, count(*) AS rows FROM orders GROUP BY xmin) AS t ORDER BY 1";
         let rows = self.schema.rows(sql).await;

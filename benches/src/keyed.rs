@@ -1,11 +1,12 @@
-//! Rows by key into Postgres, with one writer; against one binary COPY of them all into a staging table and one statement from there.
+//! Measures upserts and deletes on Postgres with one writer. The baseline is a binary COPY into a staging
+//! table, followed by a single statement.
 
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::postgres::{Postgres, Schema};
 use oncesink_test_support::unique;
 
 use crate::data::FLAT;
-use crate::pairs::told;
+use crate::pairs::summarize;
 use crate::psql;
 use crate::report::{Figure, span};
 use crate::timed::{self, Run};
@@ -21,7 +22,7 @@ pub(crate) struct Change {
     deletes: bool,
 }
 
-pub(crate) const ASKED: [Change; 3] = [
+pub(crate) const ALL: [Change; 3] = [
     Change { name: "upsert_new", finds_rows: false, deletes: false },
     Change { name: "upsert_existing", finds_rows: true, deletes: false },
     Change { name: "delete", finds_rows: true, deletes: true },
@@ -41,32 +42,36 @@ impl Change {
         for chunk in Vec::from_iter(0..rows).chunks(50_000) {
             kafka.produce(&topic, chunk.iter().map(|n| self.record(*n))).await;
         }
+
         let folder = tempfile::tempdir().expect("a folder");
         let file = format!("'{}' (FORMAT binary)", folder.path().join("staged").display());
         let (columns, statement) = if self.deletes { ("order_id", DELETE) } else { ("*", UPSERT) };
-        // The first run warms up, and gives what psql is to write.
+
+        // This run warms up the servers, and produces the rows that psql will load.
         self.run(kafka, &topic, &schema, rows).await;
         if self.deletes {
-            self.fresh(&schema, rows).await;
+            self.reset(&schema, rows).await;
         }
         psql::script(schema.url(), &[&format!("\\copy (SELECT {columns} FROM orders) TO {file}")]);
         let stage = format!("CREATE TEMPORARY TABLE staged AS SELECT {columns} FROM orders LIMIT 0");
-        let (mut by_hand, mut runs) = (Vec::new(), Vec::new());
+
+        let (mut baseline, mut runs) = (Vec::new(), Vec::new());
         for _ in 0..rounds {
-            self.fresh(&schema, rows).await;
+            self.reset(&schema, rows).await;
             let seconds =
                 psql::script(schema.url(), &[&stage, &format!("\\copy staged FROM {file}"), statement]);
             self.assert_done(&schema, rows).await;
-            by_hand.push(rows as f64 / seconds);
+            baseline.push(rows as f64 / seconds);
             runs.push(self.run(kafka, &topic, &schema, rows).await);
         }
+
         Figure {
             name: self.name,
             against: "psql's COPY into a staging table and one statement from there (rows/s)",
-            ratios: runs.iter().zip(&by_hand).map(|(run, other)| run.rows_per_second / other).collect(),
+            ratios: runs.iter().zip(&baseline).map(|(run, other)| run.rows_per_second / other).collect(),
             target: ">= 0.85",
             base: false,
-            note: format!("{}; by hand {}", told(&runs), span(&by_hand)),
+            note: format!("{}; by hand {}", summarize(&runs), span(&baseline)),
         }
     }
 
@@ -75,7 +80,7 @@ impl Change {
         if self.deletes { record } else { record.value((FLAT.record)(n)) }
     }
 
-    async fn fresh(&self, schema: &Schema, rows: u64) {
+    async fn reset(&self, schema: &Schema, rows: u64) {
         let sql = format!(
             "DROP TABLE IF EXISTS orders;
              CREATE TABLE orders ({}, PRIMARY KEY (order_id)) WITH (autovacuum_enabled = off);
@@ -94,7 +99,7 @@ impl Change {
     }
 
     async fn run(&self, kafka: &Kafka, topic: &str, schema: &Schema, rows: u64) -> Run {
-        self.fresh(schema, rows).await;
+        self.reset(schema, rows).await;
         let group = unique("bench");
         let config = format!(
             "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {group:?}\nwriters = 1\n\
@@ -103,6 +108,7 @@ impl Change {
             kafka.bootstrap(),
             schema.url()
         );
+
         let stored = format!(
             "SELECT COALESCE(sum(last_offset), 0)::bigint FROM kafka_offsets WHERE consumer_group = '{group}'"
         );

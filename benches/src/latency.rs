@@ -8,55 +8,63 @@ use oncesink_test_support::{eventually, topic};
 
 use crate::data::FLAT;
 use crate::report::{Figure, median};
-use crate::{Asked, cost, process};
+use crate::{Options, cost, process};
 
-/// Of a round.
+/// The duration of one round, in seconds.
 const SECONDS: u64 = 5;
-/// In which a broker compiles its code.
+/// The number of rounds in which the broker's JVM compiles its code.
 const WARMING_ROUNDS: usize = 12;
 
-/// Records a second, with name and target of the median and of the 99th percentile.
+/// A rate in records per second, with the names and targets of its median and its 99th percentile.
 struct Rate {
-    a_second: u64,
+    per_second: u64,
     figures: [(&'static str, &'static str); 2],
 }
 
-const ASKED: [Rate; 2] = [
-    Rate { a_second: 1_000, figures: [("p50_at_1000", "<= 7"), ("p99_at_1000", "<= 20")] },
-    Rate { a_second: 20_000, figures: [("p50_at_20000", "<= 20"), ("p99_at_20000", "<= 60")] },
+const ALL: [Rate; 2] = [
+    Rate { per_second: 1_000, figures: [("p50_at_1000", "<= 7"), ("p99_at_1000", "<= 20")] },
+    Rate { per_second: 20_000, figures: [("p50_at_20000", "<= 20"), ("p99_at_20000", "<= 60")] },
 ];
 
 struct Round {
     milliseconds: Vec<f64>,
-    /// The same from when the broker had the record: what is left is the producer's wait for it.
+    /// The latencies from the broker's append, which exclude the time in the producer.
     from_broker: Vec<f64>,
-    transactions_a_second: f64,
-    /// Of sink, Postgres and Kafka.
+    transactions_per_second: f64,
+    /// The CPU cores that the sink, Postgres and Kafka used.
     cores: [f64; 3],
 }
 
-/// On a broker of their own, to which the producer alone makes a thousand requests a second.
-pub(crate) async fn measure(postgres: &PostgresServer, asked: &Asked) -> Vec<Figure> {
+/// Runs the benchmarks on a dedicated broker, because the producer alone sends it a thousand requests per
+/// second.
+pub(crate) async fn measure(postgres: &PostgresServer, options: &Options) -> Vec<Figure> {
     let rates =
-        Vec::from_iter(ASKED.iter().filter(|rate| rate.figures.iter().any(|(name, _)| asked.wants(name))));
+        Vec::from_iter(ALL.iter().filter(|rate| rate.figures.iter().any(|(name, _)| options.wants(name))));
     let Some(highest) = rates.last() else { return Vec::new() };
+
     eprintln!("latency: warming a broker up ...");
     let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(512).optimizing()).await;
     for _ in 0..WARMING_ROUNDS {
         highest.round(&kafka, postgres, &process::built()).await;
     }
+
     let mut figures = Vec::new();
     for rate in rates {
-        figures.extend(rate.measure(&kafka, postgres, asked).await);
+        figures.extend(rate.measure(&kafka, postgres, options).await);
     }
     figures
 }
 
 impl Rate {
-    async fn measure(&self, kafka: &KafkaCluster, postgres: &PostgresServer, asked: &Asked) -> Vec<Figure> {
-        eprintln!("latency at {} records a second ...", self.a_second);
-        let mut sides: Vec<_> = asked.builds().map(|binary| (binary, Vec::new())).collect();
-        for _ in 0..asked.rounds() {
+    async fn measure(
+        &self,
+        kafka: &KafkaCluster,
+        postgres: &PostgresServer,
+        options: &Options,
+    ) -> Vec<Figure> {
+        eprintln!("latency at {} records a second ...", self.per_second);
+        let mut sides: Vec<_> = options.builds().map(|binary| (binary, Vec::new())).collect();
+        for _ in 0..options.rounds() {
             for (binary, rounds) in &mut sides {
                 rounds.push(self.round(kafka, postgres, binary).await);
             }
@@ -71,7 +79,7 @@ impl Rate {
         let note = format!(
             "{:.1} ms from the broker's append; {:.0} transactions a second; cores: sink {sink:.2}, postgres {postgres:.2}, kafka {kafka:.2}{}",
             median(&all(&|round| round.from_broker[nth])),
-            median(&all(&|round| round.transactions_a_second)),
+            median(&all(&|round| round.transactions_per_second)),
             if base { " (base)" } else { "" }
         );
         let against = "a millisecond (from the producer to the commit)";
@@ -84,6 +92,7 @@ impl Rate {
         schema
             .execute(&format!("CREATE TABLE orders (sent float8, appended timestamptz, {})", FLAT.columns))
             .await;
+
         let config = format!(
             "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {topic:?}\n\
              batch.linger = '5 ms'\n\
@@ -91,13 +100,16 @@ impl Rate {
             kafka.bootstrap(),
             schema.url()
         );
+
         process::run(binary, &config, &["migrate"]).await;
         let sink = process::start_build(binary, &config).await;
-        self.offer(kafka, &topic, &schema, self.a_second / 10).await;
-        let cpu = || [sink.pid(), postgres.pid(), kafka.broker(1).pid()].map(cost::family);
+        self.offer(kafka, &topic, &schema, self.per_second / 10).await;
+
+        let cpu = || [sink.pid(), postgres.pid(), kafka.broker(1).pid()].map(cost::cpu_with_children);
         let before = cpu();
-        self.offer(kafka, &topic, &schema, self.a_second * SECONDS).await;
+        self.offer(kafka, &topic, &schema, self.per_second * SECONDS).await;
         let after = cpu();
+
         let since = |time: &str| {
             format!(
                 "SELECT unnest(percentile_cont(ARRAY[0.5, 0.99])
@@ -108,19 +120,17 @@ impl Rate {
         Round {
             milliseconds: schema.column(&since("sent")).await,
             from_broker: schema.column(&since("extract(epoch FROM appended)::float8")).await,
-            transactions_a_second: transactions as f64 / SECONDS as f64,
+            transactions_per_second: transactions as f64 / SECONDS as f64,
             cores: [0, 1, 2].map(|who| (after[who] - before[who]) / SECONDS as f64),
         }
     }
 
-    /// Into an empty table, until all are there.
+    /// Empties the table, produces the records at this rate, and waits for their rows.
     async fn offer(&self, kafka: &Kafka, topic: &str, schema: &Schema, records: u64) {
         schema.execute("TRUNCATE orders").await;
         let record = |n| format!("{{\"sent\":{:.6},{}", cost::now(), &(FLAT.record)(n)[1..]);
-        kafka.produce_steadily(topic, FLAT.partitions, records, self.a_second, record).await;
-        eventually(process::PATIENCE, async || {
-            (schema.count("orders").await as u64 == records).then_some(())
-        })
-        .await;
+        kafka.produce_steadily(topic, FLAT.partitions, records, self.per_second, record).await;
+        eventually(process::TIMEOUT, async || (schema.count("orders").await as u64 == records).then_some(()))
+            .await;
     }
 }

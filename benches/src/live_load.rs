@@ -55,18 +55,18 @@ async fn run(kafka: &Kafka, postgres: &PostgresServer, binary: &Path, options: &
     );
     process::run(binary, &config, &["migrate"]).await;
     let sink = process::start_build(binary, &config).await;
+
     let stream = async |seconds: u64| {
         schema.execute("TRUNCATE orders").await;
-        let cpu = || [postgres.pid(), sink.pid()].map(cost::family);
+        let cpu = || [postgres.pid(), sink.pid()].map(cost::cpu_with_children);
         let (before, began, records) = (cpu(), Instant::now(), seconds * RECORDS_PER_SECOND);
         let record = |n| format!("{{\"sent\":{:.6},{}", cost::now(), &(FLAT.record)(n)[1..]);
         kafka.produce_steadily(&topic, PARTITIONS, records, RECORDS_PER_SECOND, record).await;
         let (after, seconds) = (cpu(), began.elapsed().as_secs_f64());
         let [postgres_cores, sink_cores] = [0, 1].map(|nth| (after[nth] - before[nth]) / seconds);
-        eventually(process::PATIENCE, async || {
-            (schema.count("orders").await as u64 == records).then_some(())
-        })
-        .await;
+
+        eventually(process::TIMEOUT, async || (schema.count("orders").await as u64 == records).then_some(()))
+            .await;
         let latency = "SELECT unnest(percentile_cont(ARRAY[0.5, 0.99]) WITHIN GROUP (
             ORDER BY 1000 * (extract(epoch FROM pg_xact_commit_timestamp(xmin))::float8 - sent))) FROM orders";
         let latency: Vec<f64> = schema.column(latency).await;
@@ -78,9 +78,11 @@ async fn run(kafka: &Kafka, postgres: &PostgresServer, binary: &Path, options: &
         );
         Load { postgres_cores, description }
     };
+
     // The first records warm up the broker and the connections.
     stream(5).await;
     let ordinary = stream(MEASURED_SECONDS).await;
+
     let mut backup = schema.connection().await;
     backup.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await.expect("a snapshot");
     stream(SNAPSHOT_SECONDS).await;

@@ -1,4 +1,4 @@
-//! What a feature costs: the command against itself, with other keys or other records, into the same table of accounts, by records a second.
+//! Measures the cost of a feature. The command fills the same table twice, with different options or records.
 
 use oncesink_test_support::database::Database;
 use oncesink_test_support::kafka::Kafka;
@@ -15,26 +15,26 @@ const PARTITIONS: i32 = 6;
 
 /// One way to fill the table.
 struct Side {
-    keys: &'static str,
+    options: &'static str,
     record: fn(u64) -> (String, String),
-    /// Whether an account ends with all of its amounts, or with the last.
+    /// Whether an account ends up with the sum of its amounts instead of the last one.
     adds: bool,
 }
 
 const UPSERTS: Side = Side {
-    keys: "mode = \"upsert\"\nkey = [\"account\"]\ndelete = \"none\"",
+    options: "mode = \"upsert\"\nkey = [\"account\"]\ndelete = \"none\"",
     record: bookings::plain,
     adds: false,
 };
 const SUMS: Side = Side {
-    keys: "mode = \"upsert\"\nkey = [\"account\"]\ndelete = \"none\"\ncolumns.amount = { from = \"value.amount\", add = true }",
+    options: "mode = \"upsert\"\nkey = [\"account\"]\ndelete = \"none\"\ncolumns.amount = { from = \"value.amount\", add = true }",
     adds: true,
     ..UPSERTS
 };
-const EVENTS: Side = Side { keys: "format = \"debezium\"", record: bookings::event, adds: false };
+const EVENTS: Side = Side { options: "format = \"debezium\"", record: bookings::event, adds: false };
 const WITH_SCHEMA: Side = Side { record: bookings::event_with_schema, ..EVENTS };
 
-/// The first side is divided by the second.
+/// Two ways to fill the table. The figure is the speed of the first divided by that of the second.
 pub(crate) struct Pair {
     pub(crate) name: &'static str,
     kind: &'static str,
@@ -43,8 +43,8 @@ pub(crate) struct Pair {
     target: &'static str,
 }
 
-/// In the order in which they are measured.
-pub(crate) const ASKED: [Pair; 4] = [
+/// The benchmarks, in the order in which they run.
+pub(crate) const ALL: [Pair; 4] = [
     sums("postgres_sums", "postgres"),
     sums("mysql_sums", "mysql"),
     sums("sqlite_sums", "sqlite"),
@@ -53,7 +53,8 @@ pub(crate) const ASKED: [Pair; 4] = [
         kind: "postgres",
         sides: [WITH_SCHEMA, EVENTS],
         against: "the same change events without their schema (records/s)",
-        // Several times the bytes are fetched; a schema that is parsed for each record would cost far more.
+        // These records are several times larger. Parsing the schema of each record would cost far more than
+        // this.
         target: ">= 0.5",
     },
 ];
@@ -69,7 +70,7 @@ const fn sums(name: &'static str, kind: &'static str) -> Pair {
 }
 
 impl Pair {
-    /// The sides take turns; a round gives one ratio.
+    /// Runs the two sides alternately. Each round gives one ratio.
     pub(crate) async fn measure(
         &self,
         kafka: &Kafka,
@@ -83,6 +84,7 @@ impl Pair {
         } else {
             None
         };
+
         let mut turns = Vec::new();
         for side in &self.sides {
             let (topic, record) = (kafka.topic("bench_pairs", PARTITIONS).await, side.record);
@@ -94,6 +96,7 @@ impl Pair {
                 .await;
             turns.push((side, topic, Vec::new()));
         }
+
         for round in 0..=rounds {
             for (side, topic, runs) in &mut turns {
                 let file = File::new("bench");
@@ -103,10 +106,11 @@ impl Pair {
                     None => postgres.schema("bench").await.url().to_owned(),
                 };
                 let run = self.run(side, kafka, topic, &url, rows).await;
-                // The first one warms up.
+                // The first round only warms up.
                 runs.extend((round > 0).then_some(run));
             }
         }
+
         let (ours, others) = (&turns[0].2, &turns[1].2);
         Figure {
             name: self.name,
@@ -118,7 +122,7 @@ impl Pair {
                 .collect(),
             target: self.target,
             base: false,
-            note: format!("{}; other side {}", told(ours), told(others)),
+            note: format!("{}; other side {}", summarize(ours), summarize(others)),
         }
     }
 
@@ -131,10 +135,12 @@ impl Pair {
             kafka.bootstrap(),
             unique("bench"),
             self.kind,
-            side.keys
+            side.options
         );
+
         let stored = async || database.integers("SELECT last_offset FROM kafka_offsets").await.iter().sum();
         let run = timed::run(&config, rows, stored).await;
+
         let first = if side.adds { 0 } else { rows.saturating_sub(bookings::ACCOUNTS) };
         let cents: u64 = (first..rows).map(bookings::cents).sum();
         let right =
@@ -144,7 +150,7 @@ impl Pair {
     }
 }
 
-pub(crate) fn told(runs: &[Run]) -> String {
+pub(crate) fn summarize(runs: &[Run]) -> String {
     let all = |of: fn(&Run) -> f64| runs.iter().map(of).collect::<Vec<_>>();
     format!(
         "{} records/s, CPU {:.2} µs a record",

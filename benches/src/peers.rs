@@ -1,6 +1,8 @@
-//! Beside Kafka Connect with Debezium's JDBC sink at its best: the same records into the same table, and what each leaves behind after a `kill -9`.
+//! Compares oncesink with a tuned Debezium JDBC sink on Kafka Connect. Both write the same records to the
+//! same table, and their rows are also counted after a `kill -9`.
 //!
-//! Connect is given the schema once, not with each record. It is timed over the second half of its rows, when its JVM has compiled what it needs.
+//! Connect receives the schema once instead of with each record. It is timed over the second half of its
+//! commits, when its JVM has warmed up.
 
 use std::time::Duration;
 
@@ -12,14 +14,14 @@ use serde_json::json;
 use crate::cost;
 use crate::data::{self, EVENTS, FLAT, Orders};
 use crate::insert::{Insert, Side};
-use crate::process::{self, PATIENCE};
+use crate::process::{self, TIMEOUT};
 use crate::report::{Figure, median, span};
 
 /// The name of each comparison, with its records and its target.
 pub(crate) const ALL: [(&str, Orders, &str); 2] =
     [("peers", FLAT, ">= 9"), ("peers_debezium", EVENTS, ">= 5")];
 const ROUNDS: usize = 3;
-/// Tasks there, writers here.
+/// The number of Connect's tasks, and of oncesink's writers.
 const WRITERS: usize = 2;
 
 struct Peers<'s> {
@@ -28,7 +30,7 @@ struct Peers<'s> {
     rows: u64,
 }
 
-/// Rows a second, microseconds of CPU a row, and MB.
+/// The rows per second, the CPU microseconds per row, and the peak memory in MB.
 type Measured = [f64; 3];
 
 pub(crate) async fn measure(
@@ -40,22 +42,25 @@ pub(crate) async fn measure(
     eprintln!("{name}: {rows} records in {} partitions ...", orders.partitions);
     let mut peers = Peers { kafka, insert: Insert::new(kafka, postgres, orders, rows).await, rows };
     process::run(&process::built(), &peers.insert.config(WRITERS), &["migrate"]).await;
-    // First, so that the servers are warm behind it.
-    let (we_leave, they_leave) = (peers.kill_ours().await, peers.kill_theirs().await);
+
+    // The kills come first, so that they also warm up the servers.
+    let (our_result, their_result) = (peers.kill_ours().await, peers.kill_theirs().await);
+
     let (mut ours, mut theirs) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
         theirs.push(peers.theirs().await);
         let run = peers.insert.run(&Side { writers: WRITERS, binary: process::built() }).await;
         ours.push([run.rows_per_second, run.cpu, run.peak_mb]);
     }
+
     let version =
         std::process::Command::new(process::built()).arg("-V").output().expect("its version").stdout;
     let note = format!(
-        "{}: {}; after kill -9 {we_leave}\n{}: {} (CPU with its start); after kill -9 {they_leave}\nKafka {}, Postgres {}",
+        "{}: {}; after kill -9 {our_result}\n{}: {} (CPU with its start); after kill -9 {their_result}\nKafka {}, Postgres {}",
         String::from_utf8_lossy(&version).trim(),
-        told(&ours),
+        summarize(&ours),
         Connect::jdbc_versions(),
-        told(&theirs),
+        summarize(&theirs),
         installed_version(),
         postgres.version().await
     );
@@ -64,7 +69,7 @@ pub(crate) async fn measure(
     Figure { name, against, ratios, target, base: false, note }
 }
 
-fn told(runs: &[Measured]) -> String {
+fn summarize(runs: &[Measured]) -> String {
     let [speed, cpu, memory] = [0, 1, 2].map(|nth| runs.iter().map(|run| run[nth]).collect::<Vec<_>>());
     format!("{} rows/s, {:.0} MB, {:.1} µs a row", span(&speed), median(&memory), median(&cpu))
 }
@@ -79,6 +84,7 @@ impl Peers<'_> {
             }
             _ => (json!({ "type": "struct", "fields": data::flat_fields() }), String::new()),
         };
+
         let Insert { schema, topic, .. } = &self.insert;
         let connector = format!(
             "name={}
@@ -102,10 +108,10 @@ impl Peers<'_> {
         Connect::tuned_for_throughput(self.kafka, &[connector])
     }
 
-    /// Asks its group: counting the rows would take a core from it.
-    async fn to_the_end(&self, connect: &Connect) {
+    /// Polls Connect's group offsets, because counting the rows would take a core away from it.
+    async fn wait_until_finished(&self, connect: &Connect) {
         let group = self.kafka.group_offsets(&format!("connect-{}", self.insert.group()));
-        eventually(PATIENCE, async || {
+        eventually(TIMEOUT, async || {
             tokio::time::sleep(Duration::from_millis(500)).await;
             assert!(connect.is_healthy(), "{}", connect.log());
             let offsets = group.of(&self.insert.topic, self.insert.orders.partitions).await?;
@@ -115,10 +121,12 @@ impl Peers<'_> {
     }
 
     async fn theirs(&mut self) -> Measured {
-        self.insert.fresh().await;
+        self.insert.reset().await;
         let connect = self.connect();
-        self.to_the_end(&connect).await;
-        let (cpu, sample) = (cost::family(connect.pid()), cost::sample(connect.pid()).expect("it runs"));
+        self.wait_until_finished(&connect).await;
+
+        let (cpu, sample) =
+            (cost::cpu_with_children(connect.pid()), cost::sample(connect.pid()).expect("it runs"));
         let commits = self.insert.commits().await;
         let warm = &commits[commits.len() / 2..];
         let speed =
@@ -130,34 +138,36 @@ impl Peers<'_> {
         self.insert.schema.count("orders").await as u64 >= self.rows / 10
     }
 
-    async fn assert_amid(&self) {
+    async fn assert_unfinished(&self) {
         assert!(
             (self.insert.schema.count("orders").await as u64) < self.rows,
-            "the kill came behind the last row"
+            "the kill came after the last row"
         );
     }
 
     async fn kill_theirs(&mut self) -> String {
-        self.insert.fresh().await;
+        self.insert.reset().await;
         let connect = self.connect();
-        eventually(PATIENCE, async || {
+        eventually(TIMEOUT, async || {
             assert!(connect.is_healthy(), "{}", connect.log());
             self.has_begun().await.then_some(())
         })
         .await;
+
         connect.kill9();
-        self.assert_amid().await;
-        self.to_the_end(&self.connect()).await;
+        self.assert_unfinished().await;
+        self.wait_until_finished(&self.connect()).await;
         self.counted().await
     }
 
     async fn kill_ours(&mut self) -> String {
-        self.insert.fresh().await;
+        self.insert.reset().await;
         let config = self.insert.config(WRITERS);
         let sink = process::start(&config).await;
-        eventually(PATIENCE, async || self.has_begun().await.then_some(())).await;
+        eventually(TIMEOUT, async || self.has_begun().await.then_some(())).await;
+
         sink.kill9();
-        self.assert_amid().await;
+        self.assert_unfinished().await;
         process::run(&process::built(), &config, &["run", "--until-end"]).await;
         self.counted().await
     }

@@ -1,4 +1,4 @@
-//! The real command as a child, watched while it runs: threads, memory, its own metrics.
+//! Runs the command as a child process, and samples its threads, memory and metrics.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,15 +10,15 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::cost::{self, Sample};
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
 const SAMPLE_EVERY: Duration = Duration::from_millis(20);
-/// In samples: a scrape costs the process something.
+/// The number of samples between two scrapes, which cost the process CPU time.
 const SCRAPE_EVERY: usize = 25;
 
-/// What was seen of a run.
+/// The observations of one run.
 pub(crate) struct Watched {
     pub(crate) samples: Vec<Sample>,
-    /// The last scrape before the end: name with labels, and value.
+    /// The values of the last scrape, by metric name and labels.
     pub(crate) metrics: BTreeMap<String, f64>,
 }
 
@@ -45,20 +45,21 @@ pub(crate) async fn start(config: &str) -> Process {
     start_build(&built(), config).await
 }
 
-/// The same with any build.
+/// Like [`start`], for any build.
 pub(crate) async fn start_build(binary: &Path, config: &str) -> Process {
     let process = command(binary, config, &["run"]).start();
     Http::of(&process).await;
     process
 }
 
-/// Runs the command to its end, which must be a good one.
+/// Runs the command, and checks that it exits with code 0.
 pub(crate) async fn run(binary: &Path, config: &str, args: &[&str]) -> Watched {
     let process = command(binary, config, args).start();
     let (mut samples, mut metrics) = (Vec::new(), BTreeMap::new());
     let began = std::time::Instant::now();
+
     while process.is_running() {
-        assert!(began.elapsed() < PATIENCE, "still running; all lines:\n{}", process.text());
+        assert!(began.elapsed() < TIMEOUT, "still running; all lines:\n{}", process.text());
         samples.extend(cost::sample(process.pid()));
         if samples.len() % SCRAPE_EVERY == SCRAPE_EVERY - 1
             && let Some(found) = scrape(&process).await
@@ -67,7 +68,8 @@ pub(crate) async fn run(binary: &Path, config: &str, args: &[&str]) -> Watched {
         }
         tokio::time::sleep(SAMPLE_EVERY).await;
     }
-    let code = process.wait_exit(PATIENCE).await;
+
+    let code = process.wait_exit(TIMEOUT).await;
     assert_eq!(code, 0, "{args:?}:\n{}", process.text());
     Watched { samples, metrics }
 }
@@ -78,11 +80,13 @@ async fn scrape(process: &Process) -> Option<BTreeMap<String, f64>> {
         let (_, rest) = line.text.split_once("metrics and health at http://")?;
         rest.split('"').next()
     })?;
+
     let mut stream = tokio::net::TcpStream::connect(address).await.ok()?;
     let request = format!("GET /metrics HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.ok()?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.ok()?;
+
     let values = answer.lines().filter_map(|line| {
         let (name, value) = line.rsplit_once(' ')?;
         Some((name.to_owned(), value.parse().ok()?))

@@ -1,4 +1,4 @@
-//! psql, the other side: one binary `\copy` of a whole file in one transaction.
+//! Runs psql, which is the baseline for Postgres.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,25 +8,26 @@ pub(crate) fn dump(url: &str, file: &Path) {
     run(url, &format!("\\copy orders TO '{}' (FORMAT binary)", file.display()));
 }
 
-/// Reads the file into the table; gives the seconds that psql itself says that the command took, commit included, start and connection not.
+/// Loads the file with one binary `\copy`. Returns the seconds that psql reports, which include the commit
+/// but not the startup or the connection.
 pub(crate) fn load(url: &str, file: &Path) -> f64 {
     seconds(&run(url, &format!("\\copy orders FROM '{}' (FORMAT binary)", file.display())))
 }
 
-/// The seconds that it takes to read a table by `COPY TO STDOUT`.
+/// Returns the seconds that it takes to read a table with `COPY TO STDOUT`.
 pub(crate) fn read(url: &str, table: &str) -> f64 {
     seconds(&run(url, &format!("\\copy {table} TO '/dev/null'")))
 }
 
-/// The seconds that these commands take together, in one session.
+/// Runs the commands in one session, and returns their total time in seconds.
 pub(crate) fn script(url: &str, commands: &[&str]) -> f64 {
     seconds(&run_all(url, commands))
 }
 
-fn seconds(said: &str) -> f64 {
-    let times = said.lines().filter_map(|line| line.strip_prefix("Time: ")?.split(' ').next());
+fn seconds(output: &str) -> f64 {
+    let times = output.lines().filter_map(|line| line.strip_prefix("Time: ")?.split(' ').next());
     let seconds = times.map(|time| time.parse::<f64>().expect("a number of milliseconds") / 1000.0);
-    seconds.reduce(|sum, more| sum + more).expect("psql tells the time")
+    seconds.reduce(|sum, more| sum + more).expect("psql should print a time")
 }
 
 fn run(url: &str, command: &str) -> String {

@@ -11,7 +11,7 @@ use oncesink_test_support::redis::{RedisServer, cmd};
 use oncesink_test_support::unique;
 
 use crate::bookings::ACCOUNTS;
-use crate::pairs::told;
+use crate::pairs::summarize;
 use crate::report::{Figure, span};
 use crate::timed::{self, Run};
 
@@ -53,7 +53,7 @@ pub(crate) async fn measure(kafka: &Kafka, rows: u64, rounds: usize) -> Figure {
         ratios: runs.iter().zip(&others).map(|(run, other)| run.rows_per_second / other).collect(),
         target: ">= 0.5",
         base: false,
-        note: format!("{}; redis-cli {} commands/s", told(&runs), span(&others)),
+        note: format!("{}; redis-cli {} commands/s", summarize(&runs), span(&others)),
     }
 }
 

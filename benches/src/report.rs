@@ -1,4 +1,4 @@
-//! Figures, as a table for people and as JSON for programs.
+//! Formats the figures as a table and as JSON.
 
 use serde::Serialize;
 
@@ -60,18 +60,19 @@ pub(crate) const NAMES: &[&str] = &[
 /// The target of a figure that is only reported.
 pub(crate) const NO_TARGET: &str = "none";
 
-/// One ratio, and what it is to be.
+/// The result of one benchmark, and its target.
 pub(crate) struct Figure {
     pub(crate) name: &'static str,
-    /// What ours is divided by.
+    /// A description of the baseline.
     pub(crate) against: &'static str,
     /// One ratio for each round.
     pub(crate) ratios: Vec<f64>,
     /// `>= x`, `<= x` or [`NO_TARGET`].
     pub(crate) target: &'static str,
-    /// An earlier build: for people only, the program's own list has one figure of a name.
+    /// Whether this figure is for the earlier build. It is then omitted from the JSON, where names are
+    /// unique.
     pub(crate) base: bool,
-    /// Absolute figures and what they are, for people.
+    /// The absolute measurements, which appear only in the table.
     pub(crate) note: String,
 }
 
@@ -146,7 +147,7 @@ impl Report {
     }
 }
 
-/// The middle one; the mean of the two in the middle of an even number.
+/// Returns the median. For an even number of values, this is the mean of the middle two.
 pub(crate) fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -165,7 +166,7 @@ pub(crate) fn most(values: &[f64]) -> f64 {
     values.iter().copied().fold(f64::NEG_INFINITY, f64::max)
 }
 
-/// `median (min..max)` without decimals.
+/// Formats the values as `median (min..max)`, without decimals.
 pub(crate) fn span(values: &[f64]) -> String {
     format!("{:.0} ({:.0}..{:.0})", median(values), least(values), most(values))
 }

@@ -9,7 +9,7 @@ use oncesink_test_support::postgres::Postgres;
 use oncesink_test_support::unique;
 
 use crate::data::{self, FLAT};
-use crate::pairs::told;
+use crate::pairs::summarize;
 use crate::report::Figure;
 use crate::timed::{self, Run};
 
@@ -115,12 +115,14 @@ impl ShapeBenchmark {
             kafka.fill_with_keys(&topic, FLAT.partitions, rows, workload.record).await;
             turns.push((workload, topic, Vec::new()));
         }
+
         for round in 0..=rounds {
             for (workload, topic, runs) in &mut turns {
                 let run = workload.run(kafka, postgres, topic, rows).await;
                 runs.extend((round > 0).then_some(run));
             }
         }
+
         let (measured, baseline) = (&turns[0].2, &turns[1].2);
         Figure {
             name: self.name,
@@ -128,7 +130,7 @@ impl ShapeBenchmark {
             ratios: measured.iter().zip(baseline).map(|(one, other)| one.cpu / other.cpu).collect(),
             target: self.target,
             base: false,
-            note: format!("{}; baseline {}", told(measured), told(baseline)),
+            note: format!("{}; baseline {}", summarize(measured), summarize(baseline)),
         }
     }
 }
@@ -147,6 +149,7 @@ impl Workload {
             unique("bench"),
             self.options
         );
+
         let stored = async || database.integers("SELECT last_offset FROM kafka_offsets").await.iter().sum();
         let run = timed::run(&config, rows, stored).await;
         assert_eq!(database.integers("SELECT count(status) FROM orders").await, [rows.cast_signed()]);

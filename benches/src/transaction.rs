@@ -1,4 +1,4 @@
-//! Single transactions through the store, beside the same rows written by hand.
+//! Compares single transactions of the store with plain transactions that write the same rows.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -18,7 +18,7 @@ use crate::report::{Figure, median};
 const TOPIC: &str = "orders";
 const GROUP: &str = "bench";
 
-/// A schema with our tables and the table `orders`, a claimed partition, an open sink.
+/// A schema with the internal tables and `orders`, a claimed partition, and an open sink.
 pub(crate) struct Bench {
     pub(crate) schema: Schema,
     store: Postgres,
@@ -37,6 +37,7 @@ impl Bench {
         let store = Postgres::new(PostgresConfig::new(schema.url()), GROUP).expect("a store");
         store.apply(None).await.expect("migrating");
         let fence = claim(&store).await;
+
         let session = store.connect().await.expect("connecting");
         let mut tx = store.begin(session, oncesink::Statements::Foreign).await.expect("beginning");
         let config: Config = serde_json::from_str("{}").expect("an empty configuration");
@@ -49,8 +50,8 @@ impl Bench {
         self.store.connect().await.expect("connecting")
     }
 
-    /// The whole transaction as a writer runs it: advance, write, guard, commit. `write` gives the rows.
-    async fn guaranteed(&self, session: Session, from: &mut i64, copy: &Copy) -> Session {
+    /// Sends a COPY in a complete transaction, as a writer would: advance, write, guard and commit.
+    async fn commit_copy(&self, session: Session, from: &mut i64, copy: &Copy) -> Session {
         let to = *from + copy.rows as i64;
         let step = Step {
             place: TopicPartition::new(TOPIC, 0),
@@ -59,6 +60,7 @@ impl Bench {
             end: SliceEnd { leader_epoch: Some(1), timestamp: Some(1_700_000_000_000) },
         };
         *from = to;
+
         let mut tx = self.store.begin(session, oncesink::Statements::Foreign).await.expect("begin");
         let moved = self.store.advance(&mut tx, &[step]).await.expect("advance");
         assert_eq!(moved, [true]);
@@ -67,13 +69,14 @@ impl Bench {
         self.store.commit(tx).await.expect("commit")
     }
 
-    /// The same as a sink's batch, which goes by UNNEST when it is small.
-    async fn sunk(&self, session: Session, from: &mut i64, batch: &Batch) -> Session {
+    /// Runs the same transaction with a batch that the sink writes. A small batch uses UNNEST.
+    async fn commit_batch(&self, session: Session, from: &mut i64, batch: &Batch) -> Session {
         let (to, mut batch_end) = (*from + batch.len() as i64, SliceEnd::default());
         batch_end.timestamp = Some(1_700_000_000_000);
         let interval = Interval { from: *from, to };
         let step = Step { place: TopicPartition::new(TOPIC, 0), fence: self.fence, interval, end: batch_end };
         *from = to;
+
         let mut tx = self.store.begin(session, oncesink::Statements::Foreign).await.expect("begin");
         assert_eq!(self.store.advance(&mut tx, &[step]).await.expect("advance"), [true]);
         self.sink.write(&mut tx, batch).await.expect("write");
@@ -101,7 +104,7 @@ async fn claim(store: &Postgres) -> Fence {
     }
 }
 
-/// `count` orders of partition 0 from `first` on.
+/// Returns a batch of `count` orders in partition 0, starting at the offset `first`.
 pub(crate) fn batch(first: u64, count: u64) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new(TOPIC, 0), first as i64);
     for n in first..first + count {
@@ -110,18 +113,19 @@ pub(crate) fn batch(first: u64, count: u64) -> Batch {
     Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }
 
-/// A COPY of rows as the server gives them in binary form.
+/// The data of a binary COPY.
 struct Copy {
     rows: u64,
     bytes: Vec<u8>,
 }
 
 impl Copy {
-    /// The first rows of the series, made by writing them once.
+    /// Builds the data by writing the first `rows` orders and copying them out again.
     async fn of(bench: &Bench, rows: u64) -> Self {
         let mut tx =
             bench.store.begin(bench.session().await, oncesink::Statements::Foreign).await.expect("begin");
         bench.sink.write(&mut tx, &batch(0, rows)).await.expect("write");
+
         let mut bytes = Vec::new();
         {
             let mut stream =
@@ -143,8 +147,8 @@ impl Copy {
         assert_eq!(copy.finish().await.expect("finishing a copy"), self.rows);
     }
 
-    /// By hand: no fence, no guard, no offset.
-    async fn alone(&self, connection: &mut PgConnection) {
+    /// Sends the COPY in a plain transaction, without a fence, a guard or an offset.
+    async fn send_plain(&self, connection: &mut PgConnection) {
         connection.execute("BEGIN").await.expect("begin");
         self.send(connection).await;
         connection.execute("COMMIT").await.expect("commit");
@@ -159,7 +163,7 @@ fn since(began: Instant) -> f64 {
     began.elapsed().as_secs_f64() * 1000.0
 }
 
-/// The regression guard of the driver: without TCP_NODELAY a small COPY takes 44 ms.
+/// Guards against a regression in the driver. Without TCP_NODELAY, a small COPY takes 44 ms.
 pub(crate) async fn copy_100_rows(postgres: &PostgresServer, rounds: usize) -> Figure {
     const TURNS: usize = 50;
     const MOST_MILLISECONDS: f64 = 10.0;
@@ -167,22 +171,24 @@ pub(crate) async fn copy_100_rows(postgres: &PostgresServer, rounds: usize) -> F
     let bench = Bench::new(postgres, "copy_100").await;
     let (copy, batch) = (Copy::of(&bench, 100).await, batch(0, 100));
     let (mut session, mut from) = (bench.session().await, 0);
+
     let (mut ratios, mut p50s, mut unnest) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..rounds {
         bench.empty().await;
         let (mut copies, mut inserts) = (Vec::new(), Vec::new());
         for _ in 0..TURNS {
             let began = Instant::now();
-            session = bench.guaranteed(session, &mut from, &copy).await;
+            session = bench.commit_copy(session, &mut from, &copy).await;
             copies.push(since(began));
             let began = Instant::now();
-            session = bench.sunk(session, &mut from, &batch).await;
+            session = bench.commit_batch(session, &mut from, &batch).await;
             inserts.push(since(began));
         }
         p50s.push(median(&copies));
         unnest.push(median(&inserts));
         ratios.push(median(&copies) / MOST_MILLISECONDS);
     }
+
     let note = format!(
         "p50 {:.2} ms a transaction; the same rows as the sink writes them, by UNNEST, {:.2} ms",
         median(&p50s),
@@ -192,7 +198,7 @@ pub(crate) async fn copy_100_rows(postgres: &PostgresServer, rounds: usize) -> F
     Figure { name: "copy_100_rows_guard", against, ratios, target: "<= 1", base: false, note }
 }
 
-/// COPY transactions with and without fence, guard and offset row.
+/// Compares COPY transactions with and without the fence, the guard and the offset row.
 pub(crate) async fn guarantee(
     postgres: &PostgresServer,
     name: &'static str,
@@ -205,20 +211,22 @@ pub(crate) async fn guarantee(
     let copy = Copy::of(&bench, rows).await;
     let turns = (200_000 / rows).clamp(20, 100);
     let (mut session, mut from) = (bench.session().await, 0);
-    let mut by_hand = bench.schema.connection().await;
+    let mut plain_connection = bench.schema.connection().await;
+
     let (mut ratios, mut ours, mut theirs) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..rounds {
         bench.empty().await;
         let (mut with, mut without) = (Vec::new(), Vec::new());
         for turn in 0..turns {
-            // Neither side always comes first: what one leaves behind, such as a full WAL buffer, must not fall to the other alone.
+            // The order alternates, so that leftover work such as a full WAL buffer affects both sides
+            // equally.
             for side in [turn % 2, 1 - turn % 2] {
                 let began = Instant::now();
                 if side == 0 {
-                    session = bench.guaranteed(session, &mut from, &copy).await;
+                    session = bench.commit_copy(session, &mut from, &copy).await;
                     with.push(since(began));
                 } else {
-                    copy.alone(&mut by_hand).await;
+                    copy.send_plain(&mut plain_connection).await;
                     without.push(since(began));
                 }
             }
@@ -227,7 +235,8 @@ pub(crate) async fn guarantee(
         theirs.push(median(&without));
         ratios.push(median(&with) / median(&without));
     }
-    by_hand.close().await.expect("closing");
+
+    plain_connection.close().await.expect("closing");
     let note = format!("p50 {:.2} ms with, {:.2} ms without", median(&ours), median(&theirs));
     let against = "BEGIN, the same COPY, COMMIT (time)";
     Figure { name, against, ratios, target, base: false, note }

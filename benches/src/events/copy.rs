@@ -1,4 +1,5 @@
-//! From topic to topic: a backlog against a plain producer that has the same records in memory, and the latency of a steady flow.
+//! Measures a Kafka-to-Kafka sink: its throughput against a plain producer that has the records in memory,
+//! and its latency under a steady load.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,8 +15,8 @@ use crate::{process, timed};
 
 type Plain = ThreadedProducer<DefaultProducerContext>;
 
-/// The broker that is being measured answers each look at the offsets.
-const LOOK_EVERY: Duration = Duration::from_millis(15);
+/// This is not shorter, because each poll loads the broker that is being measured.
+const POLL_INTERVAL: Duration = Duration::from_millis(15);
 const MOMENT: Duration = Duration::from_millis(1);
 
 pub(super) async fn backlog(kafka: &Kafka, events: u64) -> Figure {
@@ -23,23 +24,27 @@ pub(super) async fn backlog(kafka: &Kafka, events: u64) -> Figure {
     let records: Vec<(String, String)> = (0..events).map(|n| (n.to_string(), value(0, n))).collect();
     let input = kafka.topic("bench_input", PARTITIONS).await;
     produce(kafka, &input, &records);
+
     let mut rounds = Vec::new();
     for _ in 0..=ROUNDS {
         let (plain, output) =
             (kafka.topic("bench_plain", PARTITIONS).await, kafka.topic("bench_copy", PARTITIONS).await);
         let other = produce(kafka, &plain, &records);
+
         let offsets = kafka.group_offsets(&output);
         let stored = async || {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             offsets.of(&input, PARTITIONS).await.iter().flatten().sum()
         };
         rounds.push([timed::run(&sink(kafka, &input, &output), events, stored).await.rows_per_second, other]);
+
         for topic in [plain, output] {
             assert_holds(kafka, &topic, events).await;
             kafka.delete_topic(&topic).await;
         }
     }
-    // The first one warms up.
+
+    // The first round only warms up.
     figure(
         "kafka_copy",
         ">= 0.7",
@@ -58,10 +63,12 @@ pub(super) async fn steady(kafka: &Kafka) -> Figure {
     let write = async |value: String| {
         (0..latency::AT_ONCE).for_each(|key| send(&producer, &input, &key.to_string(), &value))
     };
+
     let mut rounds = Vec::new();
     for _ in 0..=ROUNDS {
         rounds.push([latency::measure(&reader, write).await[1], 250.0]);
     }
+
     figure(
         "kafka_p99",
         "<= 1",
@@ -71,7 +78,7 @@ pub(super) async fn steady(kafka: &Kafka) -> Figure {
     )
 }
 
-/// Its group is called as its output.
+/// Returns the configuration of a sink whose group is named after its output topic.
 fn sink(kafka: &Kafka, input: &str, output: &str) -> String {
     config(
         kafka,
@@ -85,7 +92,8 @@ fn plain(kafka: &Kafka) -> Plain {
     kafka.client_config().set("enable.idempotence", "true").create().expect("making a producer")
 }
 
-/// Gives records a second. The first one goes ahead, so that the producer's start does not count.
+/// Returns the records per second. The first record is sent separately, so that the producer's startup is
+/// excluded.
 fn produce(kafka: &Kafka, topic: &str, records: &[(String, String)]) -> f64 {
     let producer = plain(kafka);
     let [_, speed] = [&records[..1], &records[1..]].map(|records| {

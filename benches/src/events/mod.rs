@@ -1,4 +1,4 @@
-//! The other directions: topic to topic, outbox to topic, and the inbox.
+//! Benchmarks of Kafka-to-Kafka sinks, the outbox relay and the inbox.
 
 mod copy;
 mod inbox;
@@ -8,45 +8,45 @@ mod relay;
 use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::postgres::PostgresServer;
 
-use crate::Asked;
+use crate::Options;
 use crate::report::{Figure, span};
 
 const PARTITIONS: i32 = 4;
-/// A round of a million takes a quarter of a minute.
+/// A round with a million events takes about 15 seconds.
 const ROUNDS: usize = 3;
 
-/// Those that were asked for. Kafka is started when the first one needs it.
+/// Runs the selected benchmarks. Kafka is started when the first one needs it.
 pub(crate) async fn measure<'k>(
-    asked: &Asked,
+    options: &Options,
     kafka: impl AsyncFn() -> &'k Kafka,
     postgres: &PostgresServer,
 ) -> Vec<Figure> {
-    let events = if asked.quick { 200_000 } else { 1_000_000 };
+    let events = if options.quick { 200_000 } else { 1_000_000 };
     let mut figures = Vec::new();
-    if asked.wants("kafka_copy") {
+    if options.wants("kafka_copy") {
         figures.push(copy::backlog(kafka().await, events).await);
     }
-    if asked.wants("kafka_p99") {
+    if options.wants("kafka_p99") {
         figures.push(copy::steady(kafka().await).await);
     }
-    if asked.wants("relay_backlog") {
+    if options.wants("relay_backlog") {
         figures.push(relay::backlog(kafka().await, postgres, events).await);
     }
-    if ["relay_cpu", "relay_p50", "relay_p99"].iter().any(|name| asked.wants(name)) {
+    if ["relay_cpu", "relay_p50", "relay_p99"].iter().any(|name| options.wants(name)) {
         figures.extend(relay::steady(kafka().await, postgres).await);
     }
-    if asked.wants("inbox") {
+    if options.wants("inbox") {
         figures.push(inbox::measure(kafka().await, postgres, events.min(400_000)).await);
     }
     figures
 }
 
-/// A whole file around a sink or a relay.
+/// Returns a complete configuration file with this section of a sink or a relay.
 fn config(kafka: &Kafka, section: &str) -> String {
     format!("[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n{section}\n", kafka.bootstrap())
 }
 
-/// Each round is ours and the other side's, in this unit.
+/// Builds a figure from rounds that each have our measurement and the baseline's, in this unit.
 fn figure(
     name: &'static str,
     target: &'static str,
@@ -66,7 +66,7 @@ fn figure(
     }
 }
 
-/// A speed counts only if all has arrived.
+/// Checks that the topic has all events, because a speed is meaningless otherwise.
 async fn assert_holds(kafka: &Kafka, topic: &str, events: u64) {
     kafka.wait_decided(topic).await;
     let mut read = 0;

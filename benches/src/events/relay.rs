@@ -1,4 +1,5 @@
-//! From an outbox in Postgres to a topic: a backlog against psql's COPY of the same rows; latency and the server's CPU under a steady flow.
+//! Measures the relay on Postgres. A backlog is compared with psql's COPY of the same rows. Under a steady
+//! load, the latency and the server's CPU time are measured.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +14,8 @@ use crate::report::Figure;
 use crate::{cost, process, psql, timed};
 
 const TABLE: &str = "oncesink_outbox";
-/// The server that is being measured answers each look at the outbox.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+/// This is not shorter, because each poll loads the server that is being measured.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// An empty outbox with a relay and a topic of its own.
 struct Outbox {
@@ -37,7 +38,7 @@ impl Outbox {
         Self { schema, topic, config }
     }
 
-    /// Inserts so many events in a transaction at each call.
+    /// Returns a function that inserts this many events in one transaction.
     async fn writer(&self, events: u64) -> impl AsyncFnMut(String) {
         let mut connection = self.schema.connection().await;
         let insert = format!(
@@ -57,13 +58,14 @@ pub(super) async fn backlog(kafka: &Kafka, postgres: &PostgresServer, events: u6
         let outbox = Outbox::new(kafka, postgres).await;
         let Outbox { schema, topic, config } = &outbox;
         outbox.writer(events).await(value(0, 0)).await;
-        // Or the side that reads first would set the hint bits for both.
+        // Otherwise, the side that reads first would set the hint bits for both.
         schema.execute(&format!("VACUUM ANALYZE {TABLE}")).await;
         schema.execute("CHECKPOINT").await;
+
         let other = events as f64 / psql::read(schema.url(), TABLE);
         let mut gone = 0;
         let published = async || {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             gone = schema
                 .value(&format!(
                     "SELECT coalesce(min(position) - 1, {events}) FROM {TABLE} WHERE position > {gone}"
@@ -72,10 +74,12 @@ pub(super) async fn backlog(kafka: &Kafka, postgres: &PostgresServer, events: u6
             gone
         };
         rounds.push([timed::run(config, events, published).await.rows_per_second, other]);
+
         assert_holds(kafka, topic, events).await;
         kafka.delete_topic(topic).await;
         schema.execute(&format!("DROP TABLE {TABLE}")).await;
     }
+
     figure(
         "relay_backlog",
         ">= 0.5",
@@ -89,7 +93,8 @@ pub(super) async fn steady(kafka: &Kafka, postgres: &PostgresServer) -> [Figure;
     eprintln!("relay_cpu, relay_p50, relay_p99: 10,000 events/s ...");
     let (relayed, alone) = (Outbox::new(kafka, postgres).await, Outbox::new(kafka, postgres).await);
     let (_running, reader) = (process::start(&relayed.config).await, Arc::new(kafka.reader(&relayed.topic)));
-    let spent = || cost::family(postgres.pid()) * 1e6 / latency::EVENTS as f64;
+    let spent = || cost::cpu_with_children(postgres.pid()) * 1e6 / latency::EVENTS as f64;
+
     let (mut cpu, mut medians, mut tails) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..=ROUNDS {
         let before = spent();
@@ -100,7 +105,8 @@ pub(super) async fn steady(kafka: &Kafka, postgres: &PostgresServer) -> [Figure;
         medians.push([median, 100.0]);
         tails.push([tail, 300.0]);
     }
-    // The first one warms up.
+
+    // The first round only warms up.
     [
         figure(
             "relay_cpu",

@@ -1,6 +1,7 @@
-//! Avro and Protobuf against the same orders in JSON, into Postgres: encoding alone, and the command from a full topic to the table.
+//! Compares Avro and Protobuf with the same orders in JSON. It measures the encoding alone, and a complete
+//! run from a topic into Postgres.
 //!
-//! Invariant: both sides are seen to give the same rows.
+//! Invariant: both sides are checked to produce the same rows.
 
 mod order;
 
@@ -17,13 +18,13 @@ use oncesink_test_support::unique;
 
 use self::order::Order;
 use crate::encode::{RECORDS, TURNS, nanos};
-use crate::pairs::told;
+use crate::pairs::summarize;
 use crate::report::{Figure, NO_TARGET, least, span};
 use crate::timed::{self, Run};
 use crate::transaction::Bench;
 
 const PARTITIONS: u64 = 6;
-/// Records that are made at once.
+/// The number of records that are generated at a time.
 const PRODUCE_CHUNK: u64 = 50_000;
 const AGAINST: &str = "the same orders of ten fields in JSON (rows/s)";
 
@@ -36,7 +37,7 @@ pub(crate) struct Format {
     bytes: fn(&Order) -> Vec<u8>,
 }
 
-pub(crate) const ASKED: [Format; 2] = [
+pub(crate) const ALL: [Format; 2] = [
     Format {
         encode: "avro_encode",
         insert: "avro_insert",
@@ -63,11 +64,13 @@ impl Format {
             RegisteredSchema::new(self.language, self.schema, Vec::new()),
         )])
         .serve(batches[0].parts());
+
         let [one, other] = batches.each_ref().map(|batch| {
             let planned = bench.sink.mappings().encode(batch).expect("good records");
             planned.targets[0].1.groups().flat_map(|chosen| chosen.group.bytes()).copied().collect::<Vec<_>>()
         });
-        assert!(one == other, "other rows than of JSON");
+        assert!(one == other, "the rows differ from those for JSON");
+
         let turn = |batch| nanos(|| drop(black_box(bench.sink.encode(batch).expect("good records"))));
         let round = |_| {
             let (ours, json): (Vec<_>, Vec<_>) =
@@ -75,6 +78,7 @@ impl Format {
             (least(&ours), least(&json))
         };
         let (ours, json): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
+
         let [bytes, json_bytes] = batches.each_ref().map(|batch| batch.bytes() / batch.len());
         let note = format!(
             "{} ns a record of {bytes} bytes, JSON {} ns and {json_bytes} bytes",
@@ -99,19 +103,21 @@ impl Format {
             fill(kafka, rows, |order| framed(number, &(self.bytes)(order))).await,
             fill(kafka, rows, Order::json).await,
         ];
+
         let (mut runs, mut first) = ([Vec::new(), Vec::new()], None);
         for round in 0..=rounds {
             for (topic, runs) in topics.iter().zip(&mut runs) {
                 let (run, digest) = run(kafka, postgres, topic, rows).await;
-                assert_eq!(*first.get_or_insert(digest), digest, "other rows than of JSON");
-                // The first one warms up.
+                assert_eq!(*first.get_or_insert(digest), digest, "the rows differ from those for JSON");
+                // The first round only warms up.
                 runs.extend((round > 0).then_some(run));
             }
         }
+
         let [ours, json] = runs;
         let ratios =
             ours.iter().zip(&json).map(|(ours, json)| ours.rows_per_second / json.rows_per_second).collect();
-        let note = format!("{}; JSON {}", told(&ours), told(&json));
+        let note = format!("{}; JSON {}", summarize(&ours), summarize(&json));
         Figure { name: self.insert, against: AGAINST, ratios, target: ">= 1.2", base: false, note }
     }
 }
@@ -133,13 +139,14 @@ async fn fill(kafka: &Kafka, rows: u64, value: impl Fn(&Order) -> Vec<u8>) -> St
     topic
 }
 
-/// With a digest of the rows.
+/// Runs the command, and returns its measurements and a digest of the rows.
 async fn run(kafka: &Kafka, postgres: &PostgresServer, topic: &str, rows: u64) -> (Run, i64) {
     let schema = postgres.schema("bench").await;
     schema
         .execute(&format!("CREATE TABLE orders ({}) WITH (autovacuum_enabled = off)", order::COLUMNS))
         .await;
     schema.execute("CHECKPOINT").await;
+
     let config = format!(
         "[kafka]\nbrokers = {:?}\n[schema_registry]\nurl = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {:?}\n\
          writers = 2\ntarget = {{ kind = \"postgres\", url = {:?} }}\ntable = {{ table = \"orders\" }}\n",
@@ -148,9 +155,11 @@ async fn run(kafka: &Kafka, postgres: &PostgresServer, topic: &str, rows: u64) -
         unique("bench"),
         schema.url(),
     );
+
     let database = Database::connect(schema.url()).await;
     let stored = async || database.integers("SELECT last_offset FROM kafka_offsets").await.iter().sum();
     let run = timed::run(&config, rows, stored).await;
+
     assert_eq!(schema.count("orders").await as u64, rows);
     let digest = schema.value("SELECT sum(hashtext(orders::text)) FROM orders").await;
     schema.execute("DROP TABLE orders").await;

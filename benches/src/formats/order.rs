@@ -33,7 +33,7 @@ message Order {
     optional string note = 10;
 }"#;
 
-/// 2026-11-30, in seconds.
+/// The start of 2026-11-30, in seconds since 1970.
 const MIDNIGHT: u64 = 20_787 * 86_400;
 
 pub(super) struct Order {
@@ -95,7 +95,7 @@ impl Order {
         .concat()
     }
 
-    /// With the index of its message in front.
+    /// Encodes the order, preceded by its message index.
     pub(super) fn protobuf(&self) -> Vec<u8> {
         let number = |field: u8, value| {
             if value == 0 { Vec::new() } else { [vec![field << 3], varint(value)].concat() }

@@ -1,4 +1,5 @@
-//! End to end into the other databases: the released command on a topic that is full already, against the loader that comes with the database, by rows a second.
+//! Measures the rows per second with which the command loads a full topic into MySQL or SQLite. The baseline
+//! is the database's own bulk loader.
 
 mod mysql;
 mod sqlite;
@@ -16,10 +17,10 @@ use crate::report::{Figure, median, most, span};
 use crate::timed::{self, Run};
 
 const PARTITIONS: i32 = 6;
-/// Records that are made at once.
+/// The number of records that are generated at a time.
 const PRODUCE_CHUNK: u64 = 50_000;
 
-/// How rows are written, and by hand loaded: into a table without a key, or into one whose keys are all new.
+/// Whether rows are inserted into a table without a key, or upserted with keys that are all new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
     Insert,
@@ -27,8 +28,8 @@ pub(crate) enum Mode {
 }
 
 impl Mode {
-    /// The command's keys for it.
-    fn keys(self) -> &'static str {
+    /// Returns the mapping options for this mode.
+    fn options(self) -> &'static str {
         match self {
             Self::Insert => "",
             Self::Upsert => {
@@ -38,39 +39,39 @@ impl Mode {
     }
 }
 
-/// A database of our own, as both sides use it.
+/// A dedicated database that both sides write to.
 pub(crate) trait Target {
-    /// An empty table and our own tables, with nothing left to do of the side before.
-    async fn fresh(&mut self, mode: Mode);
+    /// Recreates the database with an empty table, so that the previous run leaves no work behind.
+    async fn reset(&mut self, mode: Mode);
 
-    /// `[sinks.orders.target]`, in one line.
+    /// Returns the options of `[sinks.orders.target]` on one line.
     fn section(&self) -> String;
 
     /// Prepares the loader's files.
-    fn lay_out(&mut self, folder: &Path, rows: u64);
+    fn write_files(&mut self, folder: &Path, rows: u64);
 
-    /// Loads all rows by the database's own loader; seconds.
+    /// Loads all rows with the database's own loader, and returns the seconds that this took.
     async fn load(&mut self) -> f64;
 
-    /// The sum of the stored offsets of a group.
+    /// Returns the sum of a group's stored offsets.
     async fn stored(&mut self, group: &str) -> i64;
 
-    /// Different orders in the table, and rows.
+    /// Returns the numbers of distinct orders and of rows in the table.
     async fn counted(&mut self) -> (i64, i64);
 }
 
-/// What is measured: one side by the command, the other mostly by hand.
-pub(crate) struct Asked {
+/// A run of the command, and the baseline with which it is compared.
+pub(crate) struct Benchmark {
     pub(crate) name: &'static str,
     mode: Mode,
     writers: usize,
-    against: Against,
+    against: Baseline,
     target: &'static str,
 }
 
-/// The other side.
+/// The baseline of a benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Against {
+enum Baseline {
     /// The sqlite3 shell.
     Import,
     /// The mariadb client.
@@ -79,8 +80,8 @@ enum Against {
     OneWriter,
 }
 
-impl Against {
-    fn words(self) -> &'static str {
+impl Baseline {
+    fn description(self) -> &'static str {
         match self {
             Self::Import => "the sqlite3 shell's .import of the same rows into the same table (rows/s)",
             Self::LoadData => {
@@ -91,23 +92,23 @@ impl Against {
     }
 }
 
-/// In the order in which they are measured.
-pub(crate) const ASKED: [Asked; 5] = [
-    asked("mysql_insert", Mode::Insert, 1, Against::LoadData, ">= 1.0"),
-    asked("mysql_upsert_new", Mode::Upsert, 1, Against::LoadData, ">= 1.0"),
-    asked("mysql_two_writers", Mode::Insert, 2, Against::OneWriter, ">= 1.5"),
-    asked("sqlite_insert", Mode::Insert, 1, Against::Import, ">= 1.0"),
-    asked("sqlite_upsert_new", Mode::Upsert, 1, Against::Import, ">= 1.0"),
+/// The benchmarks, in the order in which they run.
+pub(crate) const ALL: [Benchmark; 5] = [
+    benchmark("mysql_insert", Mode::Insert, 1, Baseline::LoadData, ">= 1.0"),
+    benchmark("mysql_upsert_new", Mode::Upsert, 1, Baseline::LoadData, ">= 1.0"),
+    benchmark("mysql_two_writers", Mode::Insert, 2, Baseline::OneWriter, ">= 1.5"),
+    benchmark("sqlite_insert", Mode::Insert, 1, Baseline::Import, ">= 1.0"),
+    benchmark("sqlite_upsert_new", Mode::Upsert, 1, Baseline::Import, ">= 1.0"),
 ];
 
-const fn asked(
+const fn benchmark(
     name: &'static str,
     mode: Mode,
     writers: usize,
-    against: Against,
+    against: Baseline,
     target: &'static str,
-) -> Asked {
-    Asked { name, mode, writers, against, target }
+) -> Benchmark {
+    Benchmark { name, mode, writers, against, target }
 }
 
 /// A topic of orders.
@@ -131,26 +132,28 @@ impl<'k> Topic<'k> {
         Self { kafka, name, rows }
     }
 
-    /// One figure, on a server or file of its own.
-    pub(crate) async fn measure(&self, asked: &Asked, rounds: usize) -> Figure {
-        match asked.against {
-            Against::Import => self.compare(&mut sqlite::Sqlite::new(), asked, rounds).await,
-            _ => self.compare(&mut mysql::Mysql::new().await, asked, rounds).await,
+    /// Runs one benchmark on its own server or file.
+    pub(crate) async fn measure(&self, benchmark: &Benchmark, rounds: usize) -> Figure {
+        match benchmark.against {
+            Baseline::Import => self.compare(&mut sqlite::Sqlite::new(), benchmark, rounds).await,
+            _ => self.compare(&mut mysql::Mysql::new().await, benchmark, rounds).await,
         }
     }
 
-    /// Takes turns: the loader, the command; a round gives one ratio.
-    async fn compare<T: Target>(&self, target: &mut T, asked: &Asked, rounds: usize) -> Figure {
-        eprintln!("{}: {} records in {PARTITIONS} partitions ...", asked.name, self.rows);
+    /// Runs the baseline and the command alternately. Each round gives one ratio.
+    async fn compare<T: Target>(&self, target: &mut T, benchmark: &Benchmark, rounds: usize) -> Figure {
+        eprintln!("{}: {} records in {PARTITIONS} partitions ...", benchmark.name, self.rows);
         let folder = tempfile::tempdir().expect("a folder");
-        target.lay_out(folder.path(), self.rows);
-        // Warms both up.
-        self.other(target, asked, 0).await;
-        self.run(target, asked, asked.writers, 0).await;
+        target.write_files(folder.path(), self.rows);
+
+        // Warm up both sides.
+        self.run_baseline(target, benchmark, 0).await;
+        self.run(target, benchmark, benchmark.writers, 0).await;
+
         let (mut others, mut runs) = (Vec::new(), Vec::new());
         for round in 1..=rounds {
-            let loaded = self.other(target, asked, round).await;
-            let run = self.run(target, asked, asked.writers, round).await;
+            let loaded = self.run_baseline(target, benchmark, round).await;
+            let run = self.run(target, benchmark, benchmark.writers, round).await;
             eprintln!(
                 "round {round}: other side {loaded:.0} rows/s; {:.0}, {:.2} µs",
                 run.rows_per_second, run.cpu
@@ -158,54 +161,61 @@ impl<'k> Topic<'k> {
             others.push(loaded);
             runs.push(run);
         }
+
         let all = |of: fn(&Run) -> f64| runs.iter().map(of).collect::<Vec<_>>();
         let note = format!(
             "{} rows/s, other side {} rows/s; {} writer{}; CPU of the process {:.2} µs a row; peak memory {:.0} MB",
             span(&all(|run| run.rows_per_second)),
             span(&others),
-            asked.writers,
-            if asked.writers == 1 { "" } else { "s" },
+            benchmark.writers,
+            if benchmark.writers == 1 { "" } else { "s" },
             median(&all(|run| run.cpu)),
             most(&all(|run| run.peak_mb)),
         );
         let ratios = runs.iter().zip(&others).map(|(run, other)| run.rows_per_second / other).collect();
         Figure {
-            name: asked.name,
-            against: asked.against.words(),
+            name: benchmark.name,
+            against: benchmark.against.description(),
             ratios,
-            target: asked.target,
+            target: benchmark.target,
             base: false,
             note,
         }
     }
 
-    /// Rows a second of the other side.
-    async fn other<T: Target>(&self, target: &mut T, asked: &Asked, round: usize) -> f64 {
-        match asked.against {
-            Against::OneWriter => self.run(target, asked, 1, round).await.rows_per_second,
-            _ => self.load(target, asked).await,
+    /// Runs the baseline, and returns its rows per second.
+    async fn run_baseline<T: Target>(&self, target: &mut T, benchmark: &Benchmark, round: usize) -> f64 {
+        match benchmark.against {
+            Baseline::OneWriter => self.run(target, benchmark, 1, round).await.rows_per_second,
+            _ => self.load(target, benchmark).await,
         }
     }
 
-    async fn load<T: Target>(&self, target: &mut T, asked: &Asked) -> f64 {
-        target.fresh(asked.mode).await;
+    async fn load<T: Target>(&self, target: &mut T, benchmark: &Benchmark) -> f64 {
+        target.reset(benchmark.mode).await;
         let seconds = target.load().await;
         let rows = self.rows as i64;
         assert_eq!(target.counted().await, (rows, rows));
         self.rows as f64 / seconds
     }
 
-    async fn run<T: Target>(&self, target: &mut T, asked: &Asked, writers: usize, round: usize) -> Run {
-        target.fresh(asked.mode).await;
-        let group = format!("bench-{}-{writers}-{round}", asked.name);
-        let config = self.config(target, asked.mode, writers, &group);
+    async fn run<T: Target>(
+        &self,
+        target: &mut T,
+        benchmark: &Benchmark,
+        writers: usize,
+        round: usize,
+    ) -> Run {
+        target.reset(benchmark.mode).await;
+        let group = format!("bench-{}-{writers}-{round}", benchmark.name);
+        let config = self.config(target, benchmark.mode, writers, &group);
         let run = timed::run(&config, self.rows, async || target.stored(&group).await).await;
         let rows = self.rows as i64;
         assert_eq!(target.counted().await, (rows, rows));
         run
     }
 
-    /// The defaults, but for the number of writers.
+    /// Returns a configuration with default settings and this number of writers.
     fn config<T: Target>(&self, target: &T, mode: Mode, writers: usize, group: &str) -> String {
         format!(
             "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{}\"]\ngroup = \"{group}\"\nwriters = {}\ntarget = {{ {} }}\n\n\
@@ -214,12 +224,12 @@ impl<'k> Topic<'k> {
             self.name,
             writers,
             target.section(),
-            mode.keys(),
+            mode.options(),
         )
     }
 }
 
-/// A record's value, as the loaders' files have it.
+/// The fields of an order, for the loaders' files.
 #[derive(Deserialize)]
 struct Order<'o> {
     order_id: &'o str,
@@ -232,7 +242,7 @@ struct Order<'o> {
     created_at: &'o str,
 }
 
-/// The n-th order as a line of comma-separated values; `time` puts the time into the database's form.
+/// Returns the n-th order as a CSV line. `time` converts its timestamp to the database's format.
 fn csv(n: u64, time: impl Fn(&str) -> String) -> String {
     let json = data::order(n);
     let order: Order<'_> = serde_json::from_str(&json).expect("an order");

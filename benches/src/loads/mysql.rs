@@ -1,4 +1,5 @@
-//! MySQL, and a client's `LOAD DATA LOCAL`: pieces of as many rows as a batch of the command has, each in a transaction with an UPDATE of an offset.
+//! The MySQL target. Its baseline is `LOAD DATA LOCAL` in chunks of the command's batch size, each in a
+//! transaction that also updates an offset.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -11,11 +12,11 @@ use oncesink_test_support::mysql::MysqlServer;
 use super::{Mode, Target};
 
 /// The command's default for `batch.rows`.
-const PIECE: u64 = 10_000;
-/// Dropped and made anew for every run.
+const CHUNK_ROWS: u64 = 10_000;
+/// This database is recreated for every run.
 const DATABASE: &str = "bench";
 
-/// Nearer to a server's defaults than what tests start, and nothing that one side has and the other has not.
+/// These settings are closer to a production server's than those of the tests. Both sides use them.
 pub(crate) const SETTINGS: [(&str, &str); 4] = [
     ("innodb_buffer_pool_size", "1G"),
     ("innodb_log_file_size", "512M"),
@@ -25,15 +26,15 @@ pub(crate) const SETTINGS: [(&str, &str); 4] = [
 
 pub(crate) struct Mysql {
     server: MysqlServer,
-    looking: MySqlConnection,
+    observer: MySqlConnection,
     script: PathBuf,
 }
 
 impl Mysql {
     pub(crate) async fn new() -> Self {
         let server = MysqlServer::start_with(&SETTINGS).await;
-        let looking = server.connection().await;
-        Self { server, looking, script: PathBuf::new() }
+        let observer = server.connection().await;
+        Self { server, observer, script: PathBuf::new() }
     }
 
     fn url(&self) -> String {
@@ -42,7 +43,7 @@ impl Mysql {
 }
 
 impl Target for Mysql {
-    async fn fresh(&mut self, mode: Mode) {
+    async fn reset(&mut self, mode: Mode) {
         let key = if mode == Mode::Upsert { ", PRIMARY KEY (order_id)" } else { "" };
         let sql = format!(
             "DROP DATABASE IF EXISTS {DATABASE};
@@ -52,18 +53,18 @@ impl Target for Mysql {
              CREATE TABLE {DATABASE}.progress (last_offset bigint NOT NULL);
              INSERT INTO {DATABASE}.progress VALUES (0)"
         );
-        self.looking.execute(sqlx::raw_sql(&sql)).await.expect("making the tables");
+        self.observer.execute(sqlx::raw_sql(&sql)).await.expect("making the tables");
     }
 
     fn section(&self) -> String {
-        // Without TLS, as the client on the other side.
+        // The baseline's client does not use TLS either.
         format!("kind = \"mysql\", url = \"{}?ssl-mode=DISABLED\"", self.url())
     }
 
-    fn lay_out(&mut self, folder: &Path, rows: u64) {
+    fn write_files(&mut self, folder: &Path, rows: u64) {
         let mut script = String::new();
-        for first in (0..rows).step_by(PIECE as usize) {
-            let last = rows.min(first + PIECE);
+        for first in (0..rows).step_by(CHUNK_ROWS as usize) {
+            let last = rows.min(first + CHUNK_ROWS);
             let text: String = (first..last).map(|n| super::csv(n, datetime)).collect();
             let piece = folder.join(format!("{first}.csv"));
             std::fs::write(&piece, text).expect("writing the rows");
@@ -75,6 +76,7 @@ impl Target for Mysql {
                 piece.display()
             );
         }
+
         self.script = folder.join("load.sql");
         std::fs::write(&self.script, script).expect("writing the script");
     }
@@ -87,6 +89,7 @@ impl Target for Mysql {
             .args(["--no-defaults", "--protocol=tcp", "--skip-ssl", "--local-infile=1", "--user=root"])
             .args([format!("--host={host}"), format!("--port={port}"), DATABASE.to_owned()])
             .stdin(Stdio::from(std::fs::File::open(&self.script).expect("opening the script")));
+
         let begun = Instant::now();
         let output = tokio::task::spawn_blocking(move || client.output().expect("running mariadb"));
         let output = output.await.expect("mariadb");
@@ -98,17 +101,17 @@ impl Target for Mysql {
         let sql = format!(
             "SELECT CAST(COALESCE(sum(last_offset), 0) AS SIGNED) FROM {DATABASE}.kafka_offsets WHERE consumer_group = ?"
         );
-        sqlx::query_scalar(&sql).bind(group).fetch_one(&mut self.looking).await.expect("the stored offsets")
+        sqlx::query_scalar(&sql).bind(group).fetch_one(&mut self.observer).await.expect("the stored offsets")
     }
 
     async fn counted(&mut self) -> (i64, i64) {
         let sql = format!("SELECT count(DISTINCT order_id), count(*) FROM {DATABASE}.orders");
-        let row = self.looking.fetch_one(&*sql).await.expect("counting");
+        let row = self.observer.fetch_one(&*sql).await.expect("counting");
         (row.get(0), row.get(1))
     }
 }
 
-/// `2026-11-30T12:00:00.000000Z` as a `datetime(6)` takes it.
+/// Converts a time such as `2026-11-30T12:00:00.000000Z` to the format of `datetime(6)`.
 fn datetime(time: &str) -> String {
     time.trim_end_matches('Z').replace('T', " ")
 }

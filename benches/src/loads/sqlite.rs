@@ -1,4 +1,4 @@
-//! SQLite, and the shell's `.import`: one file of comma-separated values, one transaction.
+//! The SQLite target. Its baseline is the shell's `.import` of one CSV file in one transaction.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,25 +9,25 @@ use oncesink_test_support::sqlite::File;
 
 use super::{Mode, Target};
 
-/// A file of its own for every run.
+/// Each run uses a new database file.
 pub(crate) struct Sqlite {
     file: File,
-    looking: Option<SqliteConnection>,
+    observer: Option<SqliteConnection>,
     csv: PathBuf,
 }
 
 impl Sqlite {
     pub(crate) fn new() -> Self {
-        Self { file: File::new("bench"), looking: None, csv: PathBuf::new() }
+        Self { file: File::new("bench"), observer: None, csv: PathBuf::new() }
     }
 }
 
 impl Target for Sqlite {
-    async fn fresh(&mut self, mode: Mode) {
-        self.looking = None;
+    async fn reset(&mut self, mode: Mode) {
+        self.observer = None;
         self.file = File::new("bench");
         let key = if mode == Mode::Upsert { " PRIMARY KEY" } else { "" };
-        // As the sink sets it, so that both sides write ahead.
+        // The sink uses WAL mode, so the baseline must too.
         self.file
             .execute(&format!(
                 "PRAGMA journal_mode = WAL;
@@ -40,7 +40,7 @@ impl Target for Sqlite {
         format!("kind = \"sqlite\", url = \"{}\"", self.file.url())
     }
 
-    fn lay_out(&mut self, folder: &Path, rows: u64) {
+    fn write_files(&mut self, folder: &Path, rows: u64) {
         self.csv = folder.join("orders.csv");
         let text: String = (0..rows).map(|n| super::csv(n, ToOwned::to_owned)).collect();
         std::fs::write(&self.csv, text).expect("writing the rows");
@@ -64,11 +64,11 @@ impl Target for Sqlite {
     }
 
     async fn stored(&mut self, group: &str) -> i64 {
-        if self.looking.is_none() {
-            self.looking = Some(self.file.connection().await);
+        if self.observer.is_none() {
+            self.observer = Some(self.file.connection().await);
         }
         let sql = "SELECT COALESCE(sum(last_offset), 0) FROM kafka_offsets WHERE consumer_group = ?1";
-        let connection = self.looking.as_mut().expect("a connection");
+        let connection = self.observer.as_mut().expect("a connection");
         sqlx::query_scalar(sql).bind(group).fetch_one(connection).await.expect("the stored offsets")
     }
 
