@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn each_version_of_a_function_has_its_name() {
+    fn each_mutated_body_is_selected_by_its_mutants_name() {
         let text = "/// Größe.\nfn a() -> u8 { 1 } // one\nimpl B { async fn c(&self) { d() } }\n";
         let file = source(text);
         let mut changes = file.changes("two", &source(&text.replace("{ 1 }", "{ 2 }"))).expect("a body");
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_functions_do_can_be_exchanged() {
+    fn only_changes_to_function_bodies_can_be_woven() {
         let text = "const N: u8 = 1;\nfn f(a: u8) -> u8 { a + N }\ntrait T { fn g(&self) -> u8 { 4 } }\n";
         assert_eq!(differ(text, &text.replace("a + N", "a")), Some(1));
         assert_eq!(differ(text, &text.replace("a + N", "a").replace('4', "5")), Some(2));
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_by_the_compiler_or_is_of_one_type_only_cannot_be_exchanged() {
+    fn const_functions_opaque_return_types_and_macros_cannot_be_woven() {
         assert_eq!(differ("const fn f() -> u8 { 1 }", "const fn f() -> u8 { 2 }"), None);
         assert_eq!(differ("fn f() -> Option<impl Fn()> { a }", "fn f() -> Option<impl Fn()> { b }"), None);
         assert_eq!(differ("fn f(a: impl Fn()) { a }", "fn f(a: impl Fn()) { b }"), Some(1));

@@ -1,7 +1,8 @@
 //! Detects partitions that make no progress although they have records to write.
 //!
 //! A partition counts as stalled while its stored offset stays the same and a readable, committed record
-//! follows it. Time does not count during an outage that a fault has announced with [`StallWatcher::expect_outage`].
+//! follows it. Time does not count during an outage that a fault has announced with
+//! [`StallWatcher::expect_outage`].
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};

@@ -1,8 +1,8 @@
 //! Answers what the options of a column do to its values, for code that must predict a conversion.
 //!
-//! Invariant: no pattern in this file uses `..`. A new field of [`ColumnConverter`] therefore does not compile
-//! until it is listed here, and a new option does not compile until every answer has considered it. Two of the
-//! answers guard SQL that changes stored data.
+//! Invariant: no pattern in this file uses `..`. A new field of [`ColumnConverter`] therefore does not
+//! compile until it is listed here, and a new option does not compile until every answer has considered it.
+//! Two of the answers guard SQL that changes stored data.
 
 use super::ColumnConverter;
 use crate::dialect::capability::Class;
@@ -58,8 +58,8 @@ impl ColumnConverter {
         }
     }
 
-    /// Returns whether the options leave a JSON value of the column's own kind unchanged, so that a cast in SQL
-    /// can reproduce it. The caller must still consider the precision and the zone of a time.
+    /// Returns whether the options leave a JSON value of the column's own kind unchanged, so that a cast in
+    /// SQL can reproduce it. The caller must still consider the precision and the zone of a time.
     pub(crate) fn stores_value_unchanged(&self) -> bool {
         let ActiveOptions {
             reading,
@@ -75,8 +75,8 @@ impl ColumnConverter {
         !(reading || conversion || time_format || round || convert_like || timestamp_converter)
     }
 
-    /// Returns whether `as` or `time_format` translates the values from another notation. The stored values then
-    /// differ from the text of their records, so the column cannot be converted to text or JSON.
+    /// Returns whether `as` or `time_format` translates the values from another notation. The stored values
+    /// then differ from the text of their records, so the column cannot be converted to text or JSON.
     pub(crate) fn translates_notation(&self) -> bool {
         let ActiveOptions {
             conversion,

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typed_value_is_written_as_its_json_is_into_every_type_of_column() {
+    fn typed_values_and_their_json_give_the_same_rows() {
         for (only_times, keys) in
             [(false, json!({})), (true, json!({"zone": "Europe/Berlin", "times": "epoch-ms"}))]
         {

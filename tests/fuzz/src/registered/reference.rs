@@ -148,7 +148,7 @@ fn document(value: &Avro) -> Value {
 }
 
 #[test]
-fn what_the_reference_writes_is_read_the_same_and_damage_is_refused_or_read_as_it_does() {
+fn avro_decoder_agrees_with_the_reference_library() {
     let sink = oncesink_postgres::internal::of_every_type(section(&json!({})), TOPIC).unwrap();
     let json_only = untyped(sink.mappings(), &json!({}));
     for seed in 0..2000 {

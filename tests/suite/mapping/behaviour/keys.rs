@@ -18,8 +18,8 @@ cases!(
     two_topics_write_one_table_by_one_key,
     two_modes_write_one_table_in_one_transaction,
     two_thousand_keys_twice_in_one_batch,
-    rows_that_change_places_under_a_unique_index,
-    another_unique_index_that_was_accepted_leads_to_its_row only mysql "an upsert matches only on its key, so a conflict on another index is a bad record",
+    rows_can_exchange_the_values_of_a_unique_column,
+    conflict_on_an_accepted_unique_index_updates_that_row only mysql "an upsert matches only on its key, so a conflict on another index is a bad record",
 );
 
 fn last_record_of_a_key_wins() -> Case {
@@ -301,7 +301,7 @@ fn two_thousand_keys_twice_in_one_batch() -> Case {
 
 /// Each change is valid in record order, but the first would conflict in key order. No record may be rejected
 /// for that.
-fn rows_that_change_places_under_a_unique_index() -> Case {
+fn rows_can_exchange_the_values_of_a_unique_column() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, place integer UNIQUE); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
@@ -324,7 +324,7 @@ fn rows_that_change_places_under_a_unique_index() -> Case {
 }
 
 /// If an index is accepted by name, a record changes the row that it matches on that index.
-fn another_unique_index_that_was_accepted_leads_to_its_row() -> Case {
+fn conflict_on_an_accepted_unique_index_updates_that_row() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, place integer, v integer, UNIQUE other (place)); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)",
         r#""mode":"upsert","key":["id"],"delete":"none","accept_unique_indexes":["other"]"#,

@@ -6,11 +6,11 @@ cases!(
     affected_row_counts_do_not_change_the_outcome,
     an_absent_column_a_child_and_a_trigger_see_a_change_in_place,
     an_update_needs_its_row,
-    an_update_behind_a_delete_has_no_row,
-    insert_ignore_leaves_what_is_there,
+    update_after_a_delete_has_no_row,
+    insert_ignore_keeps_the_first_row_of_each_key,
     insert_ignore_without_a_key_takes_the_first_of_each_conflict,
-    insert_takes_no_notice_of_keys,
-    tombstones_are_skipped_in_every_mode_that_says_so,
+    insert_does_not_merge_records_by_key,
+    delete_none_skips_tombstones_in_every_mode,
 );
 
 const ROWS: &str = "WITH RECURSIVE n (i) AS (SELECT 1000 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)";
@@ -118,7 +118,7 @@ fn an_update_needs_its_row() -> Case {
     .fillers([kv("{n}", r#"{"a":{n}}"#), kv("{n}", r#"{"a":{n},"b":"z"}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-fn an_update_behind_a_delete_has_no_row() -> Case {
+fn update_after_a_delete_has_no_row() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer); INSERT INTO t VALUES (1, 0), (2, 0)",
         r#""mode":"update","key":["id"],"delete":"tombstone""#,
@@ -136,7 +136,7 @@ fn an_update_behind_a_delete_has_no_row() -> Case {
     .books([1, 1, 2, 0])
 }
 
-fn insert_ignore_leaves_what_is_there() -> Case {
+fn insert_ignore_keeps_the_first_row_of_each_key() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer DEFAULT 7); INSERT INTO t VALUES (1, 0, 0)",
         r#""mode":"insert-ignore","key":["id"],"key_from":"value""#,
@@ -178,7 +178,7 @@ fn insert_ignore_without_a_key_takes_the_first_of_each_conflict() -> Case {
     )
 }
 
-fn insert_takes_no_notice_of_keys() -> Case {
+fn insert_does_not_merge_records_by_key() -> Case {
     Case::new(
         "CREATE TABLE t (id integer, v integer); CREATE TABLE k (id integer PRIMARY KEY, v integer)",
         "",
@@ -204,7 +204,7 @@ fn insert_takes_no_notice_of_keys() -> Case {
     })
 }
 
-fn tombstones_are_skipped_in_every_mode_that_says_so() -> Case {
+fn delete_none_skips_tombstones_in_every_mode() -> Case {
     let ddl = |table: &str| {
         format!(
             "CREATE TABLE {table} (id integer PRIMARY KEY, v integer); INSERT INTO {table} VALUES (1, 0);"

@@ -5,7 +5,7 @@ use super::case::{Case, Database, gone, kv, v};
 cases!(
     qualified_table_is_looked_up_only_in_its_schema but sqlite "SQLite has no schemas",
     names_must_match_the_spelling_in_the_catalog but sqlite "table names are not case-sensitive",
-    names_that_need_quotes_are_names_like_any_other,
+    names_with_special_characters_are_supported,
     a_field_that_differs_from_its_column_by_case_is_unknown,
 );
 
@@ -47,7 +47,7 @@ fn names_must_match_the_spelling_in_the_catalog() -> Case {
     .bad([("orders", 0, 1, "unknown_field", Some("OrderId"))])
 }
 
-fn names_that_need_quotes_are_names_like_any_other() -> Case {
+fn names_with_special_characters_are_supported() -> Case {
     Case::new(
         r#"CREATE TABLE "a.b; c" ("or""der" integer PRIMARY KEY, "select" integer, "x y" varchar(9), "$1" integer)"#,
         "",

@@ -2,7 +2,10 @@
 
 use super::case::{Case, kv, v};
 
-cases!(a_missing_field_and_a_null_are_bad_for_different_reasons, null_is_a_value_where_the_column_takes_it);
+cases!(
+    a_missing_field_and_a_null_are_bad_for_different_reasons,
+    explicit_null_overrides_a_default_or_a_stored_value
+);
 
 fn a_missing_field_and_a_null_are_bad_for_different_reasons() -> Case {
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, name varchar(20) NOT NULL)", "")
@@ -17,7 +20,7 @@ fn a_missing_field_and_a_null_are_bad_for_different_reasons() -> Case {
         .books([2, 0, 0, 0])
 }
 
-fn null_is_a_value_where_the_column_takes_it() -> Case {
+fn explicit_null_overrides_a_default_or_a_stored_value() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer DEFAULT 7, s varchar(9) DEFAULT 'x'); INSERT INTO t VALUES (1, 1, 'y')",
         r#""mode":"upsert","key":["id"],"delete":"none""#,

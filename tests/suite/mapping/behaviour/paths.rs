@@ -4,10 +4,10 @@ use super::case::{Case, Database, gone, kv, v};
 
 cases!(
     columns_come_from_anywhere_in_a_record,
-    without_names_only_what_is_written_counts,
-    unknown_fields_are_ignored_or_kept_where_the_file_says_so,
-    readings_say_what_a_number_or_a_string_means,
-    strings_stand_for_bytes_as_the_file_says,
+    without_by_name_only_configured_columns_are_mapped,
+    unknown_fields_are_ignored_or_kept_as_configured,
+    as_option_selects_the_epoch_unit_or_json_text,
+    as_option_selects_the_encoding_of_binary_values,
 );
 
 fn columns_come_from_anywhere_in_a_record() -> Case {
@@ -41,7 +41,7 @@ fn columns_come_from_anywhere_in_a_record() -> Case {
     .books([3, 0, 1, 0])
 }
 
-fn without_names_only_what_is_written_counts() -> Case {
+fn without_by_name_only_configured_columns_are_mapped() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer DEFAULT 7)",
         r#""mode":"upsert","key":["id"],"key_from":"value","delete":"none","by_name":false,"columns":{"a":"value.x"}"#,
@@ -51,7 +51,7 @@ fn without_names_only_what_is_written_counts() -> Case {
     .bad([("t", 0, 2, "unknown_field", Some("b"))])
 }
 
-fn unknown_fields_are_ignored_or_kept_where_the_file_says_so() -> Case {
+fn unknown_fields_are_ignored_or_kept_as_configured() -> Case {
     let extra = |table: &str, type_name: &str| {
         format!("CREATE TABLE {table} (id integer PRIMARY KEY, a integer, extra {type_name});")
     };
@@ -77,7 +77,7 @@ fn unknown_fields_are_ignored_or_kept_where_the_file_says_so() -> Case {
 }
 
 /// The values stand for 2023-11-14 22:13:20 UTC. The record's Kafka timestamp is tested too.
-fn readings_say_what_a_number_or_a_string_means() -> Case {
+fn as_option_selects_the_epoch_unit_or_json_text() -> Case {
     let read = |name: &str, unit: &str| format!(r#""{name}":{{"as":"{unit}"}}"#);
     let columns =
         [read("s", "epoch-s"), read("ms", "epoch-ms"), read("us", "epoch-us"), read("ns", "epoch-ns")];
@@ -120,7 +120,7 @@ fn readings_say_what_a_number_or_a_string_means() -> Case {
     })
 }
 
-fn strings_stand_for_bytes_as_the_file_says() -> Case {
+fn as_option_selects_the_encoding_of_binary_values() -> Case {
     let columns = |kind: &str| {
         let add = |name: &str| format!("ALTER TABLE t ADD COLUMN {name} {kind};");
         ["b64", "hx", "u8", "hd", "plain"].map(add).concat()

@@ -4,8 +4,8 @@ use super::case::{Case, Database, kv, v};
 
 cases!(
     unmapped_rest_of_an_object_counts_as_an_unknown_field,
-    what_a_path_leaves_of_the_key_is_a_field_like_any_other,
-    times_without_seconds_and_short_offsets_are_one_moment,
+    unmapped_rest_of_the_key_counts_as_an_unknown_field,
+    times_without_seconds_and_short_offsets_are_accepted,
     a_date_takes_a_time_that_is_midnight,
 );
 
@@ -57,7 +57,7 @@ fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
         ])
 }
 
-fn what_a_path_leaves_of_the_key_is_a_field_like_any_other() -> Case {
+fn unmapped_rest_of_the_key_counts_as_an_unknown_field() -> Case {
     let keys = r#""mode":"upsert","key":["id"],"delete":"none","columns":{"tenant":"key.tenant.id"}"#;
     Case::new(
         "CREATE TABLE strict (id integer PRIMARY KEY, tenant integer); CREATE TABLE unsaid (id integer PRIMARY KEY, tenant integer)",
@@ -79,7 +79,7 @@ const TIMES: &str = "times are stored as fixed-width text, which sorts in chrono
 const DIGITS: &str =
     "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
-fn times_without_seconds_and_short_offsets_are_one_moment() -> Case {
+fn times_without_seconds_and_short_offsets_are_accepted() -> Case {
     let query = "SELECT id, at, since FROM t ORDER BY id";
     Case::new("CREATE TABLE t (id integer, at timestamptz, since time)", "")
         .records([

@@ -5,12 +5,12 @@ use super::case::{Case, gone, kv, v};
 cases!(
     lines_are_replaced_with_their_order_or_not_at_all,
     two_sections_of_one_table_keep_the_order_of_the_records,
-    a_skip_in_front_is_a_filter,
-    rows_under_another_name_are_not_passed_over,
-    a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed,
-    a_value_that_the_source_left_out_needs_its_row,
-    what_is_no_whole_change_event_is_bad,
-    a_record_that_would_grow_beyond_measure_is_bad,
+    leading_skip_mapping_filters_records,
+    rows_under_a_misspelt_field_are_rejected_instead_of_skipped,
+    envelope_is_not_unwrapped_for_a_mapping_that_names_its_payload,
+    event_with_an_unavailable_value_needs_an_existing_row,
+    malformed_change_events_are_rejected,
+    record_that_expands_excessively_is_rejected,
 );
 
 pub(super) const ORDERS: &str = "CREATE TABLE t (id integer PRIMARY KEY, a integer);
@@ -50,7 +50,7 @@ fn two_sections_of_one_table_keep_the_order_of_the_records() -> Case {
         .bad([("t", 0, 3, "unknown_record", None)])
 }
 
-fn a_skip_in_front_is_a_filter() -> Case {
+fn leading_skip_mapping_filters_records() -> Case {
     Case::new("CREATE TABLE t (tag varchar(9))", "")
         .tables(r#""t":[{"mode":"skip","when":{"header.kind":"ping"}},{"mode":"skip","when":{"value.test":true}},{"rows":"value.tags","unknown_fields":"error","columns":{"tag":"row"}}]"#)
         .records([v("\0no JSON").header("kind", Some("ping")), v(r#"{"test":true,"tags":["a"]}"#), v(r#"{"test":false,"tags":["b","c"]}"#), v(r#"{"tags":["d"],"more":1}"#)])
@@ -59,7 +59,7 @@ fn a_skip_in_front_is_a_filter() -> Case {
         .books([1, 0, 0, 2])
 }
 
-fn rows_under_another_name_are_not_passed_over() -> Case {
+fn rows_under_a_misspelt_field_are_rejected_instead_of_skipped() -> Case {
     Case::new("CREATE TABLE t (a integer, h text)", r#""rows":"value.l","columns":{"h":"header.h"}"#)
         .records([v(r#"{"L":[{"a":1}]}"#), v("{}"), v(r#"[{"schema":null,"payload":{"l":{"a":2}}}]"#)])
         .records([v(r#"{"l":[{"a":3},{"a":4}]}"#).header("h", Some(&"x".repeat(9000)))])
@@ -67,7 +67,7 @@ fn rows_under_another_name_are_not_passed_over() -> Case {
         .bad([("t", 0, 0, "unknown_field", Some("L"))])
 }
 
-fn a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed() -> Case {
+fn envelope_is_not_unwrapped_for_a_mapping_that_names_its_payload() -> Case {
     let record = v(r#"{"schema":{"type":"struct","fields":[]},"payload":{"a":1}}"#);
     Case::new("CREATE TABLE t (a integer)", "")
         .tables(r#""t":{"unknown_fields":"ignore"},"closed":{"table":"t","unknown_fields":"ignore","columns":{"a":"value.payload.a"}}"#)
@@ -76,7 +76,7 @@ fn a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed() -> Case {
         .bad([("t", 0, 1, "unknown_field", Some("before")), ("t", 0, 2, "tombstone", None)])
 }
 
-fn a_value_that_the_source_left_out_needs_its_row() -> Case {
+fn event_with_an_unavailable_value_needs_an_existing_row() -> Case {
     let event = |key, a, big: &str| kv(key, &format!(r#"{{"op":"u","after":{{"a":{a},"big":"{big}"}}}}"#));
     let partial = |key, a| event(key, a, "__debezium_unavailable_value");
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, a integer, big varchar(40) NOT NULL); INSERT INTO t VALUES (1, 0, 'old'), (3, 0, 'old')", r#""format":"debezium","columns":{"big":["row.big","row.a"]}"#)
@@ -85,7 +85,7 @@ fn a_value_that_the_source_left_out_needs_its_row() -> Case {
         .bad([("t", 0, 1, "missing_row", None), ("t", 0, 5, "missing_row", None)])
 }
 
-fn what_is_no_whole_change_event_is_bad() -> Case {
+fn malformed_change_events_are_rejected() -> Case {
     let deep = format!(
         r#"{{"schema":{}{{"type":"int8"}}{},"payload":[]}}"#,
         r#"{"type":"array","items":"#.repeat(40),
@@ -108,7 +108,7 @@ fn what_is_no_whole_change_event_is_bad() -> Case {
     .bad([0, 1, 2, 3, 4, 5].map(|offset| ("t", 0, offset, "invalid_json", None)))
 }
 
-fn a_record_that_would_grow_beyond_measure_is_bad() -> Case {
+fn record_that_expands_excessively_is_rejected() -> Case {
     Case::new("CREATE TABLE t (s text)", r#""rows":"value.l","columns":{"s":"value.s"}"#)
         .records([v(&format!(r#"{{"s":"{}","l":[{}{{}}]}}"#, "x".repeat(5000), "{},".repeat(500)))])
         .rows("SELECT count(*) FROM t", ["0"])

@@ -8,7 +8,7 @@ cases!(
     statements_and_tables_keep_the_order_of_the_records,
     a_procedure_is_called_with_exact_amounts but sqlite "SQLite has no stored procedures",
     a_function_takes_arrays_and_documents only postgres "only Postgres has parameters of these types",
-    what_ignore_hides_in_a_statement_is_found only mysql "only MySQL and MariaDB have statements with IGNORE",
+    data_error_hidden_by_insert_ignore_is_detected only mysql "only MySQL and MariaDB have statements with IGNORE",
 );
 
 fn a_statement_runs_for_each_record_in_order() -> Case {
@@ -84,7 +84,7 @@ fn a_function_takes_arrays_and_documents() -> Case {
     .rows("SELECT * FROM a ORDER BY f", [r#"{"a,b",NULL}|{"x": "\""}|0.30000000000000004"#, "{}|null|1"])
 }
 
-fn what_ignore_hides_in_a_statement_is_found() -> Case {
+fn data_error_hidden_by_insert_ignore_is_detected() -> Case {
     Case::new("CREATE TABLE a (n tinyint PRIMARY KEY)", r#""sql":"INSERT IGNORE INTO a VALUES (:n)""#)
         .records([r#"{"n":1}"#, r#"{"n":999}"#, r#"{"n":1}"#].map(v))
         .rows("SELECT n FROM a", ["1"])

@@ -5,11 +5,11 @@ use super::case::{Case, Database, gone, kv};
 cases!(
     each_amount_is_added_once_and_exactly,
     a_sum_that_outgrows_its_column_is_bad,
-    a_debit_of_a_row_that_must_be_there_passes_its_check,
+    negative_amount_in_update_mode_passes_a_check_on_the_total,
     an_older_record_changes_nothing,
     versions_of_every_kind_compare_as_in_the_table,
     an_older_delete_deletes_nothing,
-    a_soft_delete_leaves_its_version_behind,
+    soft_delete_stores_its_version,
     an_older_record_leaves_every_type_as_it_is only mysql "an upsert on MySQL and MariaDB repeats the version check for each column, while Postgres and SQLite check it once per row",
 );
 
@@ -44,7 +44,7 @@ fn a_sum_that_outgrows_its_column_is_bad() -> Case {
     })
 }
 
-fn a_debit_of_a_row_that_must_be_there_passes_its_check() -> Case {
+fn negative_amount_in_update_mode_passes_a_check_on_the_total() -> Case {
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, n decimal(12,2) CHECK (n >= 0)); INSERT INTO t VALUES (1, 10)", r#""mode":"update","columns":{"n":{"add":true}}"#)
         .records([kv("1", r#"{"n":-3}"#), kv("2", r#"{"n":1}"#), kv("1", r#"{"n":-0.25}"#)])
         .rows("SELECT id, n FROM t", ["1|6.75"])
@@ -95,7 +95,7 @@ fn an_older_delete_deletes_nothing() -> Case {
     .rows("SELECT id, v FROM t ORDER BY id", ["1|5", "4|7"])
 }
 
-fn a_soft_delete_leaves_its_version_behind() -> Case {
+fn soft_delete_stores_its_version() -> Case {
     let put = |key, at| kv(key, &format!(r#"{{"a":{at}}}"#)).timestamp(at);
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer, v bigint, gone timestamptz)",

@@ -19,13 +19,13 @@
 //!
 //! In long runs, a `.brief()` fault may be injected after a `.lasting()` one has taken effect. The lasting
 //! fault is healed before the effect of the brief one is awaited. Both affect the instance that
-//! [`Testbed::pick`] returns. A lasting fault must therefore not wait for an instance in `heal`. In `inject`, a
-//! brief fault may query the database and the instances only through [`Testbed::pick`], [`Testbed::snapshot`] and
-//! [`Moment::choose`](crate::moment::Moment::choose).
+//! [`Testbed::pick`] returns. A lasting fault must therefore not wait for an instance in `heal`. In `inject`,
+//! a brief fault may query the database and the instances only through [`Testbed::pick`],
+//! [`Testbed::snapshot`] and [`Moment::choose`](crate::moment::Moment::choose).
 //!
-//! A fault that stops all writes must hold the guard of
-//! [`StallWatcher::expect_outage`](crate::watch::StallWatcher::expect_outage), or the partitions count as stalled. A fault
-//! that affects instances must also affect [`Testbed::controls`], which have to write duplicates under it.
+//! A fault that stops all writes must hold an [`OutageGuard`](crate::watch::OutageGuard), or the partitions
+//! count as stalled. A fault that affects instances must also affect [`Testbed::controls`], which have to
+//! write duplicates under it.
 
 mod broker;
 mod brokers;

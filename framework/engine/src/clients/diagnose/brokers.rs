@@ -133,14 +133,14 @@ pub(crate) fn plain(error_text: &str) -> &str {
 /// `None` if no broker is known to refuse. This can block for a few seconds.
 pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option<String> {
     let error_text = error_text.map(plain).unwrap_or_default();
-    let message = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
+    let told = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
     let (Some(hint), Some((host, port))) = (ConnectionErrorCause::from_error(error_text), place(error_text))
     else {
         // librdkafka logs nothing when a listener that requires a login closes the connection of a client
         // without one.
         let brokers = config.get("bootstrap.servers").unwrap_or_default().split(',');
         let mut brokers = brokers.filter_map(|broker| address(broker.trim()));
-        return brokers.find_map(|(host, port)| Some(message(host, port, listener(host, port, config)?)));
+        return brokers.find_map(|(host, port)| Some(told(host, port, listener(host, port, config)?)));
     };
     let what = match hint {
         ConnectionErrorCause::ServerCertificate | ConnectionErrorCause::ClientCertificate => {
@@ -167,7 +167,7 @@ pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option
         }
         ConnectionErrorCause::Closed => listener(host, port, config)?,
     };
-    Some(message(host, port, what))
+    Some(told(host, port, what))
 }
 
 fn refused_token(error_text: &str, config: &ClientConfig) -> String {

@@ -14,7 +14,7 @@ type Properties = BTreeMap<String, String>;
 /// Explains why a consumer group rejects us and how to fix it. Returns `None` if the code is not a rejection.
 pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) -> Option<String> {
     let get = |key: &str, default: &'static str| properties.get(key).map_or(default, String::as_str);
-    let message_for = match code {
+    let told = match code {
         ErrorCode::GroupAuthorizationFailed => {
             let (user, grant) = grant(properties, "Read", "group", group);
             format!("the broker refuses {user}. Grant READ on the group: {grant}")
@@ -38,7 +38,7 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
         ),
         _ => return None,
     };
-    Some(format!("group {group}: {message_for}"))
+    Some(format!("group {group}: {told}"))
 }
 
 /// Returns whether only a change of our own configuration can fix this error.
