@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn adding_a_record_does_not_allocate() {
+    fn gathering_costs_no_allocation_for_a_record() {
         let mut batch_builder =
             BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });
         let mut batch = |from: i64| {
