@@ -106,7 +106,7 @@ async fn duplicates_are_dropped_and_counted<P: TestDatabase>() {
     let expected = (1..=6_000).map(|id| format!("{id}={}", if id <= 2 { 1 } else { 3 }));
     assert_eq!(rows(&pipeline).await, Vec::from_iter(expected).join(" "));
 
-    let http = Http::with_key(&sink).await;
+    let http = Http::of(&sink).await;
     let counters = async || {
         let scrape = http.scrape().await;
         ["read", "written", "duplicate"]

@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use super::{
     KEYLESS_COLUMNS, assert_command_output, event, pipeline, rows_after, run_command, wait_until_consumed,
 };
-use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
