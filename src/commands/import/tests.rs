@@ -25,8 +25,8 @@ fn imported(more: &str) -> Result<(String, String), String> {
 }
 
 #[test]
-fn what_has_no_like_is_refused_by_name() {
-    for (more, says) in [
+fn settings_without_an_equivalent_are_rejected_by_name() {
+    for (more, expected) in [
         ("hibernate.jdbc.time_zone=CET", "is not supported. The connector passes it to Hibernate"),
         (
             "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\njdbc.credentials.provider.class=a",
@@ -122,14 +122,14 @@ fn what_has_no_like_is_refused_by_name() {
         ("name=", "name: is missing"),
         ("batch.size=2000000", "batch.rows"),
     ] {
-        let said = imported(more).expect_err(more);
-        assert!(said.contains(says) && !said.contains("hunter2"), "{more}: {said}");
-        assert_eq!(said.lines().count(), 2, "one cause, one line: {said}");
+        let message = imported(more).expect_err(more);
+        assert!(message.contains(expected) && !message.contains("hunter2"), "{more}: {message}");
+        assert_eq!(message.lines().count(), 2, "one cause, one line: {message}");
     }
 }
 
 #[test]
-fn settings_become_their_lines_and_secrets_are_not_printed() {
+fn settings_are_translated_and_secrets_are_not_printed() {
     let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
     for (more, line) in [
         ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\"\nmirror_offsets = true"),
@@ -306,18 +306,18 @@ fn a_filter_of_tombstones_turns_off_the_deletes_that_it_would_drop() {
         let (text, _) = with(more).expect(more);
         assert!(text.contains(lines), "{more}: {text}");
     }
-    for (more, says) in [
+    for (more, expected) in [
         ("transforms=f\ntransforms.f.negate=true", "keeps only tombstones"),
         ("transforms=f,u", "whichever your version does"),
         ("transforms=u\ntransforms.u.drop.tombstones=true", "whichever your version does"),
         ("transforms=f\npredicates.p.type=@predicates.HasHeaderKey", "predicates are not supported"),
     ] {
-        assert!(with(more).is_err_and(|said| said.contains(says)), "{more}");
+        assert!(with(more).is_err_and(|message| message.contains(expected)), "{more}");
     }
 }
 
 #[test]
-fn converters_with_a_registry_become_its_section() {
+fn registry_converters_produce_a_schema_registry_section() {
     let with = |more: &str| {
         let lines = format!(
             "~=io.confluent.connect.avro.AvroConverter\n~.schema.registry.url=https://a,https://b\n{more}"
@@ -352,19 +352,22 @@ fn converters_with_a_registry_become_its_section() {
     }
     let keys = "insert.mode=upsert\nprimary.key.mode=record_key\nkey.converter=io.confluent.connect.avro.AvroConverter\nkey.converter.schema.registry.url=https://a";
     assert!(with(&format!("{keys},https://b")).is_ok());
-    for (more, says) in [
+    for (more, expected) in [
         (keys, "the same registry"),
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
         ("~.connect.meta.data=false", "is not supported"),
         ("~.use.latest.version=true", "is not supported"),
         ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
     ] {
-        assert!(with(more).is_err_and(|said| said.contains(says) && !said.contains("hunter2")), "{more}");
+        assert!(
+            with(more).is_err_and(|message| message.contains(expected) && !message.contains("hunter2")),
+            "{more}"
+        );
     }
 }
 
 #[test]
-fn the_worker_says_what_the_connector_does_not() {
+fn connector_inherits_settings_from_the_worker() {
     let with_worker = |more: &str| {
         let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
         let mut settings = read::text(&format!("{BASE}{more}"), "c", ConnectFileRole::Connector).unwrap();
@@ -472,15 +475,18 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
         assert_eq!(import(text, &yaml), Ok(imported("batch.size=7").unwrap().0), "{text}");
     }
     let with_tls = yaml.replace("k:9092", "k:9092\n  tls: {}");
-    assert!(import(&yaml, &with_tls).is_err_and(|said| said.contains("spec.tls: refers to Kubernetes")));
     assert!(
-        import(&format!("curl -d '{config}'"), &yaml).is_err_and(|said| said.contains("The file must be"))
+        import(&yaml, &with_tls).is_err_and(|message| message.contains("spec.tls: refers to Kubernetes"))
+    );
+    assert!(
+        import(&format!("curl -d '{config}'"), &yaml)
+            .is_err_and(|message| message.contains("The file must be"))
     );
 }
 
 #[test]
-fn a_file_that_cannot_be_read_is_named() {
-    for (text, says) in [
+fn unreadable_connector_file_is_reported() {
+    for (text, expected) in [
         ("{\"a\": 1,}", "line 1"),
         ("apiVersion: v1\nkind: Secret", "or Connector, but found 0. The file has: Secret"),
         ("apiVersion: v1\nkind: [", "this is not YAML"),
@@ -489,7 +495,8 @@ fn a_file_that_cannot_be_read_is_named() {
         ("\na=C:\\users", "f:2: \\u"),
     ] {
         assert!(
-            read::text(text, "f", ConnectFileRole::Connector).is_err_and(|said| said.contains(says)),
+            read::text(text, "f", ConnectFileRole::Connector)
+                .is_err_and(|message| message.contains(expected)),
             "{text}"
         );
     }

@@ -6,16 +6,17 @@ cases!(
     affected_row_counts_do_not_change_the_outcome,
     an_absent_column_a_child_and_a_trigger_see_a_change_in_place,
     an_update_needs_its_row,
-    an_update_behind_a_delete_has_no_row,
-    insert_ignore_leaves_what_is_there,
+    update_after_a_delete_has_no_row,
+    insert_ignore_keeps_the_first_row_of_each_key,
     insert_ignore_without_a_key_takes_the_first_of_each_conflict,
-    insert_takes_no_notice_of_keys,
-    tombstones_are_skipped_in_every_mode_that_says_so,
+    insert_does_not_merge_records_by_key,
+    delete_none_skips_tombstones_in_every_mode,
 );
 
 const ROWS: &str = "WITH RECURSIVE n (i) AS (SELECT 1000 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)";
 
-/// A trigger leaves out row 13 in silence: the server counts a row less, and nobody minds. A row that an update misses is another matter.
+/// A trigger silently skips row 13, which lowers the server's row count but is not an error. An update of a
+/// missing row is one.
 fn affected_row_counts_do_not_change_the_outcome() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); CREATE TABLE u (id integer PRIMARY KEY, v integer); INSERT INTO u VALUES (1, 1)",
@@ -55,7 +56,8 @@ fn affected_row_counts_do_not_change_the_outcome() -> Case {
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-/// Never deleted and made anew: a column that no record carries keeps its value, a child row stays, a trigger sees one change of the row.
+/// An upsert never deletes and reinserts its row. An absent column keeps its value, a child row stays, and a
+/// trigger sees one update.
 fn an_absent_column_a_child_and_a_trigger_see_a_change_in_place() -> Case {
     let trigger = |op: &str, row: &str| {
         format!(
@@ -116,7 +118,7 @@ fn an_update_needs_its_row() -> Case {
     .fillers([kv("{n}", r#"{"a":{n}}"#), kv("{n}", r#"{"a":{n},"b":"z"}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
-fn an_update_behind_a_delete_has_no_row() -> Case {
+fn update_after_a_delete_has_no_row() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer); INSERT INTO t VALUES (1, 0), (2, 0)",
         r#""mode":"update","key":["id"],"delete":"tombstone""#,
@@ -134,7 +136,7 @@ fn an_update_behind_a_delete_has_no_row() -> Case {
     .books([1, 1, 2, 0])
 }
 
-fn insert_ignore_leaves_what_is_there() -> Case {
+fn insert_ignore_keeps_the_first_row_of_each_key() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer DEFAULT 7); INSERT INTO t VALUES (1, 0, 0)",
         r#""mode":"insert-ignore","key":["id"],"key_from":"value""#,
@@ -143,7 +145,7 @@ fn insert_ignore_leaves_what_is_there() -> Case {
         v(r#"{"id":1,"a":1}"#),
         v(r#"{"id":9,"a":2,"b":2}"#),
         v(r#"{"id":2,"a":3}"#),
-        // The first of a key counts, whatever the shapes and the groups that they fall into.
+        // The first record of a key wins, even if the others have different fields.
         v(r#"{"id":2,"a":4,"b":4}"#),
         v(r#"{"id":2}"#),
     ])
@@ -176,7 +178,7 @@ fn insert_ignore_without_a_key_takes_the_first_of_each_conflict() -> Case {
     )
 }
 
-fn insert_takes_no_notice_of_keys() -> Case {
+fn insert_does_not_merge_records_by_key() -> Case {
     Case::new(
         "CREATE TABLE t (id integer, v integer); CREATE TABLE k (id integer PRIMARY KEY, v integer)",
         "",
@@ -202,7 +204,7 @@ fn insert_takes_no_notice_of_keys() -> Case {
     })
 }
 
-fn tombstones_are_skipped_in_every_mode_that_says_so() -> Case {
+fn delete_none_skips_tombstones_in_every_mode() -> Case {
     let ddl = |table: &str| {
         format!(
             "CREATE TABLE {table} (id integer PRIMARY KEY, v integer); INSERT INTO {table} VALUES (1, 0);"

@@ -3,14 +3,15 @@
 use super::case::{Case, Database, kv, v};
 
 cases!(
-    what_a_path_leaves_of_an_object_is_a_field_like_any_other,
-    what_a_path_leaves_of_the_key_is_a_field_like_any_other,
-    times_without_seconds_and_short_offsets_are_one_moment,
+    unmapped_rest_of_an_object_counts_as_an_unknown_field,
+    unmapped_rest_of_the_key_counts_as_an_unknown_field,
+    times_without_seconds_and_short_offsets_are_accepted,
     a_date_takes_a_time_that_is_midnight,
 );
 
-/// `rest` is where the file does not say what becomes of unknown fields: there such a record was always a row.
-fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() -> Case {
+/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object does not reject a
+/// record.
+fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id integer, customer_id integer, rest json);");
     let keys = |table: &str, words: &str| {
         format!(r#""{table}":{{"columns":{{"customer_id":"value.customer.id"}}{words}}}"#)
@@ -37,7 +38,7 @@ fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() -> Case {
         .records(["strict", "kept", "lax", "unsaid"].into_iter().flat_map(records))
         .rows("SELECT id, customer_id FROM strict ORDER BY id", ["1|7", "5|null"])
         .rows(
-            // MySQL 8 puts blanks between the parts of a document.
+            // MySQL 8 adds spaces to a JSON document.
             "SELECT id, customer_id, replace(cast(rest AS char(99)), ' ', '') FROM kept ORDER BY id",
             [
                 "1|7|null",
@@ -56,7 +57,7 @@ fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() -> Case {
         ])
 }
 
-fn what_a_path_leaves_of_the_key_is_a_field_like_any_other() -> Case {
+fn unmapped_rest_of_the_key_counts_as_an_unknown_field() -> Case {
     let keys = r#""mode":"upsert","key":["id"],"delete":"none","columns":{"tenant":"key.tenant.id"}"#;
     Case::new(
         "CREATE TABLE strict (id integer PRIMARY KEY, tenant integer); CREATE TABLE unsaid (id integer PRIMARY KEY, tenant integer)",
@@ -78,7 +79,7 @@ const TIMES: &str = "times are stored as fixed-width text, which sorts in chrono
 const DIGITS: &str =
     "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
-fn times_without_seconds_and_short_offsets_are_one_moment() -> Case {
+fn times_without_seconds_and_short_offsets_are_accepted() -> Case {
     let query = "SELECT id, at, since FROM t ORDER BY id";
     Case::new("CREATE TABLE t (id integer, at timestamptz, since time)", "")
         .records([

@@ -69,7 +69,7 @@ async fn looked_up(schemas: &Schemas) -> Result<Language, String> {
 }
 
 #[test]
-fn a_header_goes_before_the_first_bytes() {
+fn schema_id_in_a_header_takes_precedence_over_the_prefix() {
     let framed = |value, header| {
         let part = part(value, header);
         let record = part.records().next().unwrap();
@@ -91,12 +91,12 @@ fn a_header_goes_before_the_first_bytes() {
 }
 
 #[test]
-fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
+fn schema_counts_as_unknown_only_if_the_registry_has_other_schemas() {
     let full = without_it("[\"a\"]");
     assert!(fetch(&full, &[]).unwrap().is_none());
     assert!(fetch(&without_it("[]"), &[SchemaId::Number(2), SchemaId::Number(1)]).unwrap().is_none());
     assert!(fetch(&full, &[SchemaId::Number(2)]).unwrap_err().contains("has lost schemas"));
-    for (urls, says) in [
+    for (urls, expected) in [
         (without_it("[]"), "is empty"),
         (always(404, NOT_FOUND), "is empty"),
         (always(404, r#"{"error_code":404}"#), "HTTP 404, not as a registry"),
@@ -110,13 +110,13 @@ fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
         (serve(None, |_| None), "does not answer"),
         (format!("{full},{}", always(503, "")), "not available"),
     ] {
-        let why = fetch(&urls, &[]).expect_err(says);
-        assert!(why.contains(says) && !why.contains("secret"), "{why}");
+        let why = fetch(&urls, &[]).expect_err(expected);
+        assert!(why.contains(expected) && !why.contains("secret"), "{why}");
     }
 }
 
 #[test]
-fn the_next_url_is_asked_when_one_is_away_or_behind() {
+fn next_url_is_tried_if_a_registry_is_down_or_lacks_the_schema() {
     let urls = [always(503, ""), without_it("[\"a\"]"), serve(None, |_| referring(&[]))];
     assert!(fetch(&urls.join("/, "), &[]).unwrap().is_some());
 }
@@ -145,7 +145,7 @@ fn references_are_fetched_once_and_bounded() {
 }
 
 #[tokio::test]
-async fn a_schema_is_fetched_once_however_many_wait() {
+async fn concurrent_lookups_fetch_a_schema_once() {
     static ASKED: AtomicUsize = AtomicUsize::new(0);
     let url = serve(None, |_| {
         ASKED.fetch_add(1, Ordering::Relaxed);

@@ -48,7 +48,7 @@ fn field(of: &Json, digits: &str) -> Result<(String, LogicalType), String> {
 }
 
 #[test]
-fn types_mean_what_avro_or_connect_say() {
+fn logical_types_of_avro_and_connect_are_recognized() {
     let logical = |of, word| json!({"type": of, "logicalType": word});
     let fixed = |size, word| json!({"type": "fixed", "name": "F", "size": size, "logicalType": word, "precision": 4, "scale": 2});
     let named = |of, name| json!({"type": of, "connect.name": format!("io.debezium.{name}")});
@@ -99,7 +99,7 @@ fn types_mean_what_avro_or_connect_say() {
 }
 
 #[test]
-fn a_record_within_itself_keeps_its_types() {
+fn recursive_record_keeps_its_logical_types() {
     let list = record(
         "a.List",
         &[("day", json!({"type": "int", "logicalType": "date"})), ("next", json!(["null", "List"]))],
@@ -111,7 +111,7 @@ fn a_record_within_itself_keeps_its_types() {
 }
 
 #[test]
-fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
+fn top_level_union_resolves_each_branch_with_its_own_references() {
     let event = |name, of| {
         let version = registered(&record("a.Id", &[("id", json!(of))]), vec![]);
         registered(&record(name, &[("of", json!("Id"))]), vec![version])
@@ -128,8 +128,8 @@ fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
 }
 
 #[test]
-fn bytes_that_do_not_fit_are_refused_with_their_place() {
-    for (of, digits, says) in [
+fn invalid_bytes_are_reported_with_their_position() {
+    for (of, digits, expected) in [
         (json!("int"), "0200", "extra bytes after its end at byte 1"),
         (json!("int"), "80", r#"too few bytes at byte 1, in field "f""#),
         (json!("int"), "8080808010", "a number too large"),
@@ -142,8 +142,8 @@ fn bytes_that_do_not_fit_are_refused_with_their_place() {
         (json!({"type": "enum", "name": "E", "symbols": ["A"]}), "01", "a union branch or enum symbol"),
         (array(json!("int")), "01040200", "an invalid length"),
     ] {
-        let told = field(&of, digits).unwrap_err();
-        assert!(told.starts_with(&format!("invalid_record: Avro with {says}")), "{told}");
+        let message = field(&of, digits).unwrap_err();
+        assert!(message.starts_with(&format!("invalid_record: Avro with {expected}")), "{message}");
     }
     for (of, digits) in [(json!("float"), "0000c07f"), (json!(["int", "double"]), "02000000000000f07f")] {
         assert!(field(&of, digits).unwrap_err().starts_with("infinity or NaN"));
@@ -151,12 +151,12 @@ fn bytes_that_do_not_fit_are_refused_with_their_place() {
 }
 
 #[test]
-fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
+fn small_record_cannot_cause_excessive_time_or_memory() {
     let doubling = (1..16).fold(record("T0", &[]), |inner, nth| {
         record(&format!("T{nth}"), &[("a", inner), ("b", json!(format!("T{}", nth - 1)))])
     });
     let long_symbol = json!({"type": "enum", "name": "E", "symbols": ["A".repeat(5000)]});
-    for (of, digits, says) in [
+    for (of, digits, expected) in [
         (doubling, String::new(), "it expands"),
         (array(long_symbol), format!("7e{}", "00".repeat(64)), "it expands"),
         (array(json!("null")), "feffffffffffffffff0100".to_owned(), "far more items"),
@@ -164,16 +164,16 @@ fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
         (json!(["null", "Top"]), "02".repeat(64) + "00", "more than 64 levels"),
         (json!("Top"), String::new(), "more than 64 levels"),
     ] {
-        let told = field(&of, &digits).err().unwrap_or_default();
-        assert!(told.starts_with("invalid_record: ") && told.contains(says), "{told}");
+        let message = field(&of, &digits).err().unwrap_or_default();
+        assert!(message.starts_with("invalid_record: ") && message.contains(expected), "{message}");
     }
     field(&json!(["null", "Top"]), &("02".repeat(63) + "00")).unwrap();
 }
 
 #[test]
-fn a_schema_that_cannot_be_read_says_why() {
+fn invalid_schema_is_reported_with_its_cause() {
     let tower = (1..100).map(|nth| record(&format!("T{nth}"), &[("a", json!(format!("T{}", nth - 1)))]));
-    for (of, says) in [
+    for (of, expected) in [
         (json!("Nobody"), r#"uses the type "Nobody""#),
         (json!([["int"]]), "has a union directly within"),
         (json!({"type": "array"}), "lacks a type"),
@@ -185,8 +185,8 @@ fn a_schema_that_cannot_be_read_says_why() {
         ),
         (std::iter::once(record("T0", &[])).chain(tower).collect(), "is nested more than 64"),
     ] {
-        let told = field(&of, "").unwrap_err();
-        assert!(told.starts_with(says), "{told}");
+        let message = field(&of, "").unwrap_err();
+        assert!(message.starts_with(expected), "{message}");
     }
 }
 
