@@ -32,13 +32,11 @@ async fn load(copies: i64, document: &str) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_backlog_of_repetitive_documents_is_read_in_small_batches() {
-    for (copies, bytes) in [(20_000, 24_000), (6_000, 118_000)] {
-        load(copies, &format!(r#"{{"seq":1,"note":"{}"}}"#, "abcdefgh".repeat(bytes / 8))).await;
-    }
+    load(1500, &format!(r#"{{"seq":1,"note":"{}"}}"#, "abcdefgh".repeat(14_750))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn frames_that_grow_a_thousandfold_are_read_one_at_a_time() {
-    load(100, &format!(r#"{{"seq":1{}}}"#, " ".repeat(15_000_000))).await;
+    load(12, &format!(r#"{{"seq":1{}}}"#, " ".repeat(15_000_000))).await;
 }

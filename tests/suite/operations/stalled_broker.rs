@@ -30,11 +30,12 @@ async fn ten_processes_survive_a_stall_while_their_threads_are_paused() {
 async fn survives(mut pipeline: TestPipeline) -> bool {
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
     pipeline.brokers = network.bootstrap();
+    // The leaders must be missing from the client's cache. With the default, that is so only right after a stall.
+    pipeline.kafka_lines = "metadata.max.age.ms = 500".to_owned();
     pipeline.produce(1).await;
     let process = pipeline.run();
     pipeline.wait_for_all_rows().await;
 
-    // The client's cache of the leaders expires during the stall.
     let marker = process.folder().join("pause");
     std::fs::write(&marker, "").unwrap();
     network.silence("oncesink");

@@ -76,14 +76,16 @@ async fn a_missed_assignment_is_reported_and_repaired() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn the_check_waits_for_an_ordinary_rebalance() {
-    let mut pipeline = TestPipeline::new("check_rebalance", 2).await;
-    pipeline.kafka_lines = "heartbeat.interval.ms = 3000".to_owned();
-    let [staying, leaving] = [pipeline.run(), pipeline.run()];
-    for process in [&staying, &leaving] {
+    let mut pipeline = TestPipeline::new("check_rebalance", 3).await;
+    pipeline.kafka_lines = "session.timeout.ms = 6000".to_owned();
+    let [staying, leaving, killed] = [(); 3].map(|()| pipeline.run());
+    for process in [&staying, &leaving, &killed] {
         let http = Http::of(process).await;
         http.scrape_until(TIMEOUT, |scrape| scrape.partitions(&pipeline.topic).len() == 1).await;
     }
 
+    // The rebalance lasts until the session of the killed process times out.
+    killed.kill9();
     leaving.terminate();
     leaving.wait_exit(TIMEOUT).await;
 
