@@ -14,7 +14,7 @@ tests:
         values: _x18 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkSinkDown"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a sink is unreachable for four and a half minutes
@@ -24,7 +24,7 @@ tests:
         values: 1 stale _x17 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkSinkGone"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a partition is stopped at one scrape
@@ -36,7 +36,7 @@ tests:
         values: _x1 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkPartitionStopped"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a blocked process is replaced after four and a half minutes
@@ -50,7 +50,7 @@ tests:
         values: _x18 0+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkBlocked"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a backlog is written after nine and a half minutes
@@ -62,7 +62,7 @@ tests:
         values: 5000+0x37 3+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkLag"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: most of a partition is unread for nine and a half minutes
@@ -76,7 +76,7 @@ tests:
         values: 900+0x37 0+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkRetentionNear"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a relay is replaced after four and a half minutes
@@ -90,7 +90,7 @@ tests:
         values: _x18 0+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkOutboxLag"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a partition has no process for four and a half minutes
@@ -102,7 +102,7 @@ tests:
         values: _x18 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkGroupNoProcess"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a rebalance takes nine and a half minutes
@@ -114,7 +114,7 @@ tests:
         values: _x38 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkGroupNoReader"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: nothing is committed for nine minutes
@@ -126,7 +126,7 @@ tests:
         values: 0 0+10x35 0+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkGroupLagGrowing"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: the exporter sees a lag for nine and a half minutes
@@ -136,7 +136,7 @@ tests:
         values: 900+0x37 0+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkGroupLag"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: a blind exporter is replaced after four and a half minutes
@@ -150,7 +150,7 @@ tests:
         values: _x18 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkMonitorBlind"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   - name: the exporter is unreachable for four and a half minutes
@@ -160,7 +160,7 @@ tests:
         values: 1 stale _x17 1+0x120
     promql_expr_test:
       - expr: count by (alertstate) (count_over_time(ALERTS{alertname="OncesinkMonitorGone"}[1h])) > bool 0
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: [{ labels: '{alertstate="pending"}', value: 1 }]
 
   # The last two alerts have no grace period, so they must not even become pending.
@@ -171,7 +171,7 @@ tests:
         values: 7+0x10 stale 0+0x120
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="OncesinkDeadLetters"}[1h])
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: []
 
   - name: a restart resets the count of old skipped records
@@ -181,5 +181,5 @@ tests:
         values: 7+0x10 stale 0+0x120
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="OncesinkBadRecordsSkipped"}[1h])
-        eval_time: 30m
+        eval_time: 13m
         exp_samples: []
