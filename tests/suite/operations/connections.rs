@@ -39,9 +39,13 @@ async fn fleet_in(database: &impl TestDatabase) -> Fleet<'static> {
 }
 
 /// Adds sinks whose tables have an audit trigger, so that their sessions are private. Returns their topics.
-async fn add_audited_sinks<P: TestDatabaseServer>(fleet: &mut Fleet<'_>, sinks: usize) -> Vec<String> {
+async fn add_audited_sinks<P: TestDatabaseServer>(
+    fleet: &mut Fleet<'_>,
+    sinks: usize,
+    partitions: i32,
+) -> Vec<String> {
     fleet.database.execute("CREATE TABLE audit (id bigint)").await;
-    let topics = fleet.topics(sinks, 2).await;
+    let topics = fleet.topics(sinks, partitions).await;
     for topic in topics.chunks(1) {
         let trigger = P::after_insert(&topic[0], &topic[0], "true", "INSERT INTO audit VALUES (NEW.id);");
         fleet.database.execute(&trigger.replace('"', "")).await;
@@ -52,7 +56,7 @@ async fn add_audited_sinks<P: TestDatabaseServer>(fleet: &mut Fleet<'_>, sinks: 
 
 /// Runs eight writers behind something that has fewer sessions, until the process has found the queue.
 async fn assert_writers_take_turns_in_a_queue<P: TestDatabaseServer>(mut fleet: Fleet<'_>) {
-    let topics = add_audited_sinks::<P>(&mut fleet, 4).await;
+    let topics = add_audited_sinks::<P>(&mut fleet, 4, 2).await;
     let process = fleet.run().await;
 
     eventually(TIMEOUT, async || {
@@ -98,16 +102,20 @@ async fn replicas_that_start_together_do_not_fill_the_server<P: TestDatabaseServ
     if P::KIND == "mysql" {
         fleet.database.execute("SET GLOBAL max_connections = 100").await;
     }
+    let mut other_users = Vec::new();
+    for _ in 0..35 {
+        other_users.push(Session::open(&fleet.url).await.expect("connecting"));
+    }
 
     // The delay makes the logins of the replicas overlap.
     let proxy = DelayProxy::start(&fleet.url, Duration::from_millis(20));
     proxy.url().clone_into(&mut fleet.url);
-    let topics = add_audited_sinks::<P>(&mut fleet, 40).await;
+    let topics = add_audited_sinks::<P>(&mut fleet, 10, 6).await;
 
     let _replicas = [fleet.run().await, fleet.command("run").start(), fleet.command("run").start()];
-    fleet.stream(&topics, 2, 20).await;
+    fleet.stream(&topics, 6, 6).await;
 
-    assert!(proxy.peak_connections() <= 90, "{} of 100 connections", proxy.peak_connections());
+    assert!(proxy.peak_connections() < 60, "{} connections beside 35 others", proxy.peak_connections());
 }
 
 async fn more_sinks_than_connections_all_finish<P: TestDatabase>() {
