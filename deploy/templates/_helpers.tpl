@@ -6,6 +6,9 @@
 {{- $files := deepCopy .Values.files }}
 {{- range $name, $text := .Values.config }}
   {{- $file := printf "%s.toml" (trimSuffix ".toml" $name) }}
+  {{- if regexMatch "^[^=#\n]+[.]toml$" $text }}
+    {{- fail (printf "config.%s is a path, and not the text of a file. Use --set-file config.%s=%s" $name $name $text) }}
+  {{- end }}
   {{- if hasKey $files $file }}
     {{- fail (printf "config.%s: there is another file named %s. Rename one of them" $name $file) }}
   {{- end }}
