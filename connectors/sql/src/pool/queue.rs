@@ -3,6 +3,9 @@
 //! Such a pooler reports no limit and refuses nothing, so its queue looks like a slow login or an outage. Only a
 //! *trial* tells them apart. When no login has finished for unusually long, the pool closes one idle connection.
 //! If there is a queue, one waiting login then finishes, and the number of connections does not grow.
+//!
+//! In an outage, a writer would not get its closed connection back. Without a sign of a pooler, trials therefore
+//! use other connections, and take that of a writer only once, as a last resort.
 
 use std::time::{Duration, Instant};
 
@@ -16,6 +19,8 @@ const TRIAL_AFTER: Duration = Duration::from_secs(1);
 const TRIALS_NEEDED: usize = 3;
 /// Trials that are further apart than this have nothing to do with each other.
 const TRIALS_APART_MAX: Duration = Duration::from_secs(30);
+/// Without a sign of a pooler, logins must have been overdue for this long before a writer loses its connection.
+const LAST_RESORT_AFTER: Duration = Duration::from_secs(30);
 /// A queue must be found again after this time, because the pooler may have more sessions for us by then.
 pub(super) const QUEUE_LIFETIME: Duration = Duration::from_secs(300);
 
@@ -28,6 +33,12 @@ pub(super) struct QueueDetector {
     last_success: Option<Instant>,
     /// The time of the first trial since a login has last succeeded.
     unanswered_since: Option<Instant>,
+    /// The time at which a login was first overdue since one has last succeeded.
+    overdue_since: Option<Instant>,
+    /// Whether a writer has lost its connection since then.
+    has_closed_writer: bool,
+    /// Whether the connections are known to go through a pooler.
+    pub(super) has_pooler: bool,
     suspicion: Option<Suspicion>,
     queue: Option<Queue>,
 }
@@ -103,6 +114,16 @@ impl QueueDetector {
         silent_since + TRIAL_AFTER + 2 * self.last_login <= now
     }
 
+    /// Notes that a login is overdue, and returns whether it may take the connection of one of this many writers.
+    pub(super) fn may_close_writer(&mut self, writers: usize, now: Instant) -> bool {
+        let overdue_since = *self.overdue_since.get_or_insert(now);
+        let is_last_resort =
+            writers > 1 && !self.has_closed_writer && overdue_since + LAST_RESORT_AFTER <= now;
+        let trial_has_helped = self.suspicion.as_ref().is_some_and(|suspicion| suspicion.successes > 0);
+
+        self.has_pooler || self.queue.is_some() || trial_has_helped || is_last_resort
+    }
+
     /// Returns a generous estimate of the time that a login takes without a queue. It has an upper bound,
     /// because even the fastest login may have waited.
     fn unhindered_login(&self) -> Duration {
@@ -110,7 +131,8 @@ impl QueueDetector {
     }
 
     /// Records that one of this many connections is closed for an overdue login.
-    pub(super) fn record_close(&mut self, connections: usize, now: Instant) {
+    pub(super) fn record_close(&mut self, connections: usize, is_of_writer: bool, now: Instant) {
+        self.has_closed_writer |= is_of_writer;
         if self.queue.is_some() {
             return;
         }
@@ -134,6 +156,8 @@ impl QueueDetector {
     /// Records that a login has succeeded, after which there are this many connections.
     pub(super) fn record_success(&mut self, began: Instant, connections: usize, now: Instant) {
         let trial = self.unanswered_since.take();
+        self.overdue_since = None;
+        self.has_closed_writer = false;
         self.last_success = Some(now);
         self.last_login = now - trial.map_or(began, |trial| trial.max(began));
         self.fastest_login = Some(self.fastest_login.unwrap_or(Duration::MAX).min(now - began));

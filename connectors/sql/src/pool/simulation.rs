@@ -260,6 +260,22 @@ fn an_outage_of_logins_costs_few_connections_and_leaves_the_budget_alone() {
 }
 
 #[test]
+fn without_a_pooler_writers_keep_their_connections_while_logins_hang() {
+    let mut simulation = Simulation::new(100);
+    simulation.shows_limit = true;
+    simulation.start(1, 3);
+    simulation.run(2 * SECOND);
+
+    simulation.sessions_max = 0;
+    simulation.add_sink();
+    simulation.run(25 * SECOND);
+    assert_eq!(simulation.in_use(), 6);
+
+    simulation.run(200 * SECOND);
+    assert_eq!(simulation.in_use(), 5, "one trial looks for a proxy that queues");
+}
+
+#[test]
 fn replicas_that_start_together_do_not_fill_the_server() {
     for replicas in [3, 5] {
         let mut simulation = Simulation::new(100);

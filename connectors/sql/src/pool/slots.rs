@@ -189,6 +189,7 @@ impl<C> Slots<C> {
     /// Records that a pooler hides the server's limits, so that no login waits for them to be read.
     pub(super) fn set_limits_hidden(&mut self) {
         self.logins_max = usize::MAX;
+        self.queue.has_pooler = true;
     }
 
     pub(super) fn set_room(&mut self, room: Option<usize>) {
@@ -256,13 +257,17 @@ impl<C> Slots<C> {
         let is_overdue = |stage| matches!(stage, Stage::LoggingIn(since) if self.queue.is_overdue(since, connections, now));
         let (&id, overdue) = self.slots.iter().find(|(_, slot)| is_overdue(slot.stage))?;
 
-        let past_their_turn = self.slots.iter().filter(|(_, slot)| slot.opened + TURN <= now);
-        let ranked = past_their_turn.filter_map(|(id, slot)| {
+        let writers =
+            self.slots.values().filter(|slot| slot.is_connected() && slot.request.is_for_rows()).count();
+        let may_close_writer = self.queue.may_close_writer(writers, now);
+        let may_close =
+            |slot: &Slot<C>| slot.opened + TURN <= now && (may_close_writer || !slot.request.is_for_rows());
+        let ranked = self.slots.iter().filter(|(_, slot)| may_close(slot)).filter_map(|(id, slot)| {
             Some((slot.request.login != overdue.request.login, slot.idle.as_ref()?.since, *id))
         });
         let (.., closed) = ranked.min()?;
 
-        self.queue.record_close(connections, now);
+        self.queue.record_close(connections, self.slots.get(&closed)?.request.is_for_rows(), now);
         self.has_taken_turns |= self.is_queued();
         self.set_stage(id, Stage::Empty);
         Some((id, Grant::Replace(self.slots.remove(&closed)?.idle?.connection)))
