@@ -3,10 +3,39 @@
 use oncesink_engine::internal::tables::TableWarning;
 
 use super::mapping::Mapping;
+use crate::config::TableMappingSection;
+use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 use crate::table::insert_triggers::InsertTriggers;
 use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
+
+impl TableBehaviour {
+    /// Returns the triggers that the statements of a mapping can fire.
+    fn fired_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
+        let mode = section.mode();
+        let inserts = mode != Mode::Update;
+        let deletes = section.deletes();
+        // A delete can update other rows through a foreign key.
+        let updates = mode.folds() || deletes || (mode == Mode::InsertIgnore && self.conflicts_fire_triggers);
+
+        self.triggers.iter().filter(move |trigger| {
+            (inserts && trigger.on_insert) || (updates && trigger.on_update) || (deletes && trigger.on_delete)
+        })
+    }
+
+    /// Returns the triggers with unknown code that a mapping can fire, unless it declares them harmless.
+    fn unknown_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
+        let is_harmless = section.has_harmless_triggers();
+        self.fired_triggers(section).filter(move |trigger| !trigger.is_timestamp && !is_harmless)
+    }
+
+    /// Returns whether a mapping may fire a trigger that leaves state behind in its session.
+    pub fn may_run_unknown_trigger(&self, section: &TableMappingSection) -> bool {
+        self.unknown_triggers(section).next().is_some()
+            || (self.has_hidden_triggers && !section.has_harmless_triggers())
+    }
+}
 
 impl<T: Table> Mapping<T> {
     /// Returns whether a row trigger with unknown code must see each record.

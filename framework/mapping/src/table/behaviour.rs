@@ -2,9 +2,7 @@
 
 use super::column::{Column, Table};
 use super::insert_triggers::InsertTriggers;
-use super::mode::Mode;
 use super::trigger::Trigger;
-use crate::config::TableMappingSection;
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;
 
@@ -45,31 +43,6 @@ impl TableBehaviour {
     /// Returns whether a trigger may run for each row.
     pub fn has_row_triggers(&self) -> bool {
         self.has_hidden_triggers || self.triggers.iter().any(|trigger| trigger.is_for_each_row)
-    }
-
-    /// Returns the triggers that the statements of a mapping can fire.
-    pub(crate) fn fired_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
-        let mode = section.mode();
-        let inserts = mode != Mode::Update;
-        let deletes = section.deletes();
-        // A delete can update other rows through a foreign key.
-        let updates = mode.folds() || deletes || (mode == Mode::InsertIgnore && self.conflicts_fire_triggers);
-
-        self.triggers.iter().filter(move |trigger| {
-            (inserts && trigger.on_insert) || (updates && trigger.on_update) || (deletes && trigger.on_delete)
-        })
-    }
-
-    /// Returns the triggers with unknown code that a mapping can fire, unless it declares them harmless.
-    pub(crate) fn unknown_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
-        let is_harmless = section.has_harmless_triggers();
-        self.fired_triggers(section).filter(move |trigger| !trigger.is_timestamp && !is_harmless)
-    }
-
-    /// Returns whether a mapping may fire a trigger that leaves state behind in its session.
-    pub fn may_run_unknown_trigger(&self, section: &TableMappingSection) -> bool {
-        self.unknown_triggers(section).next().is_some()
-            || (self.has_hidden_triggers && !section.has_harmless_triggers())
     }
 
     /// Returns whether a foreign key may refer to this table. Case and schemas are ignored.
