@@ -32,10 +32,10 @@ pub(super) async fn read(
     let objects: Vec<(String, String, String)> =
         sqlx::query_as(OBJECTS).bind(&table.name).fetch_all(tx.sql()).await?;
     for (kind, name, sql) in objects {
-        if kind == "trigger" {
-            behaviour.triggers.push(triggers::classify(table, name, &sql));
-        } else {
+        if kind != "trigger" {
             behaviour.related_columns.extend(SQLITE.columns_named_in(&sql, &table.columns));
+        } else if !tx.is_replica() {
+            behaviour.triggers.push(triggers::classify(table, name, &sql));
         }
     }
     behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns, &behaviour);

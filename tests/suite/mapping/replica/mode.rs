@@ -39,6 +39,9 @@ async fn writes_and_replays_ignore_foreign_keys<P: TestDatabase>() {
     pipeline.cli("dead-letters replay --code unknown_field").await.assert_success();
     assert_eq!(pipeline.schema.texts(IDS).await, ["2", "3", "4"]);
     assert_eq!(pipeline.schema.count("audit").await, if P::KIND == "mysql" { 2 } else { 0 });
+
+    let checked = pipeline.cli("check").await.out;
+    assert_eq!(checked.contains("each record is written"), P::KIND == "mysql", "{checked}");
 }
 
 async fn a_reset_deletes_rows_without_cascading<P: TestDatabase>() {
