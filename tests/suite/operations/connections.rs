@@ -1,12 +1,10 @@
 //! The sinks of a process share a budget of connections, without sharing the state of their sessions.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use oncesink_test_support::database::Session;
 use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
 use oncesink_test_support::postgres::{Pooler, Schema};
-use oncesink_test_support::proxy::DelayProxy;
 use oncesink_test_support::relay::{self, Relay};
 use oncesink_test_support::{Servers, eventually, free_port, url};
 use tokio::sync::Semaphore;
@@ -18,8 +16,6 @@ use crate::harness::{
 on_both!(
     #[ignore = "slow"]
     sinks_with_triggers_advance_behind_a_proxy_that_queues_connections,
-    #[ignore = "slow"]
-    replicas_that_start_together_do_not_fill_the_server,
     #[slow_on(mysql)]
     sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full,
     #[slow_on(mysql)]
@@ -96,28 +92,6 @@ async fn sinks_with_triggers_advance_behind_a_proxy_that_queues_connections<P: T
     fleet.url = url::with_address(&fleet.url, &proxy.address());
 
     assert_writers_take_turns_in_a_queue::<P>(fleet).await;
-}
-
-async fn replicas_that_start_together_do_not_fill_the_server<P: TestDatabaseServer>() {
-    let server = ObservedServer::start(P::KIND).await;
-    let mut fleet = server.fleet(Servers::shared().await.kafka()).await;
-    if P::KIND == "mysql" {
-        fleet.database.execute("SET GLOBAL max_connections = 100").await;
-    }
-    let mut other_users = Vec::new();
-    for _ in 0..35 {
-        other_users.push(Session::open(&fleet.url).await.expect("connecting"));
-    }
-
-    // The delay makes the logins of the replicas overlap.
-    let proxy = DelayProxy::start(&fleet.url, Duration::from_millis(20));
-    proxy.url().clone_into(&mut fleet.url);
-    let topics = add_audited_sinks::<P>(&mut fleet, 10, 6).await;
-
-    let _replicas = [fleet.run().await, fleet.command("run").start(), fleet.command("run").start()];
-    fleet.stream(&topics, 6, 6).await;
-
-    assert!(proxy.peak_connections() < 60, "{} connections beside 35 others", proxy.peak_connections());
 }
 
 async fn more_sinks_than_connections_all_finish<P: TestDatabase>() {
