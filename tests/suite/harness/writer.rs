@@ -79,12 +79,16 @@ impl Writer {
         Self::connect(settings).await
     }
 
-    /// Claims all partitions, connects and opens the sink.
+    /// Claims all partitions, connects and opens the sink. The timeouts are long, because an unoptimized build
+    /// on a busy machine can encode a batch for longer than a session may be idle.
     pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
         let url = settings.url.to_owned();
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
-            let store = Mysql::new(MysqlConfig::new(url), &group).unwrap();
+            let mut config = MysqlConfig::new(url);
+            config.timeouts.connect = super::TIMEOUT;
+            config.timeouts.idle = super::TIMEOUT;
+            let store = Mysql::new(config, &group).unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
@@ -92,6 +96,8 @@ impl Writer {
         } else {
             let mut config = PostgresConfig::new(url);
             config.pooler = settings.is_pooled;
+            config.timeouts.connect = super::TIMEOUT;
+            config.timeouts.idle_in_transaction = super::TIMEOUT;
             let store = Postgres::new(config, &group).unwrap();
             Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
         };

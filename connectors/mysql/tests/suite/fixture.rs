@@ -31,7 +31,11 @@ impl Fixture {
         if !sql.is_empty() {
             database.execute(sql).await;
         }
-        let store = Mysql::new(MysqlConfig::new(database.url()), "sink-tests").unwrap();
+
+        // On a busy machine, encoding a large batch can outlast the default.
+        let mut config = MysqlConfig::new(database.url());
+        config.timeouts.idle = std::time::Duration::from_secs(120);
+        let store = Mysql::new(config, "sink-tests").unwrap();
         Self { database, store }
     }
 
