@@ -79,8 +79,8 @@ impl Writer {
         Self::connect(settings).await
     }
 
-    /// Claims all partitions, connects and opens the sink. The timeouts are long, because an unoptimized build
-    /// on a busy machine can encode a batch for longer than a session may be idle.
+    /// Claims all partitions, connects and opens the sink. The timeouts are long, because an unoptimized
+    /// build on a busy machine can encode a batch for longer than a session may be idle.
     pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
         let url = settings.url.to_owned();
         let group = unique("writer");

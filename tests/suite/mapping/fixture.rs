@@ -52,8 +52,8 @@ impl Fixture {
         Self::new(&url, &url, setup, mappings).await
     }
 
-    /// Writes a batch of keys with their other JSON members, and returns the offsets of the bad records. A key
-    /// without members is a tombstone.
+    /// Writes a batch of keys with their other JSON members, and returns the offsets of the bad records. A
+    /// key without members is a tombstone.
     pub(super) async fn write(&mut self, records: impl IntoIterator<Item = (i32, &str)>) -> Vec<i64> {
         self.try_write(records).await.unwrap()
     }

@@ -1,4 +1,5 @@
-//! MySQL upserts by a natural key use up no ID for a row that exists, and are right if their lookup is outdated.
+//! MySQL upserts by a natural key use up no ID for a row that exists, and are right if their lookup is
+//! outdated.
 
 use oncesink_test_support::database::Session;
 use oncesink_test_support::{Servers, eventually};

@@ -1,4 +1,5 @@
-//! Which triggers let records be merged, and which values they see. `random::triggers` tries their combinations.
+//! Which triggers let records be merged, and which values they see. `random::triggers` tries their
+//! combinations.
 
 use super::fixture::{Fixture, UPSERT, row_trigger};
 use crate::harness::schema_in_new_database;

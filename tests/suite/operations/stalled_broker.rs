@@ -30,7 +30,8 @@ async fn ten_processes_survive_a_stall_while_their_threads_are_paused() {
 async fn survives(mut pipeline: TestPipeline) -> bool {
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
     pipeline.brokers = network.bootstrap();
-    // The leaders must be missing from the client's cache. With the default, that is so only right after a stall.
+    // The leaders must be missing from the client's cache. With the default, that is so only right after a
+    // stall.
     pipeline.kafka_lines = "metadata.max.age.ms = 500".to_owned();
     pipeline.produce(1).await;
     let process = pipeline.run();

@@ -55,7 +55,8 @@ pub(crate) fn is_searchable(table: &Table, key: &[usize]) -> bool {
     of_key(table, key).is_some_and(|index| !table.unsearchable_indexes.contains(&index.name))
 }
 
-/// Returns the unique indexes that are hidden from the optimizer, and MariaDB's indexes on hashes of long values.
+/// Returns the unique indexes that are hidden from the optimizer, and MariaDB's indexes on hashes of long
+/// values.
 pub(super) fn unsearchable(table: &Table) -> Vec<String> {
     let is_unsearchable = |index: &&UniqueIndex| {
         let start = format!("  UNIQUE KEY {} ", quote::identifier(&index.name));

@@ -77,7 +77,8 @@ impl<'p> SqlBuilder<'p> {
         self.filter(rows, None);
     }
 
-    /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores NULL.
+    /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores
+    /// NULL.
     pub(super) fn read_into(&mut self, variable: &str, column: usize, row: &[StepRow<'p>]) {
         let table = &*self.work.table;
         write!(self, "SET {variable} = (SELECT {} FROM {}", name(table, column), table.sql());

@@ -1,8 +1,9 @@
 //! Looks the keys of a batch up in bulk, and predicts whether each upsert will find its row.
 //!
-//! Invariant: no result depends on a forecast being right. The lookup takes no locks, so it shares the round trip
-//! of the preflight and cannot cause a deadlock. Another transaction, a trigger or a cascade can therefore outdate
-//! it. The script [confirms](super::upsert) whatever it has relied on, and is otherwise repeated without a forecast.
+//! Invariant: no result depends on a forecast being right. The lookup takes no locks, so it shares the round
+//! trip of the preflight and cannot cause a deadlock. Another transaction, a trigger or a cascade can
+//! therefore outdate it. The script [confirms](super::upsert) whatever it has relied on, and is otherwise
+//! repeated without a forecast.
 
 use std::collections::HashMap;
 

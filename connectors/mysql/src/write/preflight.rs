@@ -1,5 +1,5 @@
-//! Asks the server in one round trip whether the tables are unaltered, how it would look up lists of keys, and
-//! which rows exist.
+//! Asks the server in one round trip whether the tables are unaltered, how it would look up lists of keys,
+//! and which rows exist.
 //!
 //! Invariant: this runs before any row is written, because a non-transactional engine would keep the row. The
 //! metadata locks that it takes block ALTER, so the server reads our values by the expected definitions.
@@ -28,8 +28,8 @@ const EXPLAINED_KEYS_MIN: usize = 4;
 /// statement of its own.
 pub(super) type IndexedOperations = BTreeSet<(usize, Operation)>;
 
-/// Fails if a table was altered. Otherwise returns the operations that can take lists of keys, and the result of
-/// the lookup.
+/// Fails if a table was altered. Otherwise returns the operations that can take lists of keys, and the result
+/// of the lookup.
 pub(super) async fn check<'p>(
     tx: &mut Tx,
     steps: &[Step<'p>],
@@ -42,8 +42,8 @@ pub(super) async fn check<'p>(
     tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
     let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
 
-    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts, but
-    // replacing one can end the sharing of sessions.
+    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts,
+    // but replacing one can end the sharing of sessions.
     let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.work.key.is_empty());
     let mut watched = tables.clone();
     watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));

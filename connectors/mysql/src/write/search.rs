@@ -53,8 +53,8 @@ pub(super) async fn run(tx: &mut Tx, mut steps: Vec<Step<'_>>) -> Result<Finding
     Ok(findings)
 }
 
-/// A hidden trigger may reject a stored ID, and any trigger may change the key to that of another row. The verdict
-/// on a record must then come from the server's own upsert, although that uses up an ID.
+/// A hidden trigger may reject a stored ID, and any trigger may change the key to that of another row. The
+/// verdict on a record must then come from the server's own upsert, although that uses up an ID.
 fn add_step<'p>(script: &mut Script<'p>, step: &'p Step<'p>) -> Result<(), Failure> {
     let behaviour = &step.work.table.behaviour;
     let may_object = behaviour.has_hidden_triggers

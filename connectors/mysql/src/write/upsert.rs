@@ -1,11 +1,12 @@
 //! Adds the statements for rows that may exist already.
 //!
-//! The server's upsert first inserts a row under a new AUTO_INCREMENT number, and only then notices a conflict on
-//! a natural key. That uses the number up, and locks the gap at the end of the table. An existing row therefore
-//! proposes its stored ID. It should not share a statement with a new row, for which the server would reserve as many
-//! numbers as the statement has rows.
+//! The server's upsert first inserts a row under a new AUTO_INCREMENT number, and only then notices a
+//! conflict on a natural key. That uses the number up, and locks the gap at the end of the table. An existing
+//! row therefore proposes its stored ID. It should not share a statement with a new row, for which the server
+//! would reserve as many numbers as the statement has rows.
 //!
-//! Invariant: whenever a statement is right only if the [forecast](super::forecast) is, a reply confirms that.
+//! Invariant: whenever a statement is right only if the [forecast](super::forecast) is, a reply confirms
+//! that.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -24,11 +25,12 @@ use super::sql_builder::SqlBuilder;
 use crate::catalog::unique;
 use crate::sink::{Step, TableChanges};
 
-/// If new and existing rows alternate more often than this, gaps in a 64-bit ID are cheaper than the statements.
+/// If new and existing rows alternate more often than this, gaps in a 64-bit ID are cheaper than the
+/// statements.
 const ALTERNATIONS_MAX: usize = 200;
 
-/// Returns the AUTO_INCREMENT column if a row omits it, and may propose its stored value. A trigger that reads the
-/// column expects 0 there.
+/// Returns the AUTO_INCREMENT column if a row omits it, and may propose its stored value. A trigger that
+/// reads the column expects 0 there.
 pub(super) fn id_to_spare(work: &TableChanges, row: &StepRow<'_>) -> Option<usize> {
     let triggers = work.table.behaviour.insert_triggers.as_ref();
     work.table
@@ -168,7 +170,8 @@ impl<'p> Script<'p> {
 
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
     pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
-        // Writers may share the keys of an unordered step or of totals, and would often refute each other's forecast.
+        // Writers may share the keys of an unordered step or of totals, and would often refute each other's
+        // forecast.
         let expects_other_writers = !step.is_ordered || !step.work.changes.merge().sums.is_empty();
 
         for (expected, rows) in self.split_by_forecast(&step.rows) {
@@ -215,8 +218,8 @@ impl<'p> Script<'p> {
         Ok(())
     }
 
-    /// A statement locks its rows in the order of the index. An unordered step must lock them in our order of the
-    /// keys, which is the same only for integers.
+    /// A statement locks its rows in the order of the index. An unordered step must lock them in our order of
+    /// the keys, which is the same only for integers.
     fn locked_keys_max(&self, step: &Step<'_>, operation: Operation) -> usize {
         let work = step.work;
         let has_same_order = by_key::integer_key_type(work).is_some();

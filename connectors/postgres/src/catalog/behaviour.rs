@@ -41,7 +41,8 @@ const BEHAVIOUR: &str = r#"
            ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
                   WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents"#;
 
-/// Completes the description of a table that already has its columns and triggers. `rules` describes the columns.
+/// Completes the description of a table that already has its columns and triggers. `rules` describes the
+/// columns.
 pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules) -> Result<(), sqlx::Error> {
     let query = sqlx::query(BEHAVIOUR).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
     let row = query.fetch_one(tx.sql()).await?;

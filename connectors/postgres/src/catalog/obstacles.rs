@@ -64,8 +64,8 @@ fn add_wasted_sequences(table: &mut Table) {
     }
 }
 
-/// Row triggers observe the order of the rows. One statement can keep that order and spare a sequence only if it
-/// draws the numbers itself.
+/// Row triggers observe the order of the rows. One statement can keep that order and spare a sequence only if
+/// it draws the numbers itself.
 fn add_unusable_sequences(table: &mut Table) {
     if !table.behaviour.has_row_triggers() || table.triggers_need_single_rows(true) {
         return;

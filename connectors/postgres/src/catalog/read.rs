@@ -90,8 +90,8 @@ const SIMILAR: &str = "
 /// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
 /// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
 /// because another table may have taken it. A new default or check counts too, since it may call a user's
-/// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's function
-/// rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
+/// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's
+/// function rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
 ///
 /// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
 /// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL

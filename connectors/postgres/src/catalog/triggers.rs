@@ -97,7 +97,8 @@ const FORMS: TriggerForms<'static> = TriggerForms::new(&[
     ("TYPE", &["timestamp PRECISION? ZONE?", "timestamptz PRECISION?", "date", "text", "bigint", "integer"]),
     ("ZONE", &["with time zone", "without time zone"]),
     ("PRECISION", &["( NUMBER )"]),
-    // These passages of unknown code neither inspect the whole row, nor treat the values of an INSERT specially.
+    // These passages of unknown code neither inspect the whole row, nor treat the values of an INSERT
+    // specially.
     (
         "NEUTRAL",
         &[
@@ -209,8 +210,8 @@ impl Table {
     }
 
     /// Returns whether an INSERT should have only one row. The server fires AFTER triggers at the end of the
-    /// statement, where they would see the rows of later records. A trigger for each statement outweighs that,
-    /// because it would then run for every row.
+    /// statement, where they would see the rows of later records. A trigger for each statement outweighs
+    /// that, because it would then run for every row.
     pub(crate) fn triggers_need_single_rows(&self, is_upsert: bool) -> bool {
         let triggers = self.behaviour.triggers.iter();
         let mut fired = triggers.filter(|trigger| trigger.on_insert || (is_upsert && trigger.on_update));

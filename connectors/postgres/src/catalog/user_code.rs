@@ -5,7 +5,8 @@ use oncesink_sql::plan::TableMappingSection;
 use super::Table;
 use super::triggers::Route;
 
-/// Defines `reached`, which has each table that a write to the relation `found` can change, and its [`Route`].
+/// Defines `reached`, which has each table that a write to the relation `found` can change, and its
+/// [`Route`].
 /// `$4` is the schema of the dead letters.
 pub(super) const REACHED_TABLES: &str = "
     WITH RECURSIVE reached (oid, route) AS (

@@ -345,7 +345,8 @@ impl<D: Driver> Lease<D> {
         granted
     }
 
-    /// Gives the lease its connection. A new one should first read the limits, because other logins wait for that.
+    /// Gives the lease its connection. A new one should first read the limits, because other logins wait for
+    /// that.
     pub fn fill(&mut self, connection: D::Connection, facts: D::Facts) {
         self.open = Some((connection, facts));
         self.pool.change(|state| state.slots.set_ready(self.id));

@@ -1,11 +1,13 @@
-//! Finds out whether a pooler or a proxy queues our logins until one of our connections closes. It does no I/O.
+//! Finds out whether a pooler or a proxy queues our logins until one of our connections closes. It does no
+//! I/O.
 //!
-//! Such a pooler reports no limit and refuses nothing, so its queue looks like a slow login or an outage. Only a
-//! *trial* tells them apart. When no login has finished for unusually long, the pool closes one idle connection.
-//! If there is a queue, one waiting login then finishes, and the number of connections does not grow.
+//! Such a pooler reports no limit and refuses nothing, so its queue looks like a slow login or an outage.
+//! Only a *trial* tells them apart. When no login has finished for unusually long, the pool closes one idle
+//! connection. If there is a queue, one waiting login then finishes, and the number of connections does not
+//! grow.
 //!
-//! In an outage, a writer would not get its closed connection back. Without a sign of a pooler, trials therefore
-//! use other connections, and take that of a writer only once, as a last resort.
+//! In an outage, a writer would not get its closed connection back. Without a sign of a pooler, trials
+//! therefore use other connections, and take that of a writer only once, as a last resort.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +21,8 @@ const TRIAL_AFTER: Duration = Duration::from_secs(1);
 const TRIALS_NEEDED: usize = 3;
 /// Trials that are further apart than this have nothing to do with each other.
 const TRIALS_APART_MAX: Duration = Duration::from_secs(30);
-/// Without a sign of a pooler, logins must have been overdue for this long before a writer loses its connection.
+/// Without a sign of a pooler, logins must have been overdue for this long before a writer loses its
+/// connection.
 const LAST_RESORT_AFTER: Duration = Duration::from_secs(30);
 /// A queue must be found again after this time, because the pooler may have more sessions for us by then.
 pub(super) const QUEUE_LIFETIME: Duration = Duration::from_secs(300);
@@ -55,8 +58,9 @@ struct Suspicion {
 impl Suspicion {
     /// Returns the time of the next trial, if none has been answered since `first`.
     ///
-    /// The pauses grow quickly, so that an outage costs few connections. But other processes may be ahead of us
-    /// in the queue. Once logins fail, the trials therefore go on until a quarter of the connections is closed.
+    /// The pauses grow quickly, so that an outage costs few connections. But other processes may be ahead of
+    /// us in the queue. Once logins fail, the trials therefore go on until a quarter of the connections is
+    /// closed.
     fn next_trial(&self, first: Instant, connections: usize) -> Instant {
         if self.has_failed_login && connections > room_in(self.connections) {
             return self.last_trial + TRIAL_AFTER;
@@ -98,7 +102,8 @@ impl QueueDetector {
         true
     }
 
-    /// Returns whether one of this many connections should be closed for a login that has waited since this time.
+    /// Returns whether one of this many connections should be closed for a login that has waited since this
+    /// time.
     pub(super) fn is_overdue(&self, since: Instant, connections: usize, now: Instant) -> bool {
         if self.queue.is_some() {
             return since + TURN + self.unhindered_login() <= now;
@@ -114,7 +119,8 @@ impl QueueDetector {
         silent_since + TRIAL_AFTER + 2 * self.last_login <= now
     }
 
-    /// Notes that a login is overdue, and returns whether it may take the connection of one of this many writers.
+    /// Notes that a login is overdue, and returns whether it may take the connection of one of this many
+    /// writers.
     pub(super) fn may_close_writer(&mut self, writers: usize, now: Instant) -> bool {
         let overdue_since = *self.overdue_since.get_or_insert(now);
         let is_last_resort =

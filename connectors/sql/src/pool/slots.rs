@@ -7,8 +7,9 @@
 //! the last slot is only for [`Purpose::Rescue`]. A caller that has a slot therefore cannot deadlock by asking
 //! for one of a later purpose. A connection for rows is reused only within its [`ConnectionGroup`].
 //!
-//! A slot does not guarantee a connection, because other processes want the same room on the server. The slots
-//! therefore grow in steps, and a login that waits in a pooler's queue gets the place of an idle connection.
+//! A slot does not guarantee a connection, because other processes want the same room on the server. The
+//! slots therefore grow in steps, and a login that waits in a pooler's queue gets the place of an idle
+//! connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -250,8 +251,8 @@ impl<C> Slots<C> {
         self.grant_to_login(now).or_else(|| self.grant_to_request(now))
     }
 
-    /// Gives an overdue login an idle connection to close. It prefers one with the same login, because a pooler
-    /// usually has a pool for each role and database.
+    /// Gives an overdue login an idle connection to close. It prefers one with the same login, because a
+    /// pooler usually has a pool for each role and database.
     fn grant_to_login(&mut self, now: Instant) -> Option<(u64, Grant<C>)> {
         let connections = self.connections();
         let is_overdue = |stage| matches!(stage, Stage::LoggingIn(since) if self.queue.is_overdue(since, connections, now));

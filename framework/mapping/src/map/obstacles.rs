@@ -50,7 +50,8 @@ impl<T: Table> Mapping<T> {
         objects.chain(self.insert_only_warnings().into_iter().map(warning))
     }
 
-    /// Returns whether the mapping looks for existing rows by a key that does not include this generated column.
+    /// Returns whether the mapping looks for existing rows by a key that does not include this generated
+    /// column.
     fn has_natural_key(&self, generated: &str) -> bool {
         matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
             && !self.key.is_empty()

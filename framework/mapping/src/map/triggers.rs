@@ -1,4 +1,5 @@
-//! Decides whether a mapping's records must reach the triggers of its table singly, and explains that to users.
+//! Decides whether a mapping's records must reach the triggers of its table singly, and explains that to
+//! users.
 
 use oncesink_engine::internal::tables::TableWarning;
 

@@ -6,8 +6,9 @@
 //! updates the row.
 //!
 //! A trigger would also take a default or an amount in the proposed row for the row's value. So a record is
-//! partial if it omits or adds to any column that unknown code reads, provided that an UPDATE runs all of that
-//! code too. Otherwise the update could bypass a trigger that masks values, and `check` reports the conflict.
+//! partial if it omits or adds to any column that unknown code reads, provided that an UPDATE runs all of
+//! that code too. Otherwise the update could bypass a trigger that masks values, and `check` reports the
+//! conflict.
 
 use super::behaviour::TableBehaviour;
 use super::column::{AcceptedValueKind, Column};

@@ -1,10 +1,10 @@
 //! Describes and classifies the triggers of a table.
 //!
-//! A *timestamp trigger* only sets columns of the new row to the current time. Every other trigger is *unknown
-//! code*. This one answer decides whether records are merged, and whether sinks share a session.
+//! A *timestamp trigger* only sets columns of the new row to the current time. Every other trigger is
+//! *unknown code*. This one answer decides whether records are merged, and whether sinks share a session.
 //!
-//! Invariant: code is recognized only if all of it matches one of its database's [`TriggerForms`]. The absence of
-//! certain words proves nothing, because any function can have side effects.
+//! Invariant: code is recognized only if all of it matches one of its database's [`TriggerForms`]. The
+//! absence of certain words proves nothing, because any function can have side effects.
 
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::{SqlToken, SqlTokenKind, is_name_char};
@@ -72,11 +72,13 @@ fn normalize(token: &str) -> String {
 
 /// A grammar for the code of triggers. Each rule has a name in capitals, and a list of alternative forms.
 ///
-/// A form consists of symbols that are separated by spaces. A symbol is a word or the name of a rule. The suffix
+/// A form consists of symbols that are separated by spaces. A symbol is a word or the name of a rule. The
+/// suffix
 /// `?` makes it optional, and `*` repeats it any number of times. These rules are built in:
 ///
 /// - `NAME`, `NUMBER` and `TEXT` match any name, any run of digits and any string.
-/// - `STAMP` matches a column that the code assigns. A condition on any other column could depend on the records.
+/// - `STAMP` matches a column that the code assigns. A condition on any other column could depend on the
+///   records.
 #[derive(Clone, Copy, Debug)]
 pub struct TriggerForms<'f> {
     rules: &'f [(&'f str, &'f [&'f str])],

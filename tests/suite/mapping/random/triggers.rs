@@ -1,8 +1,8 @@
 //! Row triggers of every timing and event see each record once and in order, with any batch boundaries.
 //!
-//! Each seed creates two equal tables, whose triggers write to logs. oncesink writes `actual`, and `expected` gets
-//! plain SQL for one record at a time. The generator knows which columns its triggers read, so the reference
-//! applies the manual's definition of a partial record without analysing any code.
+//! Each seed creates two equal tables, whose triggers write to logs. oncesink writes `actual`, and `expected`
+//! gets plain SQL for one record at a time. The generator knows which columns its triggers read, so the
+//! reference applies the manual's definition of a partial record without analysing any code.
 
 use oncesink::plan::capability::Target;
 use oncesink::{Part, TopicPartition};

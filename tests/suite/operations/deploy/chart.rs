@@ -1,5 +1,5 @@
-//! The Helm chart and the plain manifest on a real API server. No pod runs, so the tests start the command as a
-//! pod's specification describes it.
+//! The Helm chart and the plain manifest on a real API server. No pod runs, so the tests start the command as
+//! a pod's specification describes it.
 
 use oncesink_test_support::kubernetes::{ApiServer, program};
 use oncesink_test_support::postgres::Schema;

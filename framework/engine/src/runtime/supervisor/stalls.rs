@@ -71,7 +71,8 @@ pub(crate) enum StallCause {
     Leader,
     /// The brokers reject our login.
     Login,
-    /// The sink cannot join its consumer group, or has not received a partition that the group assigned to it.
+    /// The sink cannot join its consumer group, or has not received a partition that the group assigned to
+    /// it.
     Group,
     /// The topic does not exist, may not be read, or delivers errors instead of records.
     Topic,

@@ -1,10 +1,10 @@
 //! Makes librdkafka's main thread wait while another thread starts a `ListOffsets` request.
 //!
 //! In librdkafka 2.16.0, that call looks up the leaders on the caller's thread. If one of them is not known,
-//! `rd_kafka_topic_partition_list_query_leaders_async_worker` registers its request for the next change of the
-//! metadata, and then continues to use it. The main thread may complete and free the request in between. It
-//! does the same when the request times out. A warm cache is no remedy, because a partition without a leader
-//! and a missing topic take the same path.
+//! `rd_kafka_topic_partition_list_query_leaders_async_worker` registers its request for the next change of
+//! the metadata, and then continues to use it. The main thread may complete and free the request in between.
+//! It does the same when the request times out. A warm cache is no remedy, because a partition without a
+//! leader and a missing topic take the same path.
 //!
 //! An admin request with a timeout of zero fails on the main thread without being sent. The callback of its
 //! response queue runs there with no lock except that of the queue, and waits for the few microseconds that

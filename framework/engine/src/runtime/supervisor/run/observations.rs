@@ -46,7 +46,8 @@ impl<S: Store> Supervisor<S> {
             BackgroundTaskResult::Topics(topics) => {
                 self.watch_join(&topics);
                 self.watch_leaders(&topics);
-                // librdkafka joins no group while none of its topics exists, and there is nothing to take over.
+                // librdkafka joins no group while none of its topics exists, and there is nothing to take
+                // over.
                 self.live.rollout().is_admitted |=
                     !topics.is_empty() && topics.iter().all(|topic| topic.state == TopicState::Unknown);
                 for topic in topics {
