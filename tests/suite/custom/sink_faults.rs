@@ -18,7 +18,7 @@ on_all!(
     #[slow_on(mysql, sqlite)]
     bug_in_a_sink_stops_only_its_partition_at_its_record,
     #[slow_on(mysql, sqlite)]
-    hanging_sink_gets_the_full_timeout_only_once
+    hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record
 );
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -169,7 +169,7 @@ async fn bug_in_a_sink_stops_only_its_partition_at_its_record<P: BankDatabase>()
     assert!(bank.dead_letters().await.is_empty());
 }
 
-async fn hanging_sink_gets_the_full_timeout_only_once<P: BankDatabase>() {
+async fn hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record<P: BankDatabase>() {
     let bank = Bank::<P>::new(2, 0).await;
     send_ten_each(&bank).await;
     let sink = FaultySink { fault: Fault::Hang, ..FaultySink::default() };
@@ -184,7 +184,8 @@ async fn hanging_sink_gets_the_full_timeout_only_once<P: BankDatabase>() {
 
     assert_eq!(bank.payments().await, 20);
     let hangs = sink.seen.hangs.lock().unwrap();
-    assert!(hangs.len() > 1 && hangs[1..].iter().all(|hang| hang.as_secs() < 3), "{hangs:?}");
+    let full_timeouts = hangs.iter().filter(|hang| hang.as_secs() >= 3).count();
+    assert!(hangs.len() > 2 && full_timeouts == 2, "{hangs:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,9 +1,11 @@
 //! The time limit for each call of a handler or a custom sink.
 //!
 //! All partitions of a writer wait for a call that hangs. After a call has used up the timeout, its records
-//! therefore get only a little more time than a call usually needs. That makes the search for the record
-//! short. Once the record is known, its limit doubles with each retry, so that a record that is merely slow
-//! gets through. These longer retries may use only a small part of the writer's time.
+//! therefore get only a little more time than a call usually needs, which makes the search for the record
+//! short. The limit of a record that hangs starts short and doubles with each retry. These longer retries may
+//! use only a small part of the writer's time.
+//!
+//! Invariant: a record counts as hanging only after it has had the full timeout in a call of its own.
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
@@ -95,6 +97,9 @@ impl CallTimeLimit {
         let history = self.history();
         let overdue = history.overdue_partition(records).and_then(|partition| history.overdue.get(partition));
         let Some(call) = overdue else { return self.timeout };
+        if records.len() == 1 && call.long_retries.is_none() {
+            return self.timeout;
+        }
 
         let usual =
             history.average.map_or(call.limit_without_average, |average| average * RETRY_LIMIT_FACTOR);
