@@ -37,6 +37,9 @@ impl<D: HandlerDatabase> TopicHandler<D> {
             Err(SinkError::Failed(failure)) if is_of_call::<D>(tx, &failure).await => {
                 custom_sink::unavailable(failure.to_string()).into()
             }
+            Err(error) if custom_sink::is_rejection(&error) => {
+                failure_behind_rejection::<D>(tx).await.map_or(error, SinkError::from)
+            }
             Err(error) => error,
         };
         Err(if let [record] = records { attribute_to(error, record) } else { error })
@@ -55,4 +58,13 @@ async fn is_of_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Failure) -> bo
         },
         _ => false,
     }
+}
+
+/// Returns a failure that makes the record wait, if the handler has rejected it after an error such as a
+/// missing table.
+async fn failure_behind_rejection<D: HandlerDatabase>(tx: &mut D::Tx) -> Option<Failure> {
+    let recorded = D::probe(tx)?.unrecovered_error().await?;
+    let message =
+        format!("the handler rejected the record after an error that is not about its data: {recorded}");
+    (recorded.class != Class::BadRecord).then(|| custom_sink::unavailable(message))
 }

@@ -206,6 +206,10 @@ impl TransactionProbe for Tx {
         Some(failure)
     }
 
+    fn is_of_statement(&self, recorded: &Failure) -> bool {
+        is_recoverable(recorded)
+    }
+
     async fn is_disconnected(&mut self) -> bool {
         let answer = self.connection().execute("DO 1").await.map_err(Failure::from);
         answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 
 use super::time_limit::CallTimeLimit;
-use super::{IDLE_MAX, cancelled, catch_async_panic, failed, ignored_error, is_rejection, unavailable};
+use super::{IDLE_MAX, cancelled, catch_async_panic, failed, ignored_error, is_rejection};
 use crate::model::accounting::Written;
 use crate::model::batch::Batch;
 use crate::model::error::{Class, Failure, FailureCause, SinkError};
@@ -26,6 +26,11 @@ pub trait TransactionProbe: Send {
     /// Returns the error from which the code has not recovered, if the connection records its errors.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         None
+    }
+
+    /// Returns whether a recorded error is a property of its statement, and not a conflict or an outage.
+    fn is_of_statement(&self, _recorded: &Failure) -> bool {
+        false
     }
 
     /// Returns whether the server has ended the session.
@@ -105,7 +110,10 @@ impl CallSupervisor {
                 return Err(self.overdue(records, took));
             }
             if let Some(recorded) = probe.unrecovered_error().await {
-                result = Err(self.with_recorded_error(result.err(), recorded));
+                result = Err(match result {
+                    Err(error) if is_rejection(&error) && probe.is_of_statement(&recorded) => error,
+                    other => self.with_recorded_error(other.err(), recorded),
+                });
             }
         }
 
@@ -135,13 +143,6 @@ impl CallSupervisor {
             // A conflict or an outage is retried, whatever the code has made of it.
             _ if is_of_server => recorded.into(),
             None => self.continued_after(&recorded).into(),
-            Some(error) if is_rejection(&error) && recorded.class != Class::BadRecord => {
-                let subject = &self.subject;
-                let message = format!(
-                    "{subject} rejected the record after an error that is not about its data: {recorded}"
-                );
-                unavailable(message).into()
-            }
             Some(error) => error,
         }
     }
