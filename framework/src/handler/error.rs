@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::fmt;
 
+use anyhow::Chain;
 use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
 use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, Record, SinkError};
 use sqlx::error::DatabaseError;
@@ -21,8 +22,8 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 /// | A panic, an invalid statement or an ignored SQL error | The partition stops at the record. |
 /// | [`retry`](standard::retry), a timeout or any other error | The partition waits, and tries it again. |
 ///
-/// `?` converts standard errors and `anyhow::Error`. A sqlx error and a [`standard::Error`] keep their meaning
-/// when they are wrapped.
+/// `?` converts standard errors and `anyhow::Error`. A driver's error and a [`standard::Error`] keep their
+/// meaning when they are wrapped, provided that the wrapper returns them as its source.
 #[derive(Debug)]
 pub struct HandlerError(Box<SinkError>);
 
@@ -48,6 +49,16 @@ pub fn retry(reason: impl fmt::Display) -> HandlerError {
 impl HandlerError {
     fn new(error: impl Into<SinkError>) -> Self {
         Self(Box::new(error.into()))
+    }
+
+    /// Gives an error the meaning of the first of its causes that has one.
+    pub(super) fn classify(error: &(dyn Error + 'static)) -> Self {
+        if let Some(known) = Chain::new(error).find_map(known_cause) {
+            return Self::new(known);
+        }
+
+        let causes = Vec::from_iter(Chain::new(error).map(ToString::to_string));
+        Self::new(custom_sink::unavailable(format!("the handler failed: {}", causes.join(": "))))
     }
 
     pub(super) fn of_record(self, record: &Record<'_>) -> Self {
@@ -83,11 +94,19 @@ pub(super) fn attribute_to(error: SinkError, record: &Record<'_>) -> SinkError {
 impl<E: Into<anyhow::Error>> From<E> for HandlerError {
     fn from(error: E) -> Self {
         let error: anyhow::Error = error.into();
-        let known = error.chain().find_map(known_cause);
-        Self::new(
-            known
-                .unwrap_or_else(|| custom_sink::unavailable(format!("the handler failed: {error:#}")).into()),
-        )
+        Self::classify(error.as_ref())
+    }
+}
+
+impl From<HandlerError> for Box<dyn Error + Send + Sync> {
+    fn from(error: HandlerError) -> Self {
+        Box::new(standard::Error::from(error))
+    }
+}
+
+impl From<HandlerError> for Box<dyn Error> {
+    fn from(error: HandlerError) -> Self {
+        Box::new(standard::Error::from(error))
     }
 }
 
@@ -118,7 +137,7 @@ fn of_driver(error: &sqlx::Error) -> Failure {
 
 impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        standard::display(&self.0, f)
     }
 }
 

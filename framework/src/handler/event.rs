@@ -8,6 +8,7 @@ use oncesink_engine::{Headers, Record, SinkError, Slice};
 use serde::de::DeserializeOwned;
 
 use super::error::{HandlerError, HandlerResult, reject};
+use super::standard;
 use crate::decode::{Change, Decode};
 
 /// A type that a handler can receive. A record that does not fit the type is a bad record.
@@ -146,6 +147,15 @@ impl<T> Event<T> {
     ///
     /// # Errors
     /// Returns an error that rejects the record if the key does not fit `K`.
+    pub fn decode_key<K: DeserializeOwned>(&self) -> Result<K, standard::Error> {
+        Ok(self.key()?)
+    }
+
+    /// Does the same as [`decode_key`](Self::decode_key), but `?` cannot convert its error to
+    /// `anyhow::Error`.
+    ///
+    /// # Errors
+    /// Fails like that method.
     pub fn key<K: DeserializeOwned>(&self) -> HandlerResult<K> {
         Ok(self.record().decode_key()?)
     }

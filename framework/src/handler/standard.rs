@@ -49,12 +49,22 @@ thread_local! {
     static DISPLAYED: RefCell<Option<Vec<SinkError>>> = const { RefCell::new(None) };
 }
 
-/// Returns the first [`Error`] that is formatted as a part of `cause`. This finds a value that was given to
-/// anyhow's `context`, which is not a source, and which a wrapper hides from a downcast.
+/// Returns the first of our errors that is formatted as a part of `cause`. This finds a value that was given
+/// to `anyhow!` or to anyhow's `context`, which is not a source, and which a wrapper hides from a downcast.
 pub(super) fn displayed_by(cause: &dyn std::error::Error) -> Option<SinkError> {
     DISPLAYED.set(Some(Vec::new()));
     drop(cause.to_string());
     DISPLAYED.take()?.into_iter().next()
+}
+
+/// Formats one of our errors, and lets [`displayed_by`] see it.
+pub(super) fn display(error: &SinkError, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    DISPLAYED.with_borrow_mut(|displayed| {
+        if let Some(displayed) = displayed {
+            displayed.push(copy_error(error));
+        }
+    });
+    fmt::Display::fmt(error, f)
 }
 
 impl From<HandlerError> for Error {
@@ -77,12 +87,7 @@ impl From<anyhow::Error> for Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        DISPLAYED.with_borrow_mut(|displayed| {
-            if let Some(displayed) = displayed {
-                displayed.push(copy_error(&self.0));
-            }
-        });
-        self.0.fmt(f)
+        display(&self.0, f)
     }
 }
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail};
-use oncesink::handler::{Consumer, HandlerResult, reject, retry, standard};
+use anyhow::{Context, anyhow, bail};
+use oncesink::handler::{Consumer, Event, HandlerError, HandlerResult, reject, retry, standard};
 use oncesink::postgres::Postgres;
 use oncesink::sqlx::{self, PgConnection};
-use oncesink::testing::HandlerOutcome;
+use oncesink::testing::{HandlerOutcome, TestRecord};
 use oncesink_test_support::eventually_within;
 
 use super::bank::{Bank, Calls, Payment, Sql, in_time, pay};
@@ -173,4 +173,103 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
     assert_eq!(send("emit").await, HandlerOutcome::Applied);
     assert_eq!(send("emit").await, HandlerOutcome::Rejected("unique"));
     assert_eq!(send("no row").await, HandlerOutcome::Rejected("foreign_key"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_errors_of_an_event_reject_the_record_in_every_error_type() {
+    #[derive(Debug, thiserror::Error)]
+    enum ShopError {
+        #[error("the key is invalid")]
+        Key(#[from] standard::Error),
+        #[error("the order was refused: {0}")]
+        Refused(HandlerError),
+    }
+
+    async fn with_anyhow(_: &mut PgConnection, event: Event<String>) -> anyhow::Result<()> {
+        match &*event.value {
+            "key" => event.decode_key::<i64>()?,
+            "converted key" => event.key::<i64>().map_err(|error| anyhow!(error))?,
+            _ => bail!(event.reject("sold_out")),
+        };
+        Ok(())
+    }
+
+    async fn with_thiserror(_: &mut PgConnection, event: Event<String>) -> Result<(), ShopError> {
+        match &*event.value {
+            "key" => event.decode_key::<i64>()?,
+            "converted key" => event.key::<i64>().map_err(ShopError::Refused)?,
+            _ => return Err(ShopError::Refused(event.reject("sold_out"))),
+        };
+        Ok(())
+    }
+
+    async fn with_box(_: &mut PgConnection, event: Event<String>, _: &Calls) -> Result<(), BoxedError> {
+        match &*event.value {
+            "key" => event.decode_key::<i64>()?,
+            "converted key" => event.key::<i64>()?,
+            _ => return Err(event.reject("sold_out").into()),
+        };
+        Ok(())
+    }
+
+    let bank = <Bank>::new(1, 100).await;
+    let consumer = bank.consumer().on("anyhow", with_anyhow).on("thiserror", with_thiserror);
+    let mut test = consumer.on("box", with_box).test().await.unwrap();
+
+    for topic in ["anyhow", "thiserror", "box"] {
+        for (how, key, expected) in [
+            ("key", "7", HandlerOutcome::Applied),
+            ("key", "[]", HandlerOutcome::Rejected("wrong_type")),
+            ("converted key", "[]", HandlerOutcome::Rejected("wrong_type")),
+            ("rejection", "7", HandlerOutcome::Rejected("rejected:sold_out")),
+        ] {
+            let record = TestRecord::from(format!("{how:?}")).key(key);
+            assert_eq!(test.send(topic, record).await.unwrap(), expected, "{topic}: {how}");
+        }
+    }
+}
+
+type BoxedError = Box<dyn std::error::Error + Send + Sync>;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_boxed_error_keeps_its_meaning() {
+    async fn fail(db: &mut PgConnection, how: String) -> Result<(), BoxedError> {
+        let duplicate = "INSERT INTO accounts VALUES (0, 0)";
+        match &*how {
+            "database" => Ok(db.run(duplicate).await?),
+            "anyhow" => Ok(db.run(duplicate).await.context("opening")?),
+            "retry" => Err(standard::retry("later").into()),
+            _ => Err("the rates are unavailable".into()),
+        }
+    }
+
+    async fn fail_locally(_: &mut PgConnection, _: String) -> Result<(), Box<dyn std::error::Error>> {
+        Err(standard::reject("sold_out").into())
+    }
+
+    let bank = <Bank>::new(1, 100).await;
+    let mut test = bank.consumer().on("t", fail).on("local", fail_locally).test().await.unwrap();
+    let mut send = async |topic: &str, how: &str| test.send(topic, format!("{how:?}")).await;
+
+    assert_eq!(send("t", "database").await.unwrap(), HandlerOutcome::Rejected("unique"));
+    assert_eq!(send("t", "anyhow").await.unwrap(), HandlerOutcome::Rejected("unique"));
+    assert_eq!(send("t", "retry").await.unwrap(), HandlerOutcome::Retry);
+    assert_eq!(send("local", "").await.unwrap(), HandlerOutcome::Rejected("rejected:sold_out"));
+
+    let other = send("t", "other").await.unwrap_err().to_string();
+    assert!(other.ends_with("the handler failed: the rates are unavailable"), "{other}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mysql_handler_that_rejects_after_a_missing_table_makes_its_record_wait() {
+    async fn careless(db: &mut oncesink::mysql::SqlExecutor, table: String) -> HandlerResult {
+        db.run(&format!("INSERT INTO {table} VALUES (0, 0)")).await.map_err(|_| reject("refused"))
+    }
+
+    let bank = Bank::<crate::harness::Mysql>::new(1, 100).await;
+    let mut test = bank.consumer().on("t", careless).test().await.unwrap();
+
+    assert_eq!(test.send("t", "\"accounts\"").await.unwrap(), HandlerOutcome::Rejected("rejected:refused"));
+    let waiting = test.send("t", "\"absent\"").await.unwrap_err().to_string();
+    assert!(waiting.contains("not about its data"), "{waiting}");
 }
