@@ -19,8 +19,9 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
-use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use oncesink::metrics::LiveMetricsSource;
+use oncesink::prometheus::recorder_builder;
 use tokio::net::TcpListener;
 
 use self::first_zero::{FirstScrapeZero, SCRAPER};
@@ -34,18 +35,10 @@ const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Installs the metrics recorder of this process, with the bucket bounds of every histogram.
 pub(crate) fn recorder() -> Result<PrometheusHandle, CliError> {
-    builder()
+    recorder_builder()
         .and_then(PrometheusBuilder::install_recorder)
         .inspect(|_| oncesink::metrics::describe())
         .map_err(|error| CliError::preflight(format!("cannot record metrics: {error}")))
-}
-
-fn builder() -> Result<PrometheusBuilder, BuildError> {
-    let mut builder = PrometheusBuilder::new();
-    for (name, bounds) in oncesink::metrics::buckets() {
-        builder = builder.set_buckets_for_metric(Matcher::Full(name.to_owned()), bounds)?;
-    }
-    Ok(builder)
 }
 
 /// How long to wait for a port that a killed process may still hold.
@@ -214,7 +207,7 @@ mod tests {
         assert_eq!(taken.exit, Exit::Preflight);
         assert!(taken.message.starts_with(&format!("http.listen: cannot listen on {address}: ")));
 
-        let recorder = builder().unwrap().build_recorder();
+        let recorder = recorder_builder().unwrap().build_recorder();
         let handle = recorder.handle();
         metrics::with_local_recorder(&recorder, || {
             oncesink::metrics::describe();

@@ -90,9 +90,8 @@ impl Command {
     /// `dead-letters replay` call the consumer's handlers.
     pub fn for_consumer<D: HandlerDatabase, S: Send + Sync + 'static>(consumer: &Consumer<D, S>) -> Self {
         let mut command = Self::bundled();
-        command
-            .registry
-            .add(RegistryEntry::configured::<D, HandlerSink<D>>(consumer.handlers()).without_columns());
+        let entry = RegistryEntry::configured::<D, HandlerSink<D>>(consumer.handlers(), consumer.stores());
+        command.registry.add(entry.without_columns());
         Self { config_text: Some(consumer.config_text()), ..command }
     }
 

@@ -13,5 +13,7 @@ pub use oncesink_sql::internal::*;
 #[cfg(feature = "sqlite")]
 pub use oncesink_sqlite::internal as sqlite;
 
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub use crate::handler::outbox::{event_statement, event_values};
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
-pub use crate::handler::sink::HandlerSink;
+pub use crate::handler::{consumer::StoreSource, sink::HandlerSink};

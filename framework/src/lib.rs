@@ -175,6 +175,8 @@ pub mod store {
 pub mod decode;
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub mod handler;
+#[cfg(feature = "prometheus")]
+pub mod prometheus;
 #[cfg(feature = "testing")]
 pub mod testing;
 

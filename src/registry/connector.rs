@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
+use oncesink::internal::StoreSource;
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
@@ -114,6 +115,7 @@ pub(crate) trait AnyConnector: Send + Sync {
 pub(super) struct TypedConnector<S: OperableStore, K: Sink<S>> {
     /// The connector's configuration, if the program supplies it instead of the file.
     pub(super) config: Option<ConfigSource<K::Config>>,
+    pub(super) stores: StoreSource<S>,
 }
 
 impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
@@ -148,7 +150,10 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
-        Ok(Box::new(StoreAdapter { store: S::of(sink, group, who)?, has_dedupe: sink.dedupe.is_some() }))
+        Ok(Box::new(StoreAdapter {
+            store: (self.stores)(sink, group, who)?,
+            has_dedupe: sink.dedupe.is_some(),
+        }))
     }
 
     fn has_offsets_table(&self) -> bool {
@@ -159,9 +164,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         // Database sessions are named after their group, and the monitor's must not be mistaken for a sink's.
         const NAME: &str = "monitor";
         Ok(match S::OBSERVER {
-            Some(observer) => observer(S::of(sink, NAME, NAME)?),
+            Some(observer) => observer((self.stores)(sink, NAME, NAME)?),
             None => Box::new(SingleGroupObserver {
-                store: S::of(sink, &sink.group, NAME)?,
+                store: (self.stores)(sink, &sink.group, NAME)?,
                 group: sink.group.clone(),
             }),
         })
@@ -174,7 +179,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         who: &str,
         until_end: bool,
     ) -> Result<SinkTask, Failure> {
-        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let store = Arc::new((self.stores)(sink, &sink.group, who)?);
         let task =
             SinkTask::from_section_with::<S, K>(kafka, sink, Arc::clone(&store), self.config_source(sink));
         Ok(task.until_end(until_end).controlled_through(store))
@@ -189,7 +194,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         permissions: AcceptedRisks,
         handled: Arc<AtomicU64>,
     ) -> Result<ReplayReport, CommandError> {
-        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let store = Arc::new((self.stores)(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::for_store(kafka, sink), self.config_source(sink));
         let (kept, mut reading) = (store.letters()?, RecordReadSettings::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
@@ -204,7 +209,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         sink: &SinkSection,
         who: &str,
     ) -> Result<StartupCheckReport, Failure> {
-        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let store = Arc::new((self.stores)(sink, &sink.group, who)?);
         oncesink::internal::rehearse::<S, K>(kafka, sink, &store, &self.config_source(sink)).await
     }
 
@@ -215,7 +220,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         who: &str,
     ) -> Result<InspectedTargets, SinkError> {
         if sink.target.lacks_connector() {
-            let targets = stored_targets(&S::of(sink, &sink.group, who)?, sink, topics).await?;
+            let targets = stored_targets(&(self.stores)(sink, &sink.group, who)?, sink, topics).await?;
             return Ok(InspectedTargets {
                 targets,
                 warnings: BTreeSet::new(),
@@ -223,7 +228,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             });
         }
         let config = self.config_source(sink)()?;
-        let store = S::of(sink, &sink.group, who)?;
+        let store = (self.stores)(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
         let names: Vec<String> = topics.iter().map(|topic| topic.to_string()).collect();
@@ -241,7 +246,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             return Ok(true);
         }
         let config = self.config_source(sink)()?;
-        let store = S::of(sink, &sink.group, who)?;
+        let store = (self.stores)(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
         let holds = match K::open(config, &[topic.to_owned()], &mut tx).await {
@@ -264,7 +269,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError> {
         let config = self.config_source(sink)()?;
-        let store = S::of(sink, &sink.group, who)?;
+        let store = (self.stores)(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
         let opened = K::open(config, &[topic.to_owned()], &mut tx).await;

@@ -1,12 +1,13 @@
 //! One connector together with its optional abilities.
 
 use std::marker::PhantomData;
+use std::sync::Arc;
 
-use oncesink::internal::TableSink;
 use oncesink::internal::offline::OfflineConnector;
 use oncesink::internal::offsets::undo::FindRowsByOffset;
 use oncesink::internal::outbox::OutboxStore;
 use oncesink::internal::verify::VerifiableDatabase;
+use oncesink::internal::{StoreSource, TableSink};
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::relay::SqlOutbox;
 use oncesink::{ConfigSource, OperableStore, Sink};
@@ -42,7 +43,7 @@ impl RegistryEntry {
     /// Describes the sink `K` on the store `S`, without any optional ability.
     pub(crate) fn new<S: OperableStore, K: Sink<S>>() -> Self {
         Self {
-            connector: Box::new(TypedConnector::<S, K> { config: None }),
+            connector: Box::new(TypedConnector::<S, K> { config: None, stores: Arc::new(S::of) }),
             offline: None,
             table_creator: None,
             table_reader: None,
@@ -54,9 +55,15 @@ impl RegistryEntry {
         }
     }
 
-    /// Describes a sink whose configuration comes from the program.
-    pub(crate) fn configured<S: OperableStore, K: Sink<S>>(config: ConfigSource<K::Config>) -> Self {
-        Self { connector: Box::new(TypedConnector::<S, K> { config: Some(config) }), ..Self::new::<S, K>() }
+    /// Describes a sink whose configuration and store come from the program.
+    pub(crate) fn configured<S: OperableStore, K: Sink<S>>(
+        config: ConfigSource<K::Config>,
+        stores: StoreSource<S>,
+    ) -> Self {
+        Self {
+            connector: Box::new(TypedConnector::<S, K> { config: Some(config), stores }),
+            ..Self::new::<S, K>()
+        }
     }
 
     /// Describes the table sink of a SQL database, which has every ability except the relay.
@@ -80,7 +87,7 @@ impl RegistryEntry {
 
     /// Lets relays read outbox tables through the store `S`.
     pub(crate) fn with_relay<S: OperableStore + OutboxStore>(self) -> Self {
-        let connector = Box::new(TypedConnector::<S, SqlOutbox<S>> { config: None });
+        let connector = Box::new(TypedConnector::<S, SqlOutbox<S>> { config: None, stores: Arc::new(S::of) });
         Self { relay: Some(RelaySupport { connector, make: relay::make::<S> }), ..self }
     }
 

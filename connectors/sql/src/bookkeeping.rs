@@ -248,3 +248,26 @@ pub fn same_group(mine: &str, group: &str) -> Result<(), Failure> {
 pub fn partition_count(offsets: &[i64]) -> Result<i32, Failure> {
     i32::try_from(offsets.len()).map_err(|_| Failure::fatal("more partitions than a topic can have"))
 }
+
+/// Divides dead letters into chunks of at most this many letters and bytes. A larger dead letter gets a chunk
+/// of its own.
+pub fn dead_letter_chunks<'l, 'b>(
+    mut rest: &'l [oncesink_engine::DeadLetter<'b>],
+    letters_max: usize,
+    bytes_max: usize,
+) -> Vec<&'l [oncesink_engine::DeadLetter<'b>]> {
+    let mut chunks = Vec::new();
+    while !rest.is_empty() {
+        let mut bytes = 0;
+        let fitting = rest.iter().take(letters_max).take_while(|letter| {
+            let fits = bytes == 0 || bytes + letter.bytes() <= bytes_max;
+            bytes += letter.bytes().max(1);
+            fits
+        });
+
+        let (chunk, more) = rest.split_at(fitting.count());
+        chunks.push(chunk);
+        rest = more;
+    }
+    chunks
+}

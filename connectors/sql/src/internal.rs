@@ -12,6 +12,10 @@ pub mod definition {
     pub use crate::definition::*;
 }
 
+pub mod driver {
+    pub use crate::driver::*;
+}
+
 pub mod hosts {
     pub use crate::hosts::*;
 }

@@ -8,6 +8,7 @@
 
 mod bookkeeping;
 mod definition;
+mod driver;
 mod hosts;
 mod outbox;
 mod pool;

@@ -1,27 +1,32 @@
 //! The builder that registers handlers and sets options.
 
+use std::marker::PhantomData;
 use std::sync::Arc;
 
-use oncesink_engine::config::{Config, Secret, SinkKind};
+use oncesink_engine::config::{Config, Secret, SinkKind, SinkSection};
 use oncesink_engine::internal::custom_sink::{CallSupervisor, DEFAULT_TIMEOUT};
 use oncesink_engine::internal::tables::DEFAULT_HANDLER_TARGET;
-use oncesink_engine::{ConfigSource, Isolation, Topics};
+use oncesink_engine::{ConfigSource, Failure, Isolation, Topics};
 use serde::Serialize;
 
 use super::call::TopicHandler;
 use super::database::HandlerDatabase;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+use super::driver::{Driver, DriverStore};
 use super::error::ConsumerError;
 use super::event::FromRecord;
 use super::function::Handler;
 use super::health::Health;
 use super::options::ConsumerOptions;
-use super::relay::{RelaySupport, SqlRelay};
+use super::relay::{RelayDatabase, RelaySupport, SqlRelay};
 use super::route::{Route, TypedRoute};
 use super::sink::{HandlerSink, KIND};
-use crate::internal::outbox::OutboxStore;
 
 /// A topic or a pattern, and its handler.
 type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);
+
+/// Creates a store, and has the parameters of [`OperableStore::of`](crate::OperableStore::of).
+pub type StoreSource<S> = Arc<dyn Fn(&SinkSection, &str, &str) -> Result<S, Failure> + Send + Sync>;
 
 /// Reads topics and passes their records to handlers, which write to the database `D`. `S` is the state that
 /// they receive.
@@ -38,7 +43,8 @@ pub struct Consumer<D: HandlerDatabase, S = ()> {
     target: String,
     isolation: Isolation,
     state: Arc<S>,
-    pub(super) relay: Option<&'static dyn RelaySupport<D>>,
+    pub(super) relay: Option<&'static dyn RelaySupport>,
+    stores: StoreSource<D>,
     pub(super) migrates: bool,
     pub(super) health: Health,
 }
@@ -70,6 +76,23 @@ impl Consumer<crate::sqlite::Sqlite> {
     }
 }
 
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+impl<D: Driver> Consumer<DriverStore<D>> {
+    /// Creates a consumer whose handlers take `&mut D::Transaction`, which is a transaction of the
+    /// application's own driver and pool.
+    ///
+    /// The consumer connects to `url` itself to claim partitions and to run its relay. It refuses to start if
+    /// the pool leads to another database.
+    pub fn with_driver(name: &str, brokers: &str, url: &str, driver: D) -> Self {
+        let driver = Arc::new(driver);
+        let stores: StoreSource<_> = Arc::new(move |section, group, who| {
+            let database = crate::OperableStore::of(section, group, who)?;
+            Ok(DriverStore::new(database, Arc::clone(&driver)))
+        });
+        Self { stores, ..Self::new(name, brokers, url) }
+    }
+}
+
 impl<D: HandlerDatabase> Consumer<D> {
     /// Creates a consumer in code that is generic over the database.
     pub fn new(name: &str, brokers: &str, url: &str) -> Self {
@@ -80,6 +103,7 @@ impl<D: HandlerDatabase> Consumer<D> {
             isolation: Isolation::Serializable,
             state: Arc::new(()),
             relay: None,
+            stores: Arc::new(D::of),
             migrates: false,
             health: Health::default(),
         };
@@ -94,8 +118,9 @@ impl<D: HandlerDatabase> Consumer<D> {
 impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Sets the value that the handlers registered after this call receive as their third parameter.
     pub fn state<New: Send + Sync + 'static>(self, state: New) -> Consumer<D, New> {
-        let Self { options, routes, target, isolation, relay, migrates, health, .. } = self;
-        Consumer { options, routes, target, isolation, state: Arc::new(state), relay, migrates, health }
+        let Self { options, routes, target, isolation, relay, stores, migrates, health, .. } = self;
+        let state = Arc::new(state);
+        Consumer { options, routes, target, isolation, state, relay, stores, migrates, health }
     }
 
     /// Calls the handler for each record of a topic, in the order of its partition. A topic that begins with
@@ -183,7 +208,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// `${aggregate_type}.events`. The relay has the consumer's name with the suffix `_outbox`.
     pub fn relay(self, topic: &str) -> Self
     where
-        D: OutboxStore,
+        D: RelayDatabase,
     {
         self.relay_option("topic", topic)
     }
@@ -191,10 +216,10 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Sets an option of `[relays.<name>]`, as in `.relay_option("on_bad_event", "dead-letter")`.
     pub fn relay_option(mut self, key: &str, value: impl Serialize) -> Self
     where
-        D: OutboxStore,
+        D: RelayDatabase,
     {
         self.options.set_of_relay(key, value);
-        Self { relay: Some(&SqlRelay), ..self }
+        Self { relay: Some(&SqlRelay::<D::Store>(PhantomData)), ..self }
     }
 
     /// Returns a handle for readiness and liveness probes.
@@ -207,6 +232,12 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     pub fn config_text(&self) -> Result<String, ConsumerError> {
         self.config()?;
         self.options.text(Self::database())
+    }
+
+    /// Returns the function that creates the consumer's store.
+    #[doc(hidden)]
+    pub fn stores(&self) -> StoreSource<D> {
+        Arc::clone(&self.stores)
     }
 
     /// Returns the handlers as the configuration of their sink.

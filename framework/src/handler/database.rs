@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::{Failure, OperableStore};
+use oncesink_engine::{Failure, OperableStore, SinkError};
 
-/// A store that gives handlers a connection. It is implemented for Postgres, MySQL and SQLite.
+/// A store that gives handlers a connection. It is implemented for Postgres, MySQL and SQLite, and for an
+/// application's own driver.
 #[async_trait]
 pub trait HandlerDatabase: OperableStore {
     /// The type of a handler's first parameter.
@@ -25,6 +26,16 @@ pub trait HandlerDatabase: OperableStore {
     #[doc(hidden)]
     async fn restart_without_conflicts(_tx: &mut Self::Tx, _patience: Duration) -> Result<bool, Failure> {
         Ok(false)
+    }
+
+    /// Fails if a call that has just ended may have hidden a conflict that the connection has not recorded.
+    #[doc(hidden)]
+    async fn check_for_hidden_conflict(
+        _tx: &mut Self::Tx,
+        _error: Option<&SinkError>,
+        _took: Duration,
+    ) -> Result<(), Failure> {
+        Ok(())
     }
 }
 

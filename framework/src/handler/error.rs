@@ -53,12 +53,8 @@ impl HandlerError {
 
     /// Gives an error the meaning of the first of its causes that has one.
     pub(super) fn classify(error: &(dyn Error + 'static)) -> Self {
-        if let Some(known) = Chain::new(error).find_map(known_cause) {
-            return Self::new(known);
-        }
-
-        let causes = Vec::from_iter(Chain::new(error).map(ToString::to_string));
-        Self::new(custom_sink::unavailable(format!("the handler failed: {}", causes.join(": "))))
+        let unknown = || custom_sink::unavailable(format!("the handler failed: {}", describe(error))).into();
+        Self::new(Chain::new(error).find_map(known_cause).unwrap_or_else(unknown))
     }
 
     pub(super) fn of_record(self, record: &Record<'_>) -> Self {
@@ -110,6 +106,11 @@ impl From<HandlerError> for Box<dyn Error> {
     }
 }
 
+/// Returns the text of an error, followed by those of its sources.
+pub(super) fn describe(error: &(dyn Error + 'static)) -> String {
+    Vec::from_iter(Chain::new(error).map(ToString::to_string)).join(": ")
+}
+
 /// Classifies one of our errors or a database error. The messages around it are dropped, because they may
 /// repeat the server's text, which can quote the record.
 fn known_cause(cause: &(dyn Error + 'static)) -> Option<SinkError> {
@@ -122,6 +123,10 @@ fn known_cause(cause: &(dyn Error + 'static)) -> Option<SinkError> {
 fn database_failure(cause: &(dyn Error + 'static)) -> Option<Failure> {
     if let Some(error) = cause.downcast_ref::<sqlx::Error>() {
         return Some(of_driver(error));
+    }
+    #[cfg(any(feature = "mysql", feature = "postgres"))]
+    if let Some(failure) = super::driver::classify_for_handler(cause) {
+        return Some(failure);
     }
     // A transparent wrapper hides the sqlx error, and shows only its source and its text.
     if let Some(error) = cause.downcast_ref::<Box<dyn DatabaseError>>() {

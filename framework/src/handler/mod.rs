@@ -39,17 +39,20 @@
 //!
 //! [`FromRecord`] lists the types that a handler can receive, and [`HandlerError`] describes its errors.
 //! The functions that reject a record, ask for a retry and publish an event are in [`standard`].
+//! With the module `driver`, handlers use the application's own driver or ORM instead of sqlx 0.8.
 
 mod call;
-mod consumer;
+pub(crate) mod consumer;
 mod database;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub mod driver;
 mod error;
 mod event;
 mod function;
 mod health;
 mod options;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-mod outbox;
+pub(crate) mod outbox;
 mod rejections;
 mod relay;
 mod route;

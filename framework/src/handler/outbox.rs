@@ -6,6 +6,7 @@ use oncesink_engine::relay::OUTBOX;
 use serde::Serialize;
 use serde_json::Map;
 
+use super::driver::DriverDatabase;
 use super::error::{HandlerError, HandlerResult};
 use super::standard::Error;
 
@@ -44,14 +45,29 @@ pub async fn emit_with_headers(
     payload: &(impl Serialize + ?Sized),
     headers: &[(&str, &str)],
 ) -> Result<(), Error> {
-    let aggregate_id = aggregate_id.to_string();
+    let values = event_values(aggregate_type, aggregate_id, event_type, payload, headers)?;
+    let values = Vec::from_iter(values.iter().map(String::as_str));
+    Ok(connection.insert_event(&values).await?)
+}
+
+/// Returns the values of an event's row, in the order of its columns.
+///
+/// # Errors
+/// Fails if the payload cannot be serialized, or if a header is invalid.
+pub fn event_values(
+    aggregate_type: &str,
+    aggregate_id: impl ToString,
+    event_type: &str,
+    payload: &(impl Serialize + ?Sized),
+    headers: &[(&str, &str)],
+) -> Result<Vec<String>, Error> {
     let payload = serde_json::to_string(payload).map_err(HandlerError::from)?;
-    let headers = headers_as_json(headers)?;
+    let mut values =
+        vec![aggregate_type.to_owned(), aggregate_id.to_string(), event_type.to_owned(), payload];
 
     // An outbox needs the column `headers` only if an event has some.
-    let mut values = vec![aggregate_type, &aggregate_id, event_type, &payload];
-    values.extend(headers.as_deref());
-    Ok(connection.insert_event(&values).await?)
+    values.extend(headers_as_json(headers)?);
+    Ok(values)
 }
 
 /// The first version of [`standard::emit`](super::standard::emit).
@@ -88,12 +104,20 @@ fn headers_as_json(headers: &[(&str, &str)]) -> Result<Option<String>, Error> {
 }
 
 /// The connection of a database that has an outbox relay, which is Postgres or MySQL.
-#[diagnostic::on_unimplemented(note = "the outbox relay supports Postgres and MySQL")]
+#[diagnostic::on_unimplemented(
+    note = "the outbox relay supports Postgres and MySQL",
+    note = "with your own driver, use the `emit` of its adapter or `oncesink::handler::driver::emit`"
+)]
 #[async_trait]
 pub trait OutboxConnection {
     /// Inserts one row. The last value, which is the headers, can be left out.
     #[doc(hidden)]
     async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()>;
+}
+
+/// Returns the statement with which an application's driver inserts the result of [`event_values`].
+pub fn event_statement<D: DriverDatabase>(values: &[String]) -> String {
+    insert_statement(&D::EVENT_PARAMETERS[..values.len()])
 }
 
 fn insert_statement(parameters: &[&str]) -> String {

@@ -83,7 +83,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     ) -> Result<ReplayReport, ConsumerError> {
         let config = self.config()?;
         let sink = &config.sinks[0];
-        let (store, settings) = (Arc::new(Self::store(sink)?), SinkSettings::for_store(&config.kafka, sink));
+        let (store, settings) = (Arc::new(self.store(sink)?), SinkSettings::for_store(&config.kafka, sink));
         let stored = store.letters().map_err(|error| ConsumerError(error.to_string()))?;
         let mut reading = RecordReadSettings::default();
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
@@ -95,20 +95,20 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         report.failure.take().map_or(Ok(report), |failure| Err(failure.into()))
     }
 
-    pub(crate) fn store(section: &SinkSection) -> Result<D, Failure> {
-        let who = format!("{}@{}", section.name, host_name().unwrap_or_default());
-        D::of(section, &section.group, &who)
+    pub(crate) fn store(&self, section: &SinkSection) -> Result<D, Failure> {
+        self.stores()(section, &section.group, &author(section))
     }
 
     /// Creates the internal tables, including those of the inbox and the outbox if they are used.
     pub(crate) async fn create_tables(&self, config: &Config) -> Result<(), ConsumerError> {
-        let store = Self::store(&config.sinks[0])?;
+        let store = self.store(&config.sinks[0])?;
         let mut done = store.migrate(None).await.map_err(|error| ConsumerError(error.to_string()))?;
         if config.sinks[0].dedupe.is_some() {
             done.extend(inbox::of(&store)?.migrate().await?);
         }
         if let Some((support, relay)) = self.relay.zip(config.sinks.get(1).and_then(SinkSection::relay)) {
-            done.extend(support.create_tables(&store, &relay.outbox).await?);
+            let sink = &config.sinks[0];
+            done.extend(support.create_tables(sink, &author(sink), &relay.outbox).await?);
         }
         done.iter().for_each(|line| tracing::info!("{line}"));
         Ok(())
@@ -120,7 +120,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
             self.create_tables(&config).await?;
         }
         let (kafka, sink) = (&config.kafka, &config.sinks[0]);
-        let store = Arc::new(Self::store(sink)?);
+        let store = Arc::new(self.store(sink)?);
         let task = SinkTask::from_section_with::<D, HandlerSink<D>>(
             kafka,
             sink,
@@ -134,7 +134,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
                     .await
                     .map_err(ConsumerError)?;
             }
-            tasks.push(support.task(Self::store(relay)?, kafka, relay, until_end)?);
+            tasks.push(support.task(kafka, relay, &author(relay), until_end)?);
         }
         Ok(tasks)
     }
@@ -171,4 +171,9 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         self.health.sinks().clear();
         Ok(())
     }
+}
+
+/// Returns the name with which a consumer or its relay signs its entries in `oncesink_events`.
+fn author(section: &SinkSection) -> String {
+    format!("{}@{}", section.name, host_name().unwrap_or_default())
 }

@@ -85,7 +85,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         self.create_tables(&config).await?;
         let section = &config.sinks[0];
         Ok(HandlerTest {
-            store: Self::store(section)?,
+            store: self.store(section)?,
             sink: self.handlers()()?,
             schemas: section.schemas.clone(),
             next_offset: 0,

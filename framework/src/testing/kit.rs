@@ -258,6 +258,25 @@ impl<T: SqlTarget> Kit<T> {
     }
 }
 
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+impl<T: super::target::ServerTarget> Kit<T> {
+    /// Prepares the kit for a consumer that uses the application's driver. `connect` receives the URL of a
+    /// temporary database, and returns a driver with a new pool for it. The consumer's own driver is not used.
+    pub fn driver<D, Connecting, E>(
+        self,
+        connect: impl Fn(String) -> Connecting + Send + Sync + 'static,
+    ) -> Kit<super::DriverTarget<T, D>>
+    where
+        D: crate::handler::driver::Driver<Database = T::Store>,
+        Connecting: Future<Output = Result<D, E>> + Send + 'static,
+        E: Into<crate::handler::driver::BoxError>,
+    {
+        let Self { target, inputs, differs, only } = self;
+        let connect = Box::new(move |url| connect(url).map(|driver| driver.map_err(Into::into)).boxed());
+        Kit { target: super::DriverTarget { inner: target, connect }, inputs, differs, only }
+    }
+}
+
 #[cfg(feature = "mysql")]
 impl Kit<super::MysqlTarget> {
     /// Creates a kit for MySQL or MariaDB. Set the server with [`url`](Kit::url) or the environment variable

@@ -80,6 +80,8 @@ pub use message::TestRecord;
 pub use report::{Report, ReportLine, ScenarioFailure, ScenarioResult};
 pub use scenario::Scenario;
 pub use subject::ConnectorUnderTest;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub use target::DriverTarget;
 #[cfg(feature = "mysql")]
 pub use target::MysqlTarget;
 #[cfg(feature = "postgres")]

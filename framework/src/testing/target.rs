@@ -4,6 +4,12 @@ use async_trait::async_trait;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, TopicPartition};
 
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+mod driver;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub use driver::DriverTarget;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub(super) use driver::ServerTarget;
 mod entries;
 pub use entries::{EntryFixture, EntryKitTarget};
 mod kafka;

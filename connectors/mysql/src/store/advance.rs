@@ -35,7 +35,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     Ok(steps.iter().map(|step| moved.contains(&step.place)).collect())
 }
 
-fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &str) -> String {
+pub(super) fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &str) -> String {
     let mut cases = [const { String::new() }; 6];
     let [from, to, epochs, tokens, leaders, times] = &mut cases;
     for step in steps {
@@ -78,16 +78,18 @@ async fn marked(
 ) -> Result<HashSet<TopicPartition>, Failure> {
     let mut commands = Vec::new();
     for (topic, steps) in lists {
-        let query = format!(
-            "SELECT topic, partition_id FROM {} WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({}) AND holder = '{mark}'",
-            tx.names.offsets,
-            literal(group),
-            list(steps.iter().map(|step| step.place.partition))
-        );
-        commands.push(Command::query(query));
+        commands.push(Command::query(marked_query(&tx.names.offsets, group, topic, steps, mark)));
     }
     let replies = tx.run(&commands).await.all()?;
     Ok(replies.iter().flat_map(|reply| &reply.rows).map(place).collect::<Result<_, _>>()?)
+}
+
+pub(super) fn marked_query(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &str) -> String {
+    format!(
+        "SELECT topic, partition_id FROM {offsets} WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({}) AND holder = '{mark}'",
+        literal(group),
+        list(steps.iter().map(|step| step.place.partition))
+    )
 }
 
 /// Formats a record's timestamp if it is in the supported range of `datetime`, the years 1000 to 9999 without

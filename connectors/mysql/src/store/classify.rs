@@ -55,17 +55,22 @@ pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Op
 
 /// Classifies an error that the server sent.
 fn classify_server_error(error: &MySqlDatabaseError) -> Failure {
-    let failure = classify_error(error.number(), error.code().unwrap_or_default(), error.message());
-    if is_invalid_statement(error) { failure.of_invalid_statement() } else { failure }
+    classify_statement_error(error.number(), error.code().unwrap_or_default(), error.message())
+}
+
+/// Does the same as [`classify_error`], and also notes if the statement itself is wrong.
+pub(super) fn classify_statement_error(number: u16, state: &str, text: &str) -> Failure {
+    let failure = classify_error(number, state, text);
+    if is_invalid_statement(number, state, text) { failure.of_invalid_statement() } else { failure }
 }
 
 /// Returns whether only a change of the statement can fix the error.
-fn is_invalid_statement(error: &MySqlDatabaseError) -> bool {
-    match unambiguous(error.number(), error.code().unwrap_or_default()) {
+fn is_invalid_statement(number: u16, state: &str, text: &str) -> bool {
+    match unambiguous(number, state) {
         // The syntax is wrong, or the parameters are missing.
         ER_PARSE_ERROR | ER_SYNTAX_ERROR | ER_MALFORMED_PACKET => true,
         // Some parameters are missing. A function reports an invalid argument with the same number.
-        ER_WRONG_ARGUMENTS => error.message().to_ascii_lowercase().contains("stmt_execute"),
+        ER_WRONG_ARGUMENTS => text.to_ascii_lowercase().contains("stmt_execute"),
         // The server does not support the statement, or does not allow it in this transaction.
         ER_UNKNOWN_SYSTEM_VARIABLE
         | ER_WRONG_VALUE_FOR_VAR

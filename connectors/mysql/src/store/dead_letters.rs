@@ -6,6 +6,7 @@
 use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::internal::bookkeeping;
+use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{MySql, QueryBuilder};
 
 use super::advance::storable;
@@ -19,9 +20,9 @@ const CHUNK_LETTERS: usize = 500;
 const LETTER_BESIDE: usize = 8 << 10;
 
 /// Returns the size limit for one dead letter, which must fit into a single packet.
-pub(super) fn room(tx: &Tx) -> DeadLetterLimit {
+pub(super) fn room(packet: usize) -> DeadLetterLimit {
     DeadLetterLimit {
-        bytes: tx.server().max_allowed_packet.saturating_sub(LETTER_BESIDE),
+        bytes: packet.saturating_sub(LETTER_BESIDE),
         limit: "the server's max_allowed_packet, which can be raised",
     }
 }
@@ -32,32 +33,43 @@ pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) 
     tx.sql().finish_pending_rollback().await?;
     let packet = tx.server().max_allowed_packet;
     let table = tx.names.shown(bookkeeping::DEAD_LETTERS);
-    let mut rest = letters;
-    while !rest.is_empty() {
-        let (chunk, more) = rest.split_at(chunk(rest, CHUNK_BYTES.min(packet / 2)));
+    for chunk in chunks(letters, packet) {
         upsert(tx, group, &table, chunk).await?;
-        rest = more;
     }
     Ok(())
 }
 
-/// Returns how many of these dead letters go into the next statement, which is at least one.
-fn chunk(letters: &[DeadLetter<'_>], most: usize) -> usize {
-    let mut bytes = 0;
-    let fits = letters.iter().take(CHUNK_LETTERS).take_while(|letter| {
-        let fits = bytes == 0 || bytes + letter.bytes() <= most;
-        bytes += letter.bytes().max(1);
-        fits
-    });
-    fits.count().max(1)
+/// Divides dead letters into those of one statement each.
+pub(super) fn chunks<'l, 'b>(letters: &'l [DeadLetter<'b>], packet: usize) -> Vec<&'l [DeadLetter<'b>]> {
+    bookkeeping::dead_letter_chunks(letters, CHUNK_LETTERS, CHUNK_BYTES.min(packet / 2))
 }
 
-async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-    let mut insert: QueryBuilder<'_, MySql> = QueryBuilder::new(format!(
+/// Returns the part of the upsert that precedes its rows.
+pub(super) fn insert_into(names: &OwnTableNames) -> String {
+    format!(
         "INSERT INTO {} (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value, record_headers,
                          class, reason, sql_state, target_table, target_column, first_seen, last_seen) ",
-        tx.names.dead_letters
-    ));
+        names.dead_letters
+    )
+}
+
+/// The part of the upsert that follows its rows.
+pub(super) const ON_DUPLICATE: &str = " ON DUPLICATE KEY UPDATE
+             record_timestamp = VALUES(record_timestamp),
+             record_key = VALUES(record_key),
+             record_value = VALUES(record_value),
+             record_headers = VALUES(record_headers),
+             class = VALUES(class),
+             reason = VALUES(reason),
+             sql_state = VALUES(sql_state),
+             target_table = VALUES(target_table),
+             target_column = VALUES(target_column),
+             last_seen = UTC_TIMESTAMP(6),
+             attempts = attempts + 1,
+             status = 'new'";
+
+async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+    let mut insert: QueryBuilder<'_, MySql> = QueryBuilder::new(insert_into(&tx.names));
     insert.push_values(letters, |mut row, letter| {
         row.push_bind(group.as_bytes())
             .push_bind(letter.topic_partition().topic.as_bytes())
@@ -74,21 +86,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
             .push_bind(letter.column())
             .push("UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)");
     });
-    insert.push(
-        " ON DUPLICATE KEY UPDATE
-             record_timestamp = VALUES(record_timestamp),
-             record_key = VALUES(record_key),
-             record_value = VALUES(record_value),
-             record_headers = VALUES(record_headers),
-             class = VALUES(class),
-             reason = VALUES(reason),
-             sql_state = VALUES(sql_state),
-             target_table = VALUES(target_table),
-             target_column = VALUES(target_column),
-             last_seen = UTC_TIMESTAMP(6),
-             attempts = attempts + 1,
-             status = 'new'",
-    );
+    insert.push(ON_DUPLICATE);
 
     let kept = insert
         .build()

@@ -12,7 +12,7 @@ use super::names::literal;
 use super::storage::{TableDurability, storage};
 use super::tables::DIALECT;
 use super::tx::Tx;
-use super::{Mysql, check};
+use super::{Mysql, ServerInfo, check};
 
 /// The maximum size of one row in an INSERT in bytes, not counting the group name.
 const ROW_MAX: usize = 600;
@@ -34,19 +34,32 @@ pub(super) const SQL: InboxSql = InboxSql {
         LIMIT $3",
 };
 
+/// Returns statements that each fit into a packet. They must run in UTC.
+pub(super) fn insert_statements(
+    store: &Mysql,
+    server: &ServerInfo,
+    rows: &[(&EventIdEntry, &str)],
+) -> Vec<String> {
+    let table = SQL.table.qualified(&DIALECT, &store.names);
+    let group = literal(&store.group);
+    let fit = server.max_allowed_packet / 2 / (ROW_MAX + group.len());
+
+    let insert = |rows: &[(&EventIdEntry, &str)]| {
+        let values = rows.iter().map(|(EventIdEntry { id, place, offset, .. }, topic)| {
+            format!("(X'{}',{group},{},{},{offset})", id.simple(), literal(topic), place.partition)
+        });
+        format!("INSERT INTO {table} ({COLUMNS}) VALUES {}", Vec::from_iter(values).join(","))
+    };
+    rows.chunks(fit.clamp(1, CHUNK)).map(insert).collect()
+}
+
 pub(super) async fn insert(
     store: &Mysql,
     tx: &mut Tx,
     rows: &[(&EventIdEntry, &str)],
 ) -> Result<u64, Failure> {
-    let (table, group) = (SQL.table.qualified(&DIALECT, &store.names), literal(&store.group));
-    let fit = tx.server().max_allowed_packet / 2 / (ROW_MAX + group.len());
     let mut took = 0;
-    for rows in rows.chunks(fit.clamp(1, CHUNK)) {
-        let values = rows.iter().map(|(EventIdEntry { id, place, offset, .. }, topic)| {
-            format!("(X'{}',{group},{},{},{offset})", id.simple(), literal(topic), place.partition)
-        });
-        let insert = format!("INSERT INTO {table} ({COLUMNS}) VALUES {}", Vec::from_iter(values).join(","));
+    for insert in insert_statements(store, tx.server(), rows) {
         let insert = tx.server().in_utc(insert);
         took += tx.connection().execute(&*insert).await?.rows_affected();
     }

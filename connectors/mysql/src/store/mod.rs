@@ -43,6 +43,7 @@ pub use tx::Tx;
 mod advance;
 mod claim;
 mod dead_letters;
+mod driver;
 mod frozen_sessions;
 pub(crate) mod ignored;
 mod inbox;
@@ -79,6 +80,7 @@ use oncesink_sql::internal::time_zone::SessionZone;
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
+use self::driver::SuspectedLockTimeout;
 use self::frozen_sessions::RowLockHolders;
 use self::sharing::MysqlDriver;
 use crate::error_numbers::{ER_CHECKREAD, ER_LOCK_DEADLOCK, ER_LOCK_WAIT_TIMEOUT};
@@ -111,6 +113,7 @@ pub struct Mysql {
     /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
     /// that.
     incomplete_rollback: AtomicBool,
+    suspected_lock_timeout: SuspectedLockTimeout,
 }
 
 /// Registers the MySQL error classifier. Call it before running a query without a store.
@@ -153,6 +156,7 @@ impl Mysql {
             lock_holders: RowLockHolders::default(),
             sessions_ended: AtomicU64::new(0),
             incomplete_rollback: AtomicBool::new(false),
+            suspected_lock_timeout: SuspectedLockTimeout::default(),
         })
     }
 
@@ -245,10 +249,10 @@ impl Mysql {
         }
     }
 
-    /// Records that COMMIT is about to be sent for this transaction.
-    fn record_commit_sent(&self, tx: &Tx) {
+    /// Records that COMMIT is about to be sent for these partitions.
+    fn record_commit_sent(&self, id: &SessionId, places: &[TopicPartition]) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
-        unanswered.insert(tx.session_id(), tx.places.clone());
+        unanswered.insert(id.clone(), places.to_vec());
     }
 
     /// Records that the result of a session's COMMIT is known.
@@ -365,7 +369,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
-            Some(dead_letters::room(tx))
+            Some(dead_letters::room(tx.server().max_allowed_packet))
         }
 
         fn probe(tx: &mut Tx) -> Option<&mut dyn TransactionProbe> {
@@ -378,7 +382,7 @@ oncesink_sql::with_shared_methods! {
 
         async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
             let id = tx.session_id();
-            self.record_commit_sent(&tx);
+            self.record_commit_sent(&id, &tx.places);
             let answer = tx::commit(tx).await;
             if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
                 self.answered(&id);

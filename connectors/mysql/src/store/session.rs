@@ -54,6 +54,11 @@ pub(super) fn lock_name_prefix(group: &str) -> String {
     format!("oncesink/{:016x}/", fnv1a(group.as_bytes()))
 }
 
+/// Returns a name that no other session has.
+pub(super) fn new_lock_name(group: &str) -> String {
+    format!("{}{}", lock_name_prefix(group), Uuid::new_v4().simple())
+}
+
 /// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
 fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
@@ -184,7 +189,7 @@ fn settings_failure(failure: Failure) -> Failure {
 
 /// Takes the named lock that identifies the session.
 pub(super) async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
-    let name = format!("{}{}", lock_name_prefix(group), Uuid::new_v4().simple());
+    let name = new_lock_name(group);
     match connection.fetch_one(&*format!("SELECT GET_LOCK('{name}', 0)")).await {
         Ok(row) => {
             let taken = row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1);

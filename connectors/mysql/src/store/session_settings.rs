@@ -49,7 +49,7 @@ const SQL_MODE: [&str; 6] = [
 
 /// Rounds a duration up to whole seconds. The result is at least 1, because 0 has a special meaning for the
 /// server.
-fn seconds(duration: Duration) -> u64 {
+pub(super) fn seconds(duration: Duration) -> u64 {
     duration.as_millis().div_ceil(1000).max(1).try_into().unwrap_or(u64::MAX)
 }
 

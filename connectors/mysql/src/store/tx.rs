@@ -106,7 +106,7 @@ pub(super) const ROLLBACK_COUNT: &str = "SHOW SESSION STATUS LIKE 'Handler_rollb
 
 /// The name is constant, because each name would get a digest in the server's statement statistics. The name
 /// of an XA transaction must be unique, but it is a literal, which digests leave out.
-const GUARD_SAVEPOINT: &str = "oncesink_guard";
+pub(super) const GUARD_SAVEPOINT: &str = "oncesink_guard";
 
 /// Begins the transaction in one round trip. With foreign statements it also applies the session settings
 /// again, because earlier statements may have changed them.
@@ -178,7 +178,7 @@ pub(super) fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sq
 
 /// Returns whether an error means that XA is unavailable: it is unknown, unsupported, disabled or not
 /// permitted.
-fn refuses_xa(number: u16) -> bool {
+pub(super) fn refuses_xa(number: u16) -> bool {
     matches!(
         number,
         ER_PARSE_ERROR
@@ -316,7 +316,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 
 /// Returns whether an error proves that this COMMIT committed nothing. That holds for a deadlock, an XA
 /// rollback, and a missing savepoint, whose release precedes COMMIT.
-fn is_rollback(number: u16) -> bool {
+pub(super) fn is_rollback(number: u16) -> bool {
     matches!(
         number,
         ER_LOCK_DEADLOCK | ER_SP_DOES_NOT_EXIST | ER_XA_RBROLLBACK | ER_XA_RBTIMEOUT | ER_XA_RBDEADLOCK

@@ -8,6 +8,7 @@
 
 use oncesink_engine::internal::{FailureCause, SuspectedCause};
 use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_sql::internal::driver;
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
@@ -36,32 +37,55 @@ fn qualified(schema: Option<&str>, table: Option<&str>) -> Option<String> {
     table.map(|table| schema.map_or_else(|| table.to_owned(), |schema| format!("{schema}.{table}")))
 }
 
-/// Classifies an error that the server sent.
+/// Classifies an error that our own driver has received.
 fn classify_server_error(error: &PgDatabaseError) -> Failure {
+    let text = |field: Option<&str>| field.map(str::to_owned);
+    let mut fields = driver::ServerError::default();
+    error.message().clone_into(&mut fields.message);
+    fields.schema = text(error.schema());
+    fields.table = text(error.table());
+    fields.column = text(error.column());
+    fields.constraint = text(error.constraint());
+    fields.routine = text(error.routine());
+    fields.context = text(error.r#where());
+    fields.has_position = error.position().is_some();
+
+    classify_fields(error.code(), &fields, error.severity() == PgSeverity::Error)
+}
+
+/// Classifies an error that the application's driver has received, unless it has no SQLSTATE.
+pub(super) fn classify_reported(error: &driver::ServerError) -> Option<Failure> {
+    let state = error.sql_state.as_deref()?;
+    let is_of_connection = state.starts_with("08") && (state != "08P01" || error.routine.is_none());
+    let ends_session = is_of_connection || state.starts_with("57P") || matches!(state, "25P03" | "25P04");
+    Some(classify_fields(state, error, !ends_session))
+}
+
+fn classify_fields(state: &str, error: &driver::ServerError, session_alive: bool) -> Failure {
     let failure = classify(ServerError {
-        state: error.code(),
-        message: error.message(),
-        routine: error.routine(),
-        constraint: error.constraint(),
+        state,
+        message: &error.message,
+        routine: error.routine.as_deref(),
+        constraint: error.constraint.as_deref(),
         location: ErrorLocation::from_error(error),
         context: ErrorContext::from_error(error),
-        session_alive: matches!(error.severity(), PgSeverity::Error),
+        session_alive,
     });
 
-    match error.code() {
+    match state {
         IN_FAILED_TRANSACTION => failure.with_source(FailureCause::IgnoredError),
-        _ if is_invalid_statement(error) => failure.of_invalid_statement(),
+        _ if is_invalid_statement(state, error, session_alive) => failure.of_invalid_statement(),
         _ => failure,
     }
 }
 
 /// Returns whether only a change of the statement can fix the error.
-fn is_invalid_statement(error: &PgDatabaseError) -> bool {
-    match error.code() {
+fn is_invalid_statement(state: &str, error: &driver::ServerError, session_alive: bool) -> bool {
+    match state {
         // The number of parameters is wrong. A pooler uses this state for its outages, but names no routine.
-        "08P01" => error.severity() == PgSeverity::Error && error.routine().is_some(),
+        "08P01" => session_alive && error.routine.is_some(),
         // A function such as `to_tsquery` reports a syntax error in its argument without a position.
-        "42601" => error.position().is_some() && error.r#where().is_none(),
+        "42601" => error.has_position && error.context.is_none(),
         // A parameter or a savepoint does not exist, or a parameter has no type.
         "42P02" | "3B001" | "42P18" => true,
         _ => false,
@@ -177,11 +201,11 @@ enum ErrorContext {
 }
 
 impl ErrorContext {
-    fn from_error(error: &PgDatabaseError) -> Self {
-        match error.r#where().map(crate::block::without_wrapper) {
+    fn from_error(error: &driver::ServerError) -> Self {
+        match error.context.as_deref().map(crate::block::without_wrapper) {
             // The text of dynamic SQL may be built from values.
             Some(context) if context.contains("EXECUTE") => Self::Nested,
-            _ if error.position().is_some() => Self::Text,
+            _ if error.has_position => Self::Text,
             Some(_) => Self::Nested,
             None => Self::Statement,
         }
@@ -299,10 +323,10 @@ struct ErrorLocation {
 
 impl ErrorLocation {
     /// Takes the location from the error's fields, or else from the context of a COPY.
-    fn from_error(error: &PgDatabaseError) -> Self {
-        let table = qualified(error.schema(), error.table());
-        let column = error.column().map(str::to_owned);
-        match error.r#where().and_then(Self::from_copy_context) {
+    fn from_error(error: &driver::ServerError) -> Self {
+        let table = qualified(error.schema.as_deref(), error.table.as_deref());
+        let column = error.column.clone();
+        match error.context.as_deref().and_then(Self::from_copy_context) {
             Some(copy) if table.is_none() => Self { table: copy.table, column: column.or(copy.column) },
             _ => Self { table, column },
         }

@@ -23,30 +23,20 @@ pub(super) const ROOM: DeadLetterLimit = DeadLetterLimit {
 
 /// Stores dead letters, using statements of bounded size.
 pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-    let mut rest = letters;
-    while !rest.is_empty() {
-        let (chunk, more) = rest.split_at(chunk(rest));
+    for chunk in chunks(letters) {
         upsert(tx, group, chunk).await?;
-        rest = more;
     }
     Ok(())
 }
 
-/// Returns how many of these dead letters go into the next statement, which is at least one.
-fn chunk(letters: &[DeadLetter<'_>]) -> usize {
-    let mut bytes = 0;
-    let fits = letters.iter().take(CHUNK_LETTERS).take_while(|letter| {
-        let fits = bytes == 0 || bytes + letter.bytes() <= CHUNK_BYTES;
-        bytes += letter.bytes().max(1);
-        fits
-    });
-    fits.count().max(1)
+/// Divides dead letters into those of one statement each.
+pub(super) fn chunks<'l, 'b>(letters: &'l [DeadLetter<'b>]) -> Vec<&'l [DeadLetter<'b>]> {
+    bookkeeping::dead_letter_chunks(letters, CHUNK_LETTERS, CHUNK_BYTES)
 }
 
-async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-    let names = tx.names();
-    let statement = format!(
-        "INSERT INTO {} AS d (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value, record_headers,
+pub(super) fn statement(table: &str) -> String {
+    format!(
+        "INSERT INTO {table} AS d (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value, record_headers,
                               class, reason, sql_state, target_table, target_column)
          SELECT $1, w.topic, w.partition_id, w.record_offset, {RECORD_TIMESTAMP},
                 w.record_key, w.record_value, w.record_headers, w.class, w.reason, w.sql_state, w.target_table, w.target_column
@@ -66,9 +56,13 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
              target_column = EXCLUDED.target_column,
              last_seen = CURRENT_TIMESTAMP,
              attempts = d.attempts + 1,
-             status = 'new'",
-        names.dead_letters
-    );
+             status = 'new'"
+    )
+}
+
+async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+    let names = tx.names();
+    let statement = statement(&names.dead_letters);
 
     let texts = |of: fn(&DeadLetter<'_>) -> &'static str| letters.iter().map(of).collect::<Vec<_>>();
     let table = names.shown(bookkeeping::DEAD_LETTERS);
@@ -92,11 +86,15 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
         .map_err(|error| blame_connector(error.into()).context(&table))?
         .rows_affected();
 
-    if kept != letters.len() as u64 {
+    require_all(&table, kept, letters.len())
+}
+
+/// Fails unless a statement has stored all of its dead letters.
+pub(super) fn require_all(table: &str, kept: u64, sent: usize) -> Result<(), Failure> {
+    if kept != sent as u64 {
         let message = format!(
-            "{table}: stored only {kept} of {} dead letters; check whether a trigger or a rule on it drops \
-             rows",
-            letters.len()
+            "{table}: stored only {kept} of {sent} dead letters; check whether a trigger or a rule on it \
+             drops rows"
         );
         let mut failure = Failure::new(Class::SickObject, message);
         failure.session_alive = true;
@@ -131,13 +129,7 @@ mod tests {
 
     fn chunks(lengths: &[usize]) -> Vec<usize> {
         let batch = batch(lengths);
-        let letters = batch.dead_letters();
-        let (mut rest, mut chunks) = (&letters[..], Vec::new());
-        while !rest.is_empty() {
-            chunks.push(chunk(rest));
-            rest = &rest[chunk(rest)..];
-        }
-        chunks
+        super::chunks(&batch.dead_letters()).iter().map(|chunk| chunk.len()).collect()
     }
 
     #[test]

@@ -14,7 +14,7 @@ impl Tx {
     #[doc(hidden)]
     pub async fn shorten_lock_waits(&mut self) -> Result<(), Failure> {
         if !self.is_serializable {
-            self.sql().execute(&*format!("SET LOCAL lock_timeout = '{LOCK_TIMEOUT}'")).await?;
+            self.sql().execute(&*short_lock_timeout()).await?;
         }
         Ok(())
     }
@@ -28,13 +28,18 @@ impl Tx {
             "BEGIN ISOLATION LEVEL READ COMMITTED",
             1,
         );
-        // This is one message, so a pooler keeps the session and its prepared statements.
-        let restart = format!(
-            "ROLLBACK; {begin}{}; SET LOCAL lock_timeout = 0; SET LOCAL statement_timeout = '{} s'",
-            self.session.id.mark(),
-            patience.as_secs() + 2
-        );
+        let restart = restart_statement(&(begin + &self.session.id.mark()), patience);
         self.sql().execute(&*restart).await?;
         Ok(())
     }
+}
+
+pub(super) fn short_lock_timeout() -> String {
+    format!("SET LOCAL lock_timeout = '{LOCK_TIMEOUT}'")
+}
+
+/// This is one message, so a pooler keeps the session and its prepared statements.
+pub(super) fn restart_statement(begin: &str, patience: Duration) -> String {
+    let seconds = patience.as_secs() + 2;
+    format!("ROLLBACK; {begin}; SET LOCAL lock_timeout = 0; SET LOCAL statement_timeout = '{seconds} s'")
 }

@@ -30,16 +30,19 @@ pub(super) const SQL: InboxSql = InboxSql {
             LIMIT $3))",
 };
 
+pub(super) fn insert_statement(table: &str) -> String {
+    format!(
+        "INSERT INTO {table} ({COLUMNS})
+         SELECT unnest($1::uuid[]), $2, unnest($3::text[]), unnest($4::integer[]), unnest($5::bigint[])"
+    )
+}
+
 pub(super) async fn insert(
     store: &Postgres,
     tx: &mut Tx,
     rows: &[(&EventIdEntry, &str)],
 ) -> Result<u64, Failure> {
-    let statement = format!(
-        "INSERT INTO {} ({COLUMNS})
-         SELECT unnest($1::uuid[]), $2, unnest($3::text[]), unnest($4::integer[]), unnest($5::bigint[])",
-        SQL.table.qualified(&DIALECT, &tx.names())
-    );
+    let statement = insert_statement(&SQL.table.qualified(&DIALECT, &tx.names()));
     let insert = sqlx::query(&statement)
         .persistent(!tx.is_pooled())
         .bind(rows.iter().map(|(record, _)| record.id).collect::<Vec<_>>())

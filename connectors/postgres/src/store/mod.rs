@@ -36,6 +36,7 @@ mod frozen_sessions;
 
 mod tx;
 pub use tx::Tx;
+mod driver;
 mod handlers;
 
 mod dead_letters;

@@ -22,15 +22,16 @@ pub(super) fn is_conflict(failure: &Failure) -> bool {
     matches!(failure.sql_state.as_deref(), Some("40001" | "40P01" | "55P03"))
 }
 
-/// Has the same effect as [`tx::advance`](super::tx::advance), and then lowers the lock timeout.
-pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+/// Has the same effect as [`tx::advance_statement`](super::tx::advance_statement), and then lowers the lock
+/// timeout.
+pub(super) fn advance_statement(table: &str, returned: &str) -> String {
     // The sort makes `set_config` run after all rows are locked.
-    let statement = format!(
+    format!(
         "WITH w (topic, partition_id, epoch, token, from_offset, to_offset, leader_epoch, milliseconds) AS (
              SELECT * FROM UNNEST($2::text[], $3::integer[], $4::bigint[], $5::uuid[], $6::bigint[],
                                   $7::bigint[], $8::integer[], $9::bigint[])),
          moved AS (
-             INSERT INTO {} AS o
+             INSERT INTO {table} AS o
                  (consumer_group, topic, partition_id, owner_epoch, last_offset, leader_epoch, record_timestamp)
              SELECT $1, topic, partition_id, -1, to_offset, leader_epoch, {RECORD_TIMESTAMP} FROM w
              ON CONFLICT (consumer_group, topic, partition_id) DO UPDATE
@@ -42,11 +43,14 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
                AND (o.topic, o.partition_id, o.owner_epoch, o.owner_token, o.last_offset)
                    IN (SELECT topic, partition_id, epoch, token, from_offset FROM w)
              RETURNING o.topic, o.partition_id, o.owner_epoch)
-         SELECT topic, partition_id, set_config('lock_timeout', '{LOCK_TIMEOUT}', true)
-         FROM moved WHERE owner_epoch >= 0 ORDER BY partition_id",
-        tx.names().offsets
-    );
+         SELECT {returned}, set_config('lock_timeout', '{LOCK_TIMEOUT}', true)
+         FROM moved AS o WHERE owner_epoch >= 0 ORDER BY partition_id"
+    )
+}
 
+/// Advances all offsets in one statement.
+pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+    let statement = advance_statement(&tx.names().offsets, "topic, partition_id");
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let moved = sqlx::query(&statement)
         .persistent(!tx.is_pooled())

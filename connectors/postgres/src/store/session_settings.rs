@@ -127,18 +127,32 @@ impl SessionSettings {
         *self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement)
     }
 
-    /// The default timeout does not replace a shorter one of the database, the role or the URL.
+    /// Returns the settings for a transaction that the application's driver has begun.
+    pub(super) fn for_driver(&self, level: &str) -> String {
+        let limits = self.limits(&self.set_timeout_for_rows(), self.timeouts.lock, self.durability);
+        let set_zone = self.time_zone.as_ref().map(|zone| format!("; SET LOCAL TIME ZONE {zone}"));
+        let set_zone = set_zone.unwrap_or_default();
+        format!("SET TRANSACTION ISOLATION LEVEL {level}; {limits}; {}{set_zone}", self.set_name)
+    }
+
     fn text_for_rows(&self) -> String {
+        let settings = self.text_with(&self.set_timeout_for_rows(), self.timeouts.lock, self.durability);
         if self.statement_timeout() != Timeouts::default().statement {
-            return self.text(self.timeouts.lock, self.durability);
+            return settings;
         }
+        format!("SET LOCAL statement_timeout TO DEFAULT; {settings}")
+    }
+
+    /// The default timeout does not replace a shorter one of the database, the role or the URL.
+    fn set_timeout_for_rows(&self) -> String {
         let milliseconds = self.statement_timeout().as_millis();
-        let set_timeout = format!(
+        if self.statement_timeout() != Timeouts::default().statement {
+            return format!("SET LOCAL statement_timeout = {milliseconds}");
+        }
+        format!(
             "SELECT set_config('statement_timeout', '{milliseconds}', true) \
              WHERE current_setting('statement_timeout')::interval NOT BETWEEN '1 ms' AND '{milliseconds} ms'"
-        );
-        let settings = self.text_with(&set_timeout, self.timeouts.lock, self.durability);
-        format!("SET LOCAL statement_timeout TO DEFAULT; {settings}")
+        )
     }
 
     fn text(&self, lock: Duration, durability: Durability) -> String {
@@ -147,22 +161,30 @@ impl SessionSettings {
     }
 
     fn text_with(&self, set_timeout: &str, lock: Duration, durability: Durability) -> String {
+        format!(
+            "{}{}; \
+             SET LOCAL TIME ZONE {}; \
+             SET LOCAL client_encoding = 'UTF8'; \
+             SET LOCAL standard_conforming_strings = on",
+            self.session.as_deref().unwrap_or_default(),
+            self.limits(set_timeout, lock, durability),
+            self.time_zone.as_deref().unwrap_or("'UTC'"),
+        )
+    }
+
+    /// Returns the statements that set the timeouts and the durability.
+    fn limits(&self, set_timeout: &str, lock: Duration, durability: Durability) -> String {
         let commit = match durability {
             Durability::Synchronous => COMMIT_SYNCHRONOUSLY,
             Durability::Asynchronous => "SET LOCAL synchronous_commit = off",
         };
         format!(
-            "{}SET LOCAL lock_timeout = {}; \
+            "SET LOCAL lock_timeout = {}; \
              {set_timeout}; \
              SET LOCAL idle_in_transaction_session_timeout = {}; \
-             {commit}; \
-             SET LOCAL TIME ZONE {}; \
-             SET LOCAL client_encoding = 'UTF8'; \
-             SET LOCAL standard_conforming_strings = on",
-            self.session.as_deref().unwrap_or_default(),
+             {commit}",
             lock.as_millis(),
             self.timeouts.idle_in_transaction.as_millis(),
-            self.time_zone.as_deref().unwrap_or("'UTC'"),
         )
     }
 }

@@ -25,7 +25,7 @@ type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
 /// A savepoint ends with its transaction, so a constant name reveals a COMMIT too. A random name would add an
 /// entry to the server's statement statistics for each transaction.
-const GUARD_SAVEPOINT: &str = "oncesink_guard";
+pub(super) const GUARD_SAVEPOINT: &str = "oncesink_guard";
 
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
@@ -110,12 +110,11 @@ pub(super) async fn begin_rows(session: Session, settings: String) -> Result<Tx,
     begin(session, settings).await
 }
 
-/// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,
-/// and is not paused.
-pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-    let (names, needed_guard) = (tx.names(), tx.needs_guard);
-    let statement = format!(
-        "UPDATE {} AS o
+/// Returns the statement that advances all offsets. A row is updated only if it has our fence and the expected
+/// offset, and is not paused. `returned` is the select list for the updated rows `o`.
+pub(super) fn advance_statement(table: &str, returned: &str) -> String {
+    format!(
+        "UPDATE {table} AS o
          SET last_offset = w.to_offset,
              leader_epoch = w.leader_epoch,
              record_timestamp = COALESCE({RECORD_TIMESTAMP}, o.record_timestamp),
@@ -129,9 +128,14 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
            AND o.owner_epoch = w.epoch
            AND o.owner_token = w.token
            AND o.last_offset = w.from_offset
-         RETURNING o.topic, o.partition_id",
-        names.offsets
-    );
+         RETURNING {returned}"
+    )
+}
+
+/// Advances all offsets in one statement.
+pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+    let needed_guard = tx.needs_guard;
+    let statement = advance_statement(&tx.names().offsets, "o.topic, o.partition_id");
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let moved = sqlx::query(&statement)
         .persistent(!tx.is_pooled())
@@ -192,11 +196,14 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     Err(blame_connector(failure).context("guard"))
 }
 
+pub(super) const ENDED_BY_CONNECTOR: &str =
+    "the connector ended the transaction by itself (COMMIT or ROLLBACK)";
+
 /// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
 pub(super) fn blame_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
         Some(IN_FAILED_TRANSACTION) => Some("the connector swallowed an error of a statement and continued"),
-        Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
+        Some("25P01" | "3B001") => Some(ENDED_BY_CONNECTOR),
         _ => None,
     };
     if let Some(broken) = broken {
@@ -219,15 +226,18 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     }
     match SqlxTransactionManager::commit(tx.sql()).await {
         Ok(()) => Ok(tx.session),
-        Err(error) => {
-            let failure = Failure::from(error).context("commit");
-            let rolled_back = failure.sql_state.as_deref().is_some_and(is_rollback);
-            Err(if rolled_back && failure.session_alive {
-                CommitFailure::RolledBack(failure)
-            } else {
-                CommitFailure::InDoubt(failure)
-            })
-        }
+        Err(error) => Err(commit_failure(error.into())),
+    }
+}
+
+/// Decides what a failed COMMIT says about its transaction.
+pub(super) fn commit_failure(failure: Failure) -> CommitFailure {
+    let failure = failure.context("commit");
+    let rolled_back = failure.sql_state.as_deref().is_some_and(is_rollback);
+    if rolled_back && failure.session_alive {
+        CommitFailure::RolledBack(failure)
+    } else {
+        CommitFailure::InDoubt(failure)
     }
 }
 

@@ -7,12 +7,12 @@
 #[doc(hidden)]
 #[macro_export]
 macro_rules! with_shared_methods {
-    (impl Store for $store:ty { $($own:tt)* }) => {
+    (impl $(<$parameter:ident: $bound:path>)? Store for $store:ty { $($own:tt)* }) => {
         const _: () = {
             use oncesink_engine as engine;
 
             #[async_trait::async_trait]
-            impl Store for $store {
+            impl $(<$parameter: $bound>)? Store for $store {
                 $($own)*
 
                 async fn recorded(
@@ -84,13 +84,13 @@ macro_rules! with_shared_methods {
             }
         };
     };
-    (impl OperableStore for $store:ty { $($own:tt)* }) => {
+    (impl $(<$parameter:ident: $bound:path>)? OperableStore for $store:ty { $($own:tt)* }) => {
         const _: () = {
             use oncesink_engine as engine;
             use oncesink_engine::store::operator_rules as rules;
 
             #[async_trait::async_trait]
-            impl OperableStore for $store {
+            impl $(<$parameter: $bound>)? OperableStore for $store {
                 $($own)*
 
                 async fn preflight(&self) -> Result<rules::StoreCheckReport, engine::Failure> {

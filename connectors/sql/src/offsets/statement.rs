@@ -233,6 +233,8 @@ pub enum ResultValue {
     Bytes(Vec<u8>),
     /// A value of any other type, as text.
     Text(String),
+    /// A number or a text that the application's driver has returned as text.
+    Untyped(String),
 }
 
 /// One row in the result of a query.
@@ -244,6 +246,9 @@ impl ResultRow {
         match self.0.get(column) {
             Some(ResultValue::Int(number)) => Ok(Some(*number)),
             Some(ResultValue::Null) => Ok(None),
+            found @ Some(ResultValue::Untyped(text)) => {
+                text.parse().map(Some).map_err(|_| unexpected(column, "a number", found))
+            }
             other => Err(unexpected(column, "a number", other)),
         }
     }
@@ -264,9 +269,10 @@ impl ResultRow {
         self.maybe_small(column)?.ok_or_else(|| unexpected(column, "a number", None))
     }
 
-    pub(crate) fn maybe_text(&self, column: usize) -> Result<Option<String>, Failure> {
+    /// Returns a column that holds text or is null.
+    pub fn maybe_text(&self, column: usize) -> Result<Option<String>, Failure> {
         match self.0.get(column) {
-            Some(ResultValue::Text(text)) => Ok(Some(text.clone())),
+            Some(ResultValue::Text(text) | ResultValue::Untyped(text)) => Ok(Some(text.clone())),
             Some(ResultValue::Null) => Ok(None),
             other => Err(unexpected(column, "text", other)),
         }
@@ -289,7 +295,7 @@ impl ResultRow {
     }
 
     /// Reads a topic and a partition from two adjacent columns.
-    pub(crate) fn partition(&self, column: usize) -> Result<TopicPartition, Failure> {
+    pub fn partition(&self, column: usize) -> Result<TopicPartition, Failure> {
         Ok(TopicPartition::new(self.text(column)?, self.small(column + 1)?))
     }
 }
@@ -299,7 +305,7 @@ impl ResultRow {
 fn unexpected(column: usize, wanted: &str, found: Option<&ResultValue>) -> Failure {
     let found = match found {
         Some(ResultValue::Int(_)) => "a number",
-        Some(ResultValue::Text(_)) => "text",
+        Some(ResultValue::Text(_) | ResultValue::Untyped(_)) => "text",
         Some(ResultValue::Bytes(_)) => "bytes",
         Some(ResultValue::Null) | None => "nothing",
     };

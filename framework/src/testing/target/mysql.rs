@@ -9,7 +9,7 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow};
 use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 
-use super::{SqlTarget, Target, unique_name};
+use super::{ServerTarget, SqlTarget, Target, unique_name};
 
 /// The idle timeout of a session. It is above the default, because a debug build on a busy machine needs
 /// longer to encode the largest batch. It must stay below the time allowed for a takeover.
@@ -163,6 +163,12 @@ impl Target for MysqlTarget {
         }
         connection.close().await?;
         Ok(())
+    }
+}
+
+impl ServerTarget for MysqlTarget {
+    fn current_url(&self) -> Result<String, Failure> {
+        self.url()
     }
 }
 

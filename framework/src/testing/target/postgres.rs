@@ -7,7 +7,7 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, Executor, PgConnection};
 
-use super::{SqlTarget, Target, unique_name};
+use super::{ServerTarget, SqlTarget, Target, unique_name};
 
 /// The environment variable that holds the URL of the server.
 const SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
@@ -140,6 +140,12 @@ impl Target for PostgresTarget {
         }
         connection.close().await?;
         Ok(())
+    }
+}
+
+impl ServerTarget for PostgresTarget {
+    fn current_url(&self) -> Result<String, Failure> {
+        self.url()
     }
 }
 
