@@ -12,10 +12,10 @@ use oncesink_test_support::postgres::Pooler;
 
 use crate::harness::{Pooled, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, command_output};
 
-/// Few enough that each of them is used by everybody.
+/// The pool is small enough that every client uses every session.
 const SESSIONS: u32 = 4;
 
-/// A pipeline with a pooler of its own.
+/// Returns a pipeline with a dedicated pooler.
 async fn pipeline(stem: &str, sessions: u32) -> (TestPipeline<Pooled>, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
     let mut pipeline = TestPipeline::<Pooled>::create(stem, 2).await;
@@ -24,11 +24,11 @@ async fn pipeline(stem: &str, sessions: u32) -> (TestPipeline<Pooled>, Pooler) {
     (pipeline, pooler)
 }
 
-/// Another client of the same pool: same account, same database, nothing said about itself.
-async fn other(pooler: &Pooler) -> PgConnection {
+/// Connects another client to the same pool. It uses the same account and database, and sets no parameters.
+async fn connect_other_client(pooler: &Pooler) -> PgConnection {
     let options: PgConnectOptions =
         pooler.url(Servers::shared().await.postgres().url()).parse().expect("a URL");
-    options.extra_float_digits(None).connect().await.expect("connecting by way of the pooler")
+    options.extra_float_digits(None).connect().await.expect("connecting through the pooler")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -50,14 +50,15 @@ async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
         pipeline.run_until_end().await;
         pipeline.assert_exactly_once().await;
     }
+
     let pooler = Pooler::start_with(postgres, 10, "pool_mode = statement", &[]).await;
     pipeline.url = pooler.url(pipeline.schema.url());
     command_output(pipeline.command(&["run"]).run(TIMEOUT).await)
         .assert_failure(3, "set the pooler's pool_mode to transaction");
 }
 
-/// What a session of the pool looks like to whoever gets it next, and which one it is.
-const SESSION: &str = "
+/// Selects the session state that the next client would inherit, and the ID of the backend.
+const SESSION_STATE: &str = "
     SELECT concat_ws(' ', current_setting('search_path'), current_setting('lock_timeout'), current_setting('statement_timeout'),
                      current_setting('idle_in_transaction_session_timeout'), current_setting('synchronous_commit'), current_setting('role'),
                      'name:', current_setting('application_name'),
@@ -68,9 +69,9 @@ const SESSION: &str = "
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
+async fn the_sink_leaves_no_session_state_for_other_clients_of_the_pool() {
     let (mut pipeline, pooler) = pipeline("pooler_leaves", SESSIONS).await;
-    // Without a pooler many rows by key go by way of a temporary table.
+    // Without a pooler, a large upsert would use a temporary table.
     pipeline.sink_lines = "writers = 1\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }".into();
     let topic = &pipeline.topic;
     let backends = "INSERT INTO backends VALUES (pg_backend_pid());";
@@ -82,22 +83,29 @@ async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
              CREATE UNIQUE INDEX ON \"{topic}\" (partition_id, seq)"
         ))
         .await;
-    let untouched: String = other(&pooler).await.fetch_one(SESSION).await.expect("a look").get(0);
-    assert!(untouched.ends_with("name:  statements: 0 tables: 0 locks: 0"), "{untouched}");
+    let initial_state: String = connect_other_client(&pooler)
+        .await
+        .fetch_one(SESSION_STATE)
+        .await
+        .expect("reading the session state")
+        .get(0);
+    assert!(initial_state.ends_with("name:  statements: 0 tables: 0 locks: 0"), "{initial_state}");
 
     let stop = Arc::new(AtomicBool::new(false));
     let mut others = Vec::new();
     for _ in 0..2 {
-        let (mut connection, stop) = (other(&pooler).await, Arc::clone(&stop));
+        let mut connection = connect_other_client(&pooler).await;
+        let stop = Arc::clone(&stop);
         others.push(tokio::spawn(async move {
             let mut seen = BTreeSet::new();
             while !stop.load(Ordering::Relaxed) {
-                let row = connection.fetch_one(SESSION).await.expect("a look");
+                let row = connection.fetch_one(SESSION_STATE).await.expect("reading the session state");
                 seen.insert((row.get::<String, _>(0), row.get::<i32, _>(1)));
             }
             seen
         }));
     }
+
     let process = pipeline.run();
     for _ in 0..5 {
         pipeline.produce(3_000).await;
@@ -109,21 +117,22 @@ async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
     pipeline.wait_for_all_rows().await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+
     stop.store(true, Ordering::Relaxed);
     let mut shared = 0;
-    let ours: BTreeSet<i32> =
+    let sink_backends: BTreeSet<i32> =
         pipeline.schema.schema.column("SELECT DISTINCT pid FROM backends").await.into_iter().collect();
     for other in others {
         for (session, pid) in other.await.expect("the other client") {
-            assert_eq!(session, untouched, "session {pid}");
-            shared += i32::from(ours.contains(&pid));
+            assert_eq!(session, initial_state, "session {pid}");
+            shared += i32::from(sink_backends.contains(&pid));
         }
     }
     assert!(shared > 0, "no session was used by both");
 }
 
-/// What careless clients leave behind in the sessions of a pool.
-const CARELESS: [&str; 6] = [
+/// Statements with which other clients leave state behind in the sessions of a pool.
+const LEFTOVER_STATE: [&str; 6] = [
     "SET search_path = nowhere",
     "SET synchronous_commit = off",
     "SET default_transaction_read_only = on",
@@ -133,21 +142,22 @@ const CARELESS: [&str; 6] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_other_clients_leave_in_the_pool_changes_nothing() {
+async fn session_state_left_by_other_clients_does_not_affect_the_sink() {
     let (mut pipeline, pooler) = pipeline("pooler_finds", SESSIONS).await;
-    // All sessions at once, so that each of them is met.
+    // Hold all sessions at once, so that the state of each one is changed.
     let mut others = Vec::new();
     for _ in 0..SESSIONS {
-        let mut connection = other(&pooler).await;
+        let mut connection = connect_other_client(&pooler).await;
         connection.execute("BEGIN").await.expect("a session of the pool");
         others.push(connection);
     }
     for connection in &mut others {
-        for left in CARELESS {
-            connection.execute(left).await.expect("a careless client");
+        for statement in LEFTOVER_STATE {
+            connection.execute(statement).await.expect("changing the session state");
         }
-        connection.execute("COMMIT").await.expect("a careless client");
+        connection.execute("COMMIT").await.expect("committing");
     }
+
     pipeline.produce(500).await;
     let process = pipeline.run();
     pipeline.wait_for_all_rows().await;
@@ -160,17 +170,19 @@ async fn what_other_clients_leave_in_the_pool_changes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_pooler_killed_under_load_costs_no_row() {
+async fn killing_the_pooler_under_load_loses_no_rows() {
     let (mut pipeline, pooler) = pipeline("pooler_killed", 20).await;
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(500).await;
     let process = pipeline.run();
+
     for _ in 0..4 {
         pipeline.produce(1_500).await;
         pipeline.wait_for_rows(pipeline.expected_rows() - 2_000).await;
         pooler.kill9();
         pooler.restart().await;
     }
+
     pipeline.wait_for_all_rows().await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);

@@ -1,4 +1,4 @@
-//! Rules and dashboard on a real Prometheus.
+//! Tests the alert rules and the dashboard against a real Prometheus server.
 
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::prometheus::{Prometheus, promtool};
@@ -11,14 +11,14 @@ const RULES: &str = "prometheus/rules.yml";
 const TESTS: &str = "prometheus/rules.test.yml";
 const GRACE_TESTS: &str = "prometheus/grace.test.yml";
 
-async fn has_data(prometheus: &Prometheus, query: &str) {
-    let look = async || (query.to_owned(), prometheus.query(query).await);
-    eventually_within(TIMEOUT, look, |(_, numbers)| !numbers.is_empty()).await;
+async fn wait_for_data(prometheus: &Prometheus, query: &str) {
+    let run_query = async || (query.to_owned(), prometheus.query(query).await);
+    eventually_within(TIMEOUT, run_query, |(_, numbers)| !numbers.is_empty()).await;
 }
 
-/// Pending, or firing.
-async fn alerts(prometheus: &Prometheus, name: &str) {
-    has_data(prometheus, &format!("ALERTS{{alertname='Oncesink{name}'}}")).await;
+/// Waits until the alert is pending or firing.
+async fn wait_for_alert(prometheus: &Prometheus, name: &str) {
+    wait_for_data(prometheus, &format!("ALERTS{{alertname='Oncesink{name}'}}")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -29,6 +29,7 @@ async fn promtool_checks_and_tests_every_rule() {
             promtool().args([subcommand, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:#?}");
     }
+
     for alert in values(&text(RULES), "- alert: ") {
         assert!(values(&text(TESTS), "- alertname: ").contains(&alert), "{alert} has no test");
         assert!(text(GRACE_TESTS).contains(&format!("{alert:?}")), "{alert} has no test of a short incident");
@@ -42,38 +43,40 @@ async fn promtool_checks_and_tests_every_rule() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn every_query_of_the_dashboard_has_data() {
-    let mut all = AllClientsPipeline::new(TestPipeline::new("dashboard", 1).await).await;
-    all.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
-    let process = all.command("run").start();
-    all.send_and_verify(&process).await;
-    let monitor = all.command("monitor").start();
+    let mut clients = AllClientsPipeline::new(TestPipeline::new("dashboard", 1).await).await;
+    clients.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    let process = clients.command("run").start();
+    clients.send_and_verify(&process).await;
+
+    let monitor = clients.command("monitor").start();
     let targets = [&Http::of(&process).await, &Http::of(&monitor).await];
     let prometheus = Prometheus::scraping(&targets, &path(RULES)).await;
-    has_data(&prometheus, "sum(up) == 2").await;
-    all.send_and_verify(&process).await;
+    wait_for_data(&prometheus, "sum(up) == 2").await;
+    clients.send_and_verify(&process).await;
 
     let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
     let panels = dashboard["panels"].as_array().unwrap();
     let targets = Vec::from_iter(panels.iter().flat_map(|panel| panel["targets"].as_array().unwrap()));
     assert!(targets.len() > 20);
     for target in targets {
-        let query = target["expr"].as_str().unwrap().replace("$group", &all.pipeline.topic);
-        has_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
+        let query = target["expr"].as_str().unwrap().replace("$group", &clients.pipeline.topic);
+        wait_for_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
     }
     let groups = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
-    has_data(&prometheus, &groups.replace("label_values", "").replace(", group", "")).await;
-    // The tests of the rules would not notice a name that the command does not have.
+    wait_for_data(&prometheus, &groups.replace("label_values", "").replace(", group", "")).await;
+
+    // The unit tests of the rules would not notice a metric name that the command does not export.
     for word in
         text(RULES).split([' ', '\n', '(', ')', '{', '[', ',']).filter(|word| word.contains("oncesink_"))
     {
-        has_data(&prometheus, word).await;
+        wait_for_data(&prometheus, word).await;
     }
-    has_data(&prometheus, "absent(ALERTS)").await;
+    wait_for_data(&prometheus, "absent(ALERTS)").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_bad_record_before_the_first_scrape_is_an_increase() {
+async fn a_bad_record_before_the_first_scrape_raises_an_alert() {
     for (policy, counter, alert) in [
         ("dead-letter", "oncesink_records_dead_lettered_total", "DeadLetters"),
         ("skip", "oncesink_bad_records_skipped_total", "BadRecordsSkipped"),
@@ -87,13 +90,13 @@ async fn a_bad_record_before_the_first_scrape_is_an_increase() {
         let http = Http::of(&process).await;
         http.scrape_until(TIMEOUT, |scrape| scrape.sum(counter, &[]) == 1.0).await;
 
-        alerts(&Prometheus::start(&http, &path(RULES)).await, alert).await;
+        wait_for_alert(&Prometheus::start(&http, &path(RULES)).await, alert).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn real_trouble_raises_its_alerts() {
+async fn real_failures_raise_their_alerts() {
     let mut pipeline = TestPipeline::new("alerts", 1).await;
     pipeline.produce(1).await;
     let process = pipeline.run();
@@ -102,7 +105,7 @@ async fn real_trouble_raises_its_alerts() {
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO away", pipeline.topic)).await;
     pipeline.produce(1).await;
-    alerts(&prometheus, "Blocked").await;
+    wait_for_alert(&prometheus, "Blocked").await;
     pipeline.schema.execute(&format!("ALTER TABLE away RENAME TO \"{}\"", pipeline.topic)).await;
     pipeline.wait_for_all_rows().await;
 
@@ -110,10 +113,11 @@ async fn real_trouble_raises_its_alerts() {
     pipeline.produce(10).await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
     for alert in ["PartitionStopped", "SinkDown", "RetentionNear"] {
-        alerts(&prometheus, alert).await;
+        wait_for_alert(&prometheus, alert).await;
     }
+
     process.kill9();
-    alerts(&prometheus, "SinkGone").await;
+    wait_for_alert(&prometheus, "SinkGone").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,19 +126,25 @@ async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
     let mut pipeline = TestPipeline::new("monitor_alerts", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();
     pipeline.produce(1).await;
-    let (sink, monitor) = (pipeline.run(), pipeline.command(&["monitor", "--interval", "1"]).start());
+    let sink = pipeline.run();
+    let monitor = pipeline.command(&["monitor", "--interval", "1"]).start();
     pipeline.wait_for_all_rows().await;
     sink.kill9();
+
     let prometheus = Prometheus::start(&Http::of(&monitor).await, &path(RULES)).await;
-    has_data(&prometheus, "oncesink_group_lag_records == 0").await;
+    wait_for_data(&prometheus, "oncesink_group_lag_records == 0").await;
+
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("{}").timestamp(1_000_000)]).await;
     for alert in ["GroupNoProcess", "GroupLagGrowing", "GroupLag"] {
-        alerts(&prometheus, alert).await;
+        wait_for_alert(&prometheus, alert).await;
     }
+
     pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
-    alerts(&prometheus, "RetentionNear").await;
+    wait_for_alert(&prometheus, "RetentionNear").await;
+
     pipeline.schema.execute("ALTER TABLE kafka_offsets RENAME TO away").await;
-    alerts(&prometheus, "MonitorBlind").await;
+    wait_for_alert(&prometheus, "MonitorBlind").await;
+
     monitor.kill9();
-    alerts(&prometheus, "MonitorGone").await;
+    wait_for_alert(&prometheus, "MonitorGone").await;
 }

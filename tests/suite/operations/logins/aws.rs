@@ -10,35 +10,37 @@ use oncesink_test_support::web::{self, Answer, Request};
 
 use super::*;
 
-const TOKEN: &str =
+const OAUTH_OPTIONS: &str =
     "security.protocol = 'SASL_PLAINTEXT'\nsasl.mechanism = 'OAUTHBEARER'\n[kafka.sasl.oauthbearer]\n";
 const ROLE: &str = "arn:aws:iam::1:role/sink";
-const PASS: &str = "pass+s3cret";
+const AUTH_TOKEN: &str = "pass+s3cret";
 const KEYS: &str = "ACCESS_KEY_ID=lasting SECRET_ACCESS_KEY=lasting-s3cret";
 const PROFILES: &str = "[sso]\r\nsso_session = a\r\n\r\n[shop]\r\naws_access_key_id=lasting\r\naws_secret_access_key = lasting-s3cret\r\n[other]\r\naws_access_key_id = other\r\n";
-const LATER: &str = "2999-01-01T00:00:00Z";
+const FAR_FUTURE: &str = "2999-01-01T00:00:00Z";
 
 struct Cloud {
     pipeline: TestPipeline,
     url: String,
-    /// The keys that were handed out.
-    given: Arc<Mutex<Vec<&'static str>>>,
+    /// The IDs of the access keys that the mock services have issued.
+    issued_keys: Arc<Mutex<Vec<&'static str>>>,
     _kafka: IamKafka,
 }
 
 impl Cloud {
     async fn start(stem: &str) -> Self {
         let kafka = IamKafka::start().await;
-        let mut pipeline = rig_on(&kafka.cluster, stem).await;
+        let mut pipeline = pipeline_on(&kafka.cluster, stem).await;
         pipeline.brokers.clone_from(&kafka.address);
-        pipeline.kafka_lines = format!("{TOKEN}method = 'aws-msk-iam'\naws.region = 'eu-central-1'\n");
-        let given = Arc::<Mutex<Vec<_>>>::default();
-        let noted = Arc::clone(&given);
-        let url = web::serve(None, move |request| answer(request, &mut noted.lock().unwrap()));
-        Self { pipeline, url, given, _kafka: kafka }
+        pipeline.kafka_lines =
+            format!("{OAUTH_OPTIONS}method = 'aws-msk-iam'\naws.region = 'eu-central-1'\n");
+
+        let issued_keys = Arc::<Mutex<Vec<_>>>::default();
+        let recorded = Arc::clone(&issued_keys);
+        let url = web::serve(None, move |request| answer(request, &mut recorded.lock().unwrap()));
+        Self { pipeline, url, issued_keys, _kafka: kafka }
     }
 
-    /// `variables` are without their `AWS_`.
+    /// Builds a command with these environment variables, whose names omit the `AWS_` prefix.
     fn command(&self, args: &[&str], variables: &str) -> Launch {
         let inherited = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
         let launch = inherited
@@ -48,49 +50,56 @@ impl Cloud {
             .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", &self.url)
             .env("AWS_SHARED_CREDENTIALS_FILE", "profiles")
             .file("profiles", PROFILES)
-            .file("pass", PASS);
+            .file("pass", AUTH_TOKEN);
+
         let variables = variables.split(' ').filter_map(|pair| pair.split_once('='));
         variables.fold(launch, |launch, (name, value)| launch.env(&format!("AWS_{name}"), value))
     }
 
-    fn given(&self) -> String {
-        let mut given = std::mem::take(&mut *self.given.lock().unwrap());
-        given.sort_unstable();
-        given.dedup();
-        given.join(" ")
+    fn take_issued_keys(&self) -> String {
+        let mut issued_keys = std::mem::take(&mut *self.issued_keys.lock().unwrap());
+        issued_keys.sort_unstable();
+        issued_keys.dedup();
+        issued_keys.join(" ")
     }
 }
 
-fn answer(request: &Request, given: &mut Vec<&'static str>) -> Answer {
-    let passes = |name| request.get(name) == PASS;
-    let of_instance = passes("x-aws-ec2-metadata-token");
-    let asks = |action| {
+fn answer(request: &Request, issued_keys: &mut Vec<&'static str>) -> Answer {
+    let has_token = |name| request.get(name) == AUTH_TOKEN;
+    let has_instance_token = has_token("x-aws-ec2-metadata-token");
+    let is_action = |action| {
         ["Action", "RoleArn", "RoleSessionName", "Version"].map(|name| request.get(name))
             == [action, ROLE, "oncesink", "2011-06-15"]
     };
     let is_signed = request.get("X-Amz-Credential").ends_with("/eu-central-1/sts/aws4_request");
-    let (id, end) = match &*request.route {
+
+    let (id, expiration) = match &*request.route {
         "PUT /latest/api/token" if !request.get("x-aws-ec2-metadata-token-ttl-seconds").is_empty() => {
-            return Some((200, PASS.into()));
+            return Some((200, AUTH_TOKEN.into()));
         }
-        "GET /latest/meta-data/iam/security-credentials/" if of_instance => {
+        "GET /latest/meta-data/iam/security-credentials/" if has_instance_token => {
             return Some((200, "node\n".into()));
         }
-        "GET /latest/meta-data/iam/security-credentials/node" if of_instance => ("instance", LATER),
-        "GET /pod" if passes("authorization") => ("pod", LATER),
+        "GET /latest/meta-data/iam/security-credentials/node" if has_instance_token => {
+            ("instance", FAR_FUTURE)
+        }
+        "GET /pod" if has_token("authorization") => ("pod", FAR_FUTURE),
         "GET /pod/old" => ("old", "2020-01-01T00:00:00Z"),
-        "POST /" if asks("AssumeRoleWithWebIdentity") && passes("WebIdentityToken") => ("web", LATER),
-        "GET /" if asks("AssumeRole") && is_signed => ("role", LATER),
+        "POST /" if is_action("AssumeRoleWithWebIdentity") && has_token("WebIdentityToken") => {
+            ("web", FAR_FUTURE)
+        }
+        "GET /" if is_action("AssumeRole") && is_signed => ("role", FAR_FUTURE),
         _ => return Some((403, "<Error><Code>AccessDenied</Code><Message>s3cret</Message></Error>".into())),
     };
-    given.push(id);
+
+    issued_keys.push(id);
     let body = match id {
         "web" | "role" => format!(
             "<Credentials><AccessKeyId>{id}</AccessKeyId><SecretAccessKey>{id}-s3cret</SecretAccessKey>\n\
-             <SessionToken>{id}+s3cret/=</SessionToken><Expiration>{end}</Expiration></Credentials>"
+             <SessionToken>{id}+s3cret/=</SessionToken><Expiration>{expiration}</Expiration></Credentials>"
         ),
         _ => format!(
-            r#"{{"AccessKeyId":"{id}","SecretAccessKey":"{id}-s3cret","Token":"{id}+s3cret/=","Expiration":"{end}"}}"#
+            r#"{{"AccessKeyId":"{id}","SecretAccessKey":"{id}-s3cret","Token":"{id}+s3cret/=","Expiration":"{expiration}"}}"#
         ),
     };
     Some((200, body))
@@ -98,26 +107,26 @@ fn answer(request: &Request, given: &mut Vec<&'static str>) -> Answer {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_first_source_of_credentials_decides() {
+async fn the_first_configured_source_of_credentials_is_used() {
     let mut cloud = Cloud::start("aws").await;
     let pod = format!("CONTAINER_CREDENTIALS_FULL_URI={}/pod", cloud.url);
     let web = format!("WEB_IDENTITY_TOKEN_FILE=pass ROLE_ARN={ROLE}");
-    for (variables, given) in [
+    for (variables, issued_keys) in [
         (&*format!("{KEYS} {web}"), ""),
         ("ACCESS_KEY_ID=a SECRET_ACCESS_KEY=a-s3cret SESSION_TOKEN=a+s3cret/=", ""),
         (&format!("{web} {pod}"), "web"),
         ("PROFILE=shop", ""),
         (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN_FILE=pass"), "pod"),
-        (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN={PASS}"), "pod"),
+        (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN={AUTH_TOKEN}"), "pod"),
         ("", "instance"),
     ] {
         cloud.pipeline.produce(5).await;
-        says(cloud.command(&["run", "--until-end"], variables), 0, "").await;
-        assert_eq!(cloud.given(), given, "{variables}");
+        assert_command_output(cloud.command(&["run", "--until-end"], variables), 0, "").await;
+        assert_eq!(cloud.take_issued_keys(), issued_keys, "{variables}");
     }
     cloud.pipeline.assert_exactly_once().await;
 
-    for (variables, words) in [
+    for (variables, expected) in [
         ("ACCESS_KEY_ID=a", "set both"),
         (&format!("{KEYS}x"), "allows kafka-cluster:Connect"),
         (&format!("{web}x"), "403 (AccessDenied). Check AWS_ROLE_ARN"),
@@ -128,25 +137,26 @@ async fn the_first_source_of_credentials_decides() {
         (&format!("{pod}/old"), "expired at 2020"),
         ("EC2_METADATA_DISABLED=true", "there are no AWS credentials"),
     ] {
-        says(cloud.command(&["check"], variables), 3, words).await;
+        assert_command_output(cloud.command(&["check"], variables), 3, expected).await;
     }
-    assert_eq!(cloud.given(), "old", "nobody fell back on the instance");
+    assert_eq!(cloud.take_issued_keys(), "old", "no command may fall back to the instance's credentials");
 
-    // The broker would not take these keys themselves.
+    // The broker would reject these keys, so the command must use them to assume the role.
     cloud.pipeline.kafka_lines += &format!("aws.role.arn = '{ROLE}'");
-    says(cloud.command(&["check"], "ACCESS_KEY_ID=a SECRET_ACCESS_KEY=b"), 0, "").await;
-    assert_eq!(cloud.given(), "role");
+    assert_command_output(cloud.command(&["check"], "ACCESS_KEY_ID=a SECRET_ACCESS_KEY=b"), 0, "").await;
+    assert_eq!(cloud.take_issued_keys(), "role");
 }
 
-/// Here because this broker looks at them.
+/// This test is in this module because only the mock MSK broker checks SASL extensions.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn extensions_and_an_opaque_token_reach_the_broker() {
     let mut cloud = Cloud::start("extensions").await;
-    for (more, exit, words) in [("", 0, ""), (", pool=1", 3, "pool")] {
+    for (more, exit_code, expected) in [("", 0, ""), (", pool=1", 3, "pool")] {
         cloud.pipeline.kafka_lines = format!(
-            "{TOKEN}method = 'file'\ntoken.file = 'token'\nextensions = 'logicalCluster=lkc-1{more}'"
+            "{OAUTH_OPTIONS}method = 'file'\ntoken.file = 'token'\nextensions = 'logicalCluster=lkc-1{more}'"
         );
-        says(cloud.command(&["check"], "").file("token", "opaque"), exit, words).await;
+        assert_command_output(cloud.command(&["check"], "").file("token", "opaque"), exit_code, expected)
+            .await;
     }
 }

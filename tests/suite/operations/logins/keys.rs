@@ -3,14 +3,15 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_that_cannot_work_is_refused_with_its_line() {
+async fn invalid_authentication_options_are_rejected_with_their_line() {
     let sasl = |mechanism: &str| format!("security.protocol = 'SASL_SSL'\nsasl.mechanism = '{mechanism}'\n");
     let token = |keys: &str| format!("{}sasl.oauthbearer = {{ {keys} }}", sasl("OAUTHBEARER"));
     let oidc = |url: &str, more: &str| {
         token(&format!("method = 'oidc', client.id = 'a', token.endpoint.url = '{url}'{more}"))
     };
     let file = |more: &str| token(&format!("method = 'file', token.file = 't'{more}"));
-    for (lines, words) in [
+
+    for (lines, expected) in [
         (sasl("GSSAPI"), ":4: kafka: \"sasl.mechanism\": Kerberos (GSSAPI) needs Cyrus SASL"),
         ("security.protocol = 'sasl_ssl'".to_owned(), "its default, Kerberos"),
         (sasl("AWS_MSK_IAM"), "method = \"aws-msk-iam\""),
@@ -32,6 +33,6 @@ async fn a_login_that_cannot_work_is_refused_with_its_line() {
             "[kafka]\nbrokers = 'localhost'\n{lines}\n[sinks.a]\ntopics = ['t']\ntarget = {{ kind = 'sqlite', url = 'sqlite:a.db' }}"
         );
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
-        says(launch.args(["config", "--resolved"]), 2, words).await;
+        assert_command_output(launch.args(["config", "--resolved"]), 2, expected).await;
     }
 }

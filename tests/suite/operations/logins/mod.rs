@@ -17,15 +17,15 @@ use crate::harness::{AllClientsPipeline, TIMEOUT, TestPipeline};
 
 const SECRET: &str = "first+s3cret";
 
-async fn rig_on(kafka: &Kafka, stem: &str) -> TestPipeline {
+async fn pipeline_on(kafka: &Kafka, stem: &str) -> TestPipeline {
     let kafka = Box::leak(Box::new(Kafka::connect(kafka.bootstrap())));
     TestPipeline::with_servers(kafka, Servers::shared().await.postgres(), stem, 1).await
 }
 
-/// At the listener for tokens; where they come from is left open.
-async fn by_token(stem: &str) -> (TestPipeline, Arc<Secured>) {
+/// Returns a pipeline that connects to the OAUTHBEARER listener. The caller configures the source of tokens.
+async fn token_pipeline(stem: &str) -> (TestPipeline, Arc<Secured>) {
     let secured = Secured::shared().await;
-    let mut pipeline = rig_on(&secured.kafka, stem).await;
+    let mut pipeline = pipeline_on(&secured.kafka, stem).await;
     pipeline.brokers = format!("localhost:{}", secured.kafka.token_port());
     pipeline.kafka_lines = format!(
         "security.protocol = 'SASL_SSL'\nsasl.mechanism = 'OAUTHBEARER'\nssl.ca.location = {:?}\n",
@@ -34,8 +34,8 @@ async fn by_token(stem: &str) -> (TestPipeline, Arc<Secured>) {
     (pipeline, secured)
 }
 
-async fn by_issuer(stem: &str, seconds: i64) -> (TestPipeline, Issuer) {
-    let (mut pipeline, secured) = by_token(stem).await;
+async fn issuer_pipeline(stem: &str, seconds: i64) -> (TestPipeline, Issuer) {
+    let (mut pipeline, secured) = token_pipeline(stem).await;
     let issuer = Issuer::start(&secured.authority, SECRET, seconds);
     pipeline.kafka_lines += &format!(
         "https.ca.location = {:?}\n[kafka.sasl.oauthbearer]\nmethod = 'oidc'\ntoken.endpoint.url = '{}'\n\
@@ -46,36 +46,46 @@ async fn by_issuer(stem: &str, seconds: i64) -> (TestPipeline, Issuer) {
     (pipeline, issuer)
 }
 
-/// Waits for so many more tokens.
-async fn issues(issuer: &Issuer, more: usize) {
+/// Waits until the issuer has issued `more` further tokens.
+async fn wait_for_tokens(issuer: &Issuer, more: usize) {
     let before = issuer.state().issued;
     eventually_within(TIMEOUT, async || issuer.state().issued, |issued| *issued >= before + more).await;
 }
 
-async fn readyz(process: &Process, status: u16, words: &str) {
+async fn wait_for_readyz(process: &Process, status: u16, expected: &str) {
     let http = Http::of(process).await;
-    eventually_within(TIMEOUT, || http.get("/readyz"), |said| said.0 == status && said.1.contains(words))
-        .await;
+    eventually_within(
+        TIMEOUT,
+        || http.get("/readyz"),
+        |response| response.0 == status && response.1.contains(expected),
+    )
+    .await;
 }
 
-async fn logs(process: &Process, words: &'static str) {
-    process.wait_for_line(move |line| line.text.contains(words), TIMEOUT).await;
+async fn wait_for_log(process: &Process, expected: &'static str) {
+    process.wait_for_line(move |line| line.text.contains(expected), TIMEOUT).await;
 }
 
-async fn says(launch: Launch, exit: i32, words: &str) {
-    ended(&launch.start(), exit, words).await;
+async fn assert_command_output(launch: Launch, exit_code: i32, expected: &str) {
+    assert_exit(&launch.start(), exit_code, expected).await;
 }
 
 async fn stop(process: &Process) {
     process.terminate();
-    ended(process, 0, "").await;
+    assert_exit(process, 0, "").await;
 }
 
-async fn ended(process: &Process, exit: i32, words: &str) {
-    let (code, text) = (process.wait_exit(TIMEOUT).await, process.text());
-    assert!(code == exit && text.contains(words), "not {exit} and {words:?}, but {code}:\n{text}");
-    // How a JWT, the client's password and a signed URL begin in base64.
+/// Checks the exit code and the output of a process, and that the output contains no secret.
+async fn assert_exit(process: &Process, exit_code: i32, expected: &str) {
+    let code = process.wait_exit(TIMEOUT).await;
+    let text = process.text();
+    assert!(
+        code == exit_code && text.contains(expected),
+        "expected exit code {exit_code} and {expected:?}, but got {code}:\n{text}"
+    );
+
+    // The last three are the base64 prefixes of a JWT, the client's credentials and a signed URL.
     for secret in ["s3cret", "eyJhbGci", "c2luaz", "aHR0cHM6"] {
-        assert!(!text.contains(secret), "{secret} is told:\n{text}");
+        assert!(!text.contains(secret), "{secret} appears in the output:\n{text}");
     }
 }

@@ -5,37 +5,40 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::{Http, Scrape};
 
-use super::scraped;
+use super::scrape_until;
 use crate::harness::{TIMEOUT, TestPipeline, row};
 
-/// read, written, collapsed, deleted, skipped.
-fn books(scrape: &Scrape, topic: &str) -> [f64; 5] {
+/// Returns the numbers of read, written, collapsed, deleted and skipped records of a topic.
+fn record_counts(scrape: &Scrape, topic: &str) -> [f64; 5] {
     ["read", "written", "collapsed", "deleted", "skipped"]
-        .map(|what| scrape.sum(&format!("oncesink_records_{what}_total"), &[("topic", topic)]))
+        .map(|outcome| scrape.sum(&format!("oncesink_records_{outcome}_total"), &[("topic", topic)]))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_books_balance_by_topic_in_mixed_batches() {
+async fn record_counts_add_up_per_topic_in_mixed_batches() {
     let mut pipeline = TestPipeline::new("books", 2).await;
     let other = pipeline.kafka.topic("books_other", 1).await;
     pipeline.schema.execute(&format!("CREATE TABLE \"{other}\" (LIKE \"{}\")", pipeline.topic)).await;
-    // One writer, so that both topics meet in its batches.
+    // With a single writer, both topics share its batches.
     pipeline.sink_lines =
         "writers = 1\ntable = { delete = \"none\" }\nbatch = { linger = \"200 ms\" }".to_owned();
     let topics = format!("[\"{}\", \"{other}\"]", pipeline.topic);
     let config = pipeline.config().replace(&format!("[\"{}\"]", pipeline.topic), &topics);
+
     let start = || {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
         launch.args(["run"]).env("RUST_LOG", "info").start()
     };
     let process = start();
     let http = Http::of(&process).await;
+
     let mut expected = [[0.0; 5]; 2];
     for round in 0..4_u8 {
         let mut records = pipeline.records(0, 30);
         records.extend(pipeline.records(1, 20));
         records.extend((0..round).map(|n| Record::to(i32::from(n % 2)).key("gone")));
-        let (there, gone) = (f64::from(7 * round), 3.0);
+        let other_rows = f64::from(7 * round);
+        let tombstones = 3.0;
         let mut others: Vec<Record> =
             (0..7 * i64::from(round)).map(|n| Record::to(0).value(row(0, n))).collect();
         others.extend((0..3).map(|_| Record::to(0).key("gone")));
@@ -43,20 +46,27 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
             pipeline.kafka.produce(&pipeline.topic, records),
             pipeline.kafka.produce(&other, others)
         );
+
         let skipped = f64::from(round);
         for (total, add) in expected[0].iter_mut().zip([50.0 + skipped, 50.0, 0.0, 0.0, skipped]) {
             *total += add;
         }
-        for (total, add) in expected[1].iter_mut().zip([there + gone, there, 0.0, 0.0, gone]) {
+        for (total, add) in
+            expected[1].iter_mut().zip([other_rows + tombstones, other_rows, 0.0, 0.0, tombstones])
+        {
             *total += add;
         }
-        scraped(&http, |scrape| [books(scrape, &pipeline.topic), books(scrape, &other)] == expected).await;
+        scrape_until(&http, |scrape| {
+            [record_counts(scrape, &pipeline.topic), record_counts(scrape, &other)] == expected
+        })
+        .await;
     }
+
     let scrape = http.scrape().await;
     assert_eq!(
         scrape.sum("oncesink_records_read_total", &[]),
         expected[0][0] + expected[1][0],
-        "no other topic, and none without a name"
+        "every record must be counted under one of the two topics"
     );
     let rows = scrape.sum("oncesink_batch_rows_sum", &[]);
     assert_eq!(rows, expected[0][0] + expected[1][0]);
@@ -66,8 +76,9 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
         assert_eq!(scrape.sum("oncesink_transaction_seconds_count", &[("phase", phase)]), committed);
     }
     assert!(scrape.sum("oncesink_commit_latency_seconds_count", &[]) >= 8.0);
-    // Positive control: some transactions did carry both topics.
+    // Check that some transactions did contain both topics.
     assert!(committed < scrape.sum("oncesink_commit_latency_seconds_count", &[]));
+
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
     pipeline.assert_exactly_once().await;
@@ -81,9 +92,10 @@ async fn skipped_bad_records_are_counted_apart_from_filtered_ones() {
     pipeline.produce(1).await;
     let bad = Record::to(0).value("no JSON");
     pipeline.kafka.produce(&pipeline.topic, [bad.clone(), Record::to(0).key("tombstone"), bad]).await;
-    let (_process, http) = super::running(&pipeline).await;
-    scraped(&http, |scrape| {
-        books(scrape, &pipeline.topic) == [4.0, 1.0, 0.0, 0.0, 3.0]
+
+    let (_process, http) = super::start_sink(&pipeline).await;
+    scrape_until(&http, |scrape| {
+        record_counts(scrape, &pipeline.topic) == [4.0, 1.0, 0.0, 0.0, 3.0]
             && scrape.sum("oncesink_bad_records_skipped_total", &[]) == 2.0
     })
     .await;

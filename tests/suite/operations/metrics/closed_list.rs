@@ -5,20 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink::internal::metrics::catalog;
 use oncesink::metrics::{MetricKind, RELAY_METRICS};
 
-use super::{caught_up, running, scraped};
+use super::{is_caught_up, scrape_until, start_sink};
 use crate::harness::TestPipeline;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_shows_the_list_and_nothing_else() {
+async fn a_running_sink_exports_exactly_the_listed_metrics() {
     let mut pipeline = TestPipeline::new("closed", 2).await;
-    // Under the other policies there is no series of dead letters.
+    // The dead-letter counter exists only with this policy.
     pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    let (process, http) = running(&pipeline).await;
-    // From the claim on, so that the first one is a rise.
-    scraped(&http, |scrape| scrape.types.contains_key("oncesink_records_dead_lettered_total")).await;
+    let (process, http) = start_sink(&pipeline).await;
+    // The counter is exported as soon as a partition is claimed, so that the first dead letter is an
+    // increase.
+    scrape_until(&http, |scrape| scrape.types.contains_key("oncesink_records_dead_lettered_total")).await;
     pipeline.produce(100).await;
-    scraped(&http, |scrape| scrape.sum("oncesink_records_read_total", &[]) == 200.0).await;
-    let scrape = scraped(&http, |scrape| caught_up(&pipeline, scrape) && scrape.types.len() > 20).await;
+    scrape_until(&http, |scrape| scrape.sum("oncesink_records_read_total", &[]) == 200.0).await;
+    let scrape =
+        scrape_until(&http, |scrape| is_caught_up(&pipeline, scrape) && scrape.types.len() > 20).await;
 
     let mut expected: BTreeMap<&str, (&str, BTreeSet<&str>)> = BTreeMap::new();
     for metric in
@@ -35,8 +37,8 @@ async fn a_run_shows_the_list_and_nothing_else() {
     let types: BTreeMap<&str, &str> = scrape.types.iter().map(|(name, kind)| (&**name, &**kind)).collect();
     let wanted: BTreeMap<&str, &str> = expected.iter().map(|(name, (kind, _))| (*name, *kind)).collect();
     assert_eq!(types, wanted);
-    let helped: BTreeSet<&str> = scrape.families_with_help.iter().map(|name| &**name).collect();
-    assert_eq!(helped, wanted.keys().copied().collect());
+    let with_help: BTreeSet<&str> = scrape.families_with_help.iter().map(|name| &**name).collect();
+    assert_eq!(with_help, wanted.keys().copied().collect());
 
     let mut seen = BTreeSet::new();
     for sample in &scrape.samples {
@@ -48,13 +50,17 @@ async fn a_run_shows_the_list_and_nothing_else() {
                     || (*kind == "histogram" && matches!(part, Some("_bucket" | "_sum" | "_count")))
             })
             .unwrap_or_else(|| panic!("{} is not in the list", sample.name));
-        let mut own: BTreeSet<&str> = sample.labels.keys().map(|label| &**label).collect();
-        assert_eq!(own.remove("le"), *kind == "histogram" && sample.name.ends_with("_bucket"), "{sample:?}");
-        assert_eq!(&own, labels, "{sample:?}");
+        let mut label_names: BTreeSet<&str> = sample.labels.keys().map(|label| &**label).collect();
+        assert_eq!(
+            label_names.remove("le"),
+            *kind == "histogram" && sample.name.ends_with("_bucket"),
+            "{sample:?}"
+        );
+        assert_eq!(&label_names, labels, "{sample:?}");
         assert_eq!(sample.labels.get("group"), Some(&pipeline.topic), "{sample:?}");
         seen.insert(*family);
     }
-    assert_eq!(seen, expected.keys().copied().collect(), "each shows a sample");
+    assert_eq!(seen, expected.keys().copied().collect(), "every metric must have a sample");
 
     let info: Vec<_> = scrape.of("oncesink_info", &[]).collect();
     assert_eq!(info.len(), 1);
@@ -63,5 +69,5 @@ async fn a_run_shows_the_list_and_nothing_else() {
     assert_eq!(label("owner"), format!("{}/{}", label("host"), process.pid()));
     assert_eq!(label("version"), env!("CARGO_PKG_VERSION"));
     let owner: String = pipeline.schema.value("SELECT DISTINCT owner FROM kafka_offsets").await;
-    assert_eq!(owner, label("owner"), "the same word as in the database");
+    assert_eq!(owner, label("owner"), "the label must match the owner in the database");
 }

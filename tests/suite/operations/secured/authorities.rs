@@ -10,18 +10,19 @@ use openssl::x509::X509;
 use super::fixture::SecuredPipeline;
 use crate::harness::TIMEOUT;
 
-/// Lays this authority out as a system does, and takes ours out of the file.
-fn only_of_the_system(fixture: &mut SecuredPipeline, folder: &Path, authority: &Path) {
+/// Installs `authority` in `folder` as the system's only CA, and removes the test CA from the configuration.
+fn use_as_system_ca(fixture: &mut SecuredPipeline, folder: &Path, authority: &Path) {
     let pem = fs::read(authority).unwrap();
     let hash = X509::from_pem(&pem).unwrap().subject_name_hash();
     for name in [format!("{hash:08x}.0"), "list.crt".to_owned()] {
         fs::write(folder.join(name), &pem).unwrap();
     }
-    let ours = fixture.secured.ca().display().to_string();
-    fixture.pipeline.url = fixture.pipeline.url.replace(&format!("&sslrootcert={ours}"), "");
+
+    let test_ca = fixture.secured.ca().display().to_string();
+    fixture.pipeline.url = fixture.pipeline.url.replace(&format!("&sslrootcert={test_ca}"), "");
     fixture.pipeline.kafka_lines =
-        fixture.pipeline.kafka_lines.replace(&format!("ssl.ca.location = \"{ours}\"\n"), "");
-    assert!(!fixture.pipeline.config().contains(&ours));
+        fixture.pipeline.kafka_lines.replace(&format!("ssl.ca.location = \"{test_ca}\"\n"), "");
+    assert!(!fixture.pipeline.config().contains(&test_ca));
 }
 
 fn command(fixture: &SecuredPipeline, folder: &Path, subcommand: &str) -> Launch {
@@ -30,11 +31,13 @@ fn command(fixture: &SecuredPipeline, folder: &Path, subcommand: &str) -> Launch
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_file_reads_the_variable_of_the_list_as_it_was_given() {
-    let (mut fixture, folder) = (SecuredPipeline::new("authorities", 1).await, tempfile::tempdir().unwrap());
-    let ours = fixture.secured.ca();
-    only_of_the_system(&mut fixture, folder.path(), &ours);
+async fn the_configuration_sees_the_original_value_of_ssl_cert_file() {
+    let mut fixture = SecuredPipeline::new("authorities", 1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let test_ca = fixture.secured.ca();
+    use_as_system_ca(&mut fixture, folder.path(), &test_ca);
     fixture.pipeline.kafka_lines.push_str("ssl.ca.location = \"${env:SSL_CERT_FILE}\"\n");
+
     let (code, lines) = command(&fixture, folder.path(), "check").run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
 }
@@ -43,27 +46,29 @@ mod reports {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
-        let (mut fixture, folder) =
-            (SecuredPipeline::new("authorities", 1).await, tempfile::tempdir().unwrap());
-        let list = folder.path().join("list.crt");
-        let (strange, ours) = (fixture.secured.untrusted_ca(), fixture.secured.ca());
-        only_of_the_system(&mut fixture, folder.path(), &strange);
+    async fn reconnecting_trusts_the_system_cas_without_reading_their_bundle() {
+        let mut fixture = SecuredPipeline::new("authorities", 1).await;
+        let folder = tempfile::tempdir().unwrap();
+        let bundle = folder.path().join("list.crt");
+        let untrusted_ca = fixture.secured.untrusted_ca();
+        let test_ca = fixture.secured.ca();
+        use_as_system_ca(&mut fixture, folder.path(), &untrusted_ca);
         let (code, lines) = command(&fixture, folder.path(), "check").run(TIMEOUT).await;
         assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
 
-        only_of_the_system(&mut fixture, folder.path(), &ours);
+        use_as_system_ca(&mut fixture, folder.path(), &test_ca);
         fixture.pipeline.produce(1).await;
         let _process = command(&fixture, folder.path(), "run").start();
         fixture.pipeline.wait_for_all_rows().await;
-        // Whoever opens it from now on waits for ever.
-        fs::remove_file(&list).unwrap();
-        nix::unistd::mkfifo(&list, Mode::S_IRWXU).unwrap();
-        let end = format!(
+
+        // Replace the bundle with a FIFO, so that any attempt to open it blocks forever.
+        fs::remove_file(&bundle).unwrap();
+        nix::unistd::mkfifo(&bundle, Mode::S_IRWXU).unwrap();
+        let terminate_sessions = format!(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{}'",
             fixture.name
         );
-        fixture.pipeline.schema.execute(&end).await;
+        fixture.pipeline.schema.execute(&terminate_sessions).await;
         fixture.pipeline.produce(1).await;
         fixture.pipeline.wait_for_all_rows().await;
     }

@@ -45,6 +45,7 @@ impl SecuredPipeline {
                  GRANT USAGE ON ALL SEQUENCES IN SCHEMA {name} TO {name}"
             ))
             .await;
+
         let (certificate, key) = secured.client(&name);
         pipeline.url = url(
             "postgres",
@@ -57,7 +58,7 @@ impl SecuredPipeline {
                 ("options", &format!("-c%20search_path%3D{name}")),
             ],
         );
-        Self::entered(secured, pipeline, name).await
+        Self::with_kafka_user(secured, pipeline, name).await
     }
 }
 
@@ -75,8 +76,8 @@ impl SecuredPipeline<Mysql> {
         stem: &str,
         partitions: i32,
     ) -> Self {
-        let place = Mysql::on(mysql, stem).await;
-        let mut pipeline = TestPipeline::with_database(kafka_of(secured), place, stem, partitions).await;
+        let database = Mysql::on(mysql, stem).await;
+        let mut pipeline = TestPipeline::with_database(kafka_of(secured), database, stem, partitions).await;
         let database = &pipeline.schema.database;
         let name = format!("s{}", database.account());
         database
@@ -86,6 +87,7 @@ impl SecuredPipeline<Mysql> {
                 database.name()
             ))
             .await;
+
         let (certificate, key) = secured.client(&name);
         pipeline.url = url(
             "mysql",
@@ -97,14 +99,15 @@ impl SecuredPipeline<Mysql> {
                 ("ssl-key", &key.display().to_string()),
             ],
         );
-        Self::entered(secured, pipeline, name).await
+        Self::with_kafka_user(secured, pipeline, name).await
     }
 }
 
 impl<P: TestDatabaseServer> SecuredPipeline<P> {
     /// Creates the Kafka user, and configures the pipeline to log in with it.
-    async fn entered(secured: &Arc<Secured>, mut pipeline: TestPipeline<P>, name: String) -> Self {
-        let (user, shared) = (name.clone(), Arc::clone(secured));
+    async fn with_kafka_user(secured: &Arc<Secured>, mut pipeline: TestPipeline<P>, name: String) -> Self {
+        let user = name.clone();
+        let shared = Arc::clone(secured);
         tokio::task::spawn_blocking(move || shared.kafka.set_password(&user, PASSWORD)).await.unwrap();
         pipeline.brokers = format!("localhost:{}", secured.kafka.password_port());
         pipeline.kafka_lines = kafka_lines(&name, PASSWORD, &secured.ca());
@@ -112,7 +115,7 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
     }
 
     /// Returns the configuration with these replacements.
-    fn changed(&self, changes: &[(String, String)]) -> String {
+    fn config_with(&self, changes: &[(String, String)]) -> String {
         let mut file = self.pipeline.config();
         for (from, to) in changes {
             assert!(file.contains(from.as_str()), "{from} is in the file:\n{file}");
@@ -122,29 +125,33 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
     }
 
     /// Runs a case, and describes any difference from the expected outcome.
-    async fn row(&self, row: &Row) -> Option<String> {
-        let file = self.changed(&row.changes);
+    async fn run_case(&self, case: &RefusalCase) -> Option<String> {
+        let file = self.config_with(&case.changes);
         let command = |subcommand| self.pipeline.command(&[subcommand]).file("oncesink.toml", &file);
         let mut problems = Vec::new();
+
         let process = command("run").start();
         let (code, lines) = command("check").run(TIMEOUT).await;
-        look(row, "check", (code, 3), &lines, &mut problems);
+        check_output(case, "check", (code, 3), &lines, &mut problems);
         let code = process.wait_exit(TIMEOUT).await;
-        look(row, "run", (code, 3), &process.lines(), &mut problems);
-        (!problems.is_empty()).then(|| format!("## {}\n{}", row.what, problems.join("\n")))
+        check_output(case, "run", (code, 3), &process.lines(), &mut problems);
+        (!problems.is_empty()).then(|| format!("## {}\n{}", case.description, problems.join("\n")))
     }
 
     /// Runs all cases, three at a time.
-    pub(super) async fn all(self, rows: Vec<Row>) {
-        let (fixture, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
+    pub(super) async fn assert_all_refused(self, cases: Vec<RefusalCase>) {
+        let fixture = Arc::new(self);
+        let semaphore = Arc::new(Semaphore::new(3));
         let mut running = tokio::task::JoinSet::new();
-        for row in rows {
-            let (fixture, few) = (Arc::clone(&fixture), Arc::clone(&few));
+        for case in cases {
+            let fixture = Arc::clone(&fixture);
+            let semaphore = Arc::clone(&semaphore);
             running.spawn(async move {
-                let _turn = few.acquire().await.unwrap();
-                fixture.row(&row).await
+                let _permit = semaphore.acquire().await.unwrap();
+                fixture.run_case(&case).await
             });
         }
+
         let problems: Vec<String> = running.join_all().await.into_iter().flatten().collect();
         assert!(problems.is_empty(), "{}", problems.join("\n\n"));
     }
@@ -164,27 +171,27 @@ pub(super) fn kafka_lines(user: &str, password: &str, ca: &Path) -> String {
 }
 
 /// A URL with parameters.
-pub(super) fn url(scheme: &str, place: &str, parameters: &[(&str, &str)]) -> String {
+pub(super) fn url(scheme: &str, location: &str, parameters: &[(&str, &str)]) -> String {
     let parameters: Vec<String> = parameters.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    format!("{scheme}://{place}?{}", parameters.join("&"))
+    format!("{scheme}://{location}?{}", parameters.join("&"))
 }
 
 /// One case: changes to the configuration, and the message that they must produce.
-pub(super) struct Row {
-    pub(super) what: &'static str,
+pub(super) struct RefusalCase {
+    pub(super) description: &'static str,
     pub(super) changes: Vec<(String, String)>,
     /// Texts that exactly one line must contain: the server, the cause and the configuration key.
-    pub(super) says: Vec<String>,
+    pub(super) expected: Vec<String>,
 }
 
 /// Returns a case in which both `check` and `run` exit with 3.
-pub(super) fn refused(what: &'static str, changes: &[(&str, &str)], says: &[&str]) -> Row {
+pub(super) fn refused(description: &'static str, changes: &[(&str, &str)], expected: &[&str]) -> RefusalCase {
     let changes = changes.iter().map(|(from, to)| ((*from).to_owned(), (*to).to_owned())).collect();
-    Row { what, changes, says: says.iter().map(|part| (*part).to_owned()).collect() }
+    RefusalCase { description, changes, expected: expected.iter().map(|part| (*part).to_owned()).collect() }
 }
 
-fn look(
-    row: &Row,
+fn check_output(
+    case: &RefusalCase,
     subcommand: &str,
     (code, expected): (i32, i32),
     lines: &[Line],
@@ -192,26 +199,29 @@ fn look(
 ) {
     let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     let text = text.join("\n");
+
     // Quotes are escaped in JSON log lines.
-    let plain = |line: &Line| line.text.replace("\\\"", "\"").replace("\\\\", "\\");
-    let says = |line: &Line| row.says.iter().all(|part| plain(line).contains(part.as_str()));
+    let unescaped = |line: &Line| line.text.replace("\\\"", "\"").replace("\\\\", "\\");
+    let is_expected = |line: &Line| case.expected.iter().all(|part| unescaped(line).contains(part.as_str()));
     if text.contains(PASSWORD) || text.contains("PRIVATE KEY") {
-        problems.push(format!("{subcommand} tells a secret:\n{text}"));
+        problems.push(format!("{subcommand} prints a secret:\n{text}"));
     }
-    let telling = lines.iter().filter(|line| says(line)).count();
-    let troubled = |line: &&Line| {
+
+    let matching_lines = lines.iter().filter(|line| is_expected(line)).count();
+    let is_warning = |line: &&Line| {
         line.stream == Stream::Err
             && !line.text.contains("CONFWARN")
             // On a busy machine, the command may wait for the broker before it is refused.
             && !line.text.contains("Kafka does not answer")
             && (line.text.contains("\"level\":\"WARN\"") || line.text.contains("\"level\":\"ERROR\""))
     };
-    let troubled = lines.iter().filter(troubled).count();
-    let most = usize::from(subcommand == "run");
-    if code != expected || telling != 1 || troubled > most {
+    let warnings = lines.iter().filter(is_warning).count();
+    let max_warnings = usize::from(subcommand == "run");
+
+    if code != expected || matching_lines != 1 || warnings > max_warnings {
         problems.push(format!(
-            "{subcommand}: exit {code}, expected {expected}; {telling} lines say {:?}; {troubled} warnings and errors:\n{text}",
-            row.says
+            "{subcommand}: exit {code}, expected {expected}; {matching_lines} lines contain {:?}; {warnings} warnings and errors:\n{text}",
+            case.expected
         ));
     }
 }

@@ -26,7 +26,7 @@ fn only_documented_libraries_are_linked() {
     let output = Command::new("ldd").arg(env!("CARGO_BIN_EXE_oncesink")).output().expect("running ldd");
     let listed = String::from_utf8_lossy(&output.stdout).into_owned();
     let libraries: Vec<&str> = listed.lines().filter_map(|line| line.split_whitespace().next()).collect();
-    // The test can see what is linked: these two always are.
+    // These two are always linked, which shows that the output was parsed correctly.
     assert!(libraries.iter().any(|library| library.starts_with("libssl.")), "{listed}");
     assert!(libraries.iter().any(|library| library.starts_with("libc.")), "{listed}");
     for library in libraries {
@@ -40,14 +40,14 @@ fn only_documented_libraries_are_linked() {
     assert!(guide.contains("needs the system's zlib and OpenSSL libraries"), "the guide names both");
 }
 
-/// Positive control for what the secured servers' test reads out of `check`.
+/// This is the positive control for the tests that expect `check` to report TLS.
 #[tokio::test(flavor = "multi_thread")]
-async fn connections_without_tls_are_said_to_be_open() {
+async fn check_reports_connections_without_tls_as_not_encrypted() {
     let pipeline = TestPipeline::new("open", 1).await;
     let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
-    for what in ["kafka ", "target "] {
-        let open = |text: &str| text.starts_with(what) && text.contains("; not encrypted");
-        assert!(lines.iter().any(|line| open(&line.text)), "{what}: {lines:#?}");
+    for prefix in ["kafka ", "target "] {
+        let is_unencrypted = |text: &str| text.starts_with(prefix) && text.contains("; not encrypted");
+        assert!(lines.iter().any(|line| is_unencrypted(&line.text)), "{prefix}: {lines:#?}");
     }
 }

@@ -17,9 +17,10 @@ async fn the_certificate_of_postgres_expires_and_is_renewed() {
         SecuredPostgres::start_blocking(&shared.authority, &expired)
     });
     let postgres = starting.await.unwrap();
+
     let fixture = SecuredPipeline::on(&secured, &postgres, "server_renewed", 1).await;
     let renewed = secured.authority.issue("database", &["localhost"]);
-    server_renewed(fixture, "Postgres", async || postgres.set_identity(&renewed)).await;
+    assert_server_certificate_is_renewed(fixture, "Postgres", async || postgres.set_identity(&renewed)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -32,12 +33,13 @@ async fn the_certificate_of_mysql_expires_and_is_renewed() {
         SecuredMysql::start_blocking(&shared.authority, &expired)
     });
     let mysql = starting.await.unwrap();
+
     let fixture = SecuredPipeline::mysql_on(&secured, &mysql, "server_renewed", 1).await;
     let renewed = secured.authority.issue("database", &["localhost"]);
-    server_renewed(fixture, "MySQL", async || mysql.set_identity(&renewed).await).await;
+    assert_server_certificate_is_renewed(fixture, "MySQL", async || mysql.set_identity(&renewed).await).await;
 }
 
-async fn server_renewed<P: TestDatabaseServer>(
+async fn assert_server_certificate_is_renewed<P: TestDatabaseServer>(
     mut fixture: SecuredPipeline<P>,
     name: &str,
     renew: impl AsyncFn(),
@@ -45,11 +47,11 @@ async fn server_renewed<P: TestDatabaseServer>(
     fixture.pipeline.produce(20).await;
     let (code, lines) = fixture.pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await;
     assert_eq!(code, 3, "{lines:#?}");
-    let says = [&*format!("connecting to {name} at localhost:"), "its certificate has expired"];
-    assert!(lines.iter().any(|line| says.iter().all(|part| line.text.contains(part))), "{lines:#?}");
+    let expected = [&*format!("connecting to {name} at localhost:"), "its certificate has expired"];
+    assert!(lines.iter().any(|line| expected.iter().all(|part| line.text.contains(part))), "{lines:#?}");
 
     renew().await;
-    // The server takes a moment to read it.
+    // The server needs a moment to load the new certificate.
     eventually(TIMEOUT, || async {
         let (code, _) = fixture.pipeline.command(&["check"]).run(TIMEOUT).await;
         (code == 0).then_some(())
@@ -61,24 +63,27 @@ async fn server_renewed<P: TestDatabaseServer>(
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_postgres() {
+async fn a_replaced_client_certificate_is_used_for_the_next_connection_to_postgres() {
     let fixture = SecuredPipeline::new("client_renewed", 1).await;
-    client_renewed(fixture, "sslcert").await;
+    assert_client_certificate_is_renewed(fixture, "sslcert").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_mysql() {
+async fn a_replaced_client_certificate_is_used_for_the_next_connection_to_mysql() {
     let fixture = SecuredPipeline::mysql("client_renewed", 1).await;
-    client_renewed(fixture, "ssl-cert").await;
+    assert_client_certificate_is_renewed(fixture, "ssl-cert").await;
 }
 
-async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, key: &'static str) {
+async fn assert_client_certificate_is_renewed<P: TestDatabaseServer>(
+    mut fixture: SecuredPipeline<P>,
+    key: &'static str,
+) {
     fixture.pipeline.produce(20).await;
     let process = fixture.pipeline.run();
     fixture.pipeline.wait_for_all_rows().await;
 
-    // From now on no new session comes about; those that are open are ended.
+    // Make new connections fail, and terminate the open ones.
     let authority = &fixture.secured.authority;
     fixture.secured.client_files(&fixture.name, &authority.issue_expired(&fixture.name, &[]));
     fixture.pipeline.schema.end_sessions(&fixture.name).await;
@@ -89,9 +94,9 @@ async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, 
     assert_eq!(
         fixture.pipeline.schema.count(&fixture.pipeline.topic).await,
         20,
-        "nobody came in with the expired certificate"
+        "no rows may be written with the expired certificate"
     );
-    assert!(process.is_running(), "a running sink waits");
+    assert!(process.is_running(), "a running sink must keep retrying");
 
     fixture.secured.client_files(&fixture.name, &authority.issue(&fixture.name, &[]));
     fixture.pipeline.wait_for_all_rows().await;

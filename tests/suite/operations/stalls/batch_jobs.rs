@@ -5,13 +5,13 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::Http;
 use serde_json::json;
 
-use super::EACH;
+use super::RECORDS_PER_PARTITION;
 use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mistake_in_the_mapping_ends_the_job_after_the_other_topics_are_read() {
     let mut pipeline = TestPipeline::new("job_mapping", 2).await;
-    pipeline.produce(EACH).await;
+    pipeline.produce(RECORDS_PER_PARTITION).await;
     let changes = pipeline.kafka.topic("job_changes", 1).await;
     let fields =
         ["before", "after", "op"].map(|name| json!({"field": name, "type": "string", "optional": true}));
@@ -32,7 +32,7 @@ async fn a_mistake_in_the_mapping_ends_the_job_after_the_other_topics_are_read()
 #[ignore = "slow"]
 async fn a_job_waits_for_a_locked_table() {
     let mut pipeline = TestPipeline::new("job_locked", 1).await;
-    pipeline.produce(EACH).await;
+    pipeline.produce(RECORDS_PER_PARTITION).await;
     let mut lock = pipeline.schema.connection().await;
     lock.execute(&*format!("BEGIN; LOCK TABLE \"{}\" IN SHARE MODE", pipeline.topic)).await.unwrap();
     let job = pipeline.command(&["run", "--until-end"]).start();

@@ -9,38 +9,38 @@ use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::scrape::Http;
 use rdkafka::consumer::BaseConsumer;
 
-use super::EACH;
-use super::others::member;
-use super::site::Site;
-use super::ways::{Told, Way};
+use super::RECORDS_PER_PARTITION;
+use super::causes::{ExpectedReport, StallCause};
+use super::databases::StallDatabase;
+use super::others::join_group;
 use crate::harness::{TIMEOUT, TestPipeline};
 
-const FIRST: &str = "first-4711";
-const SECOND: &str = "second-4711";
+const FIRST_PASSWORD: &str = "first-4711";
+const SECOND_PASSWORD: &str = "second-4711";
 
 /// A resource that stalls the sink until it is dropped.
-#[allow(dead_code, reason = "held, and not looked at")]
-enum Holding<S: Site> {
+#[allow(dead_code, reason = "the values are only kept alive")]
+enum Blocker<S: StallDatabase> {
     Nothing,
     Member(Box<BaseConsumer>),
-    Row(S::Holder),
+    Row(S::OffsetLock),
 }
 
 /// A sink and the fault that stalls it.
-pub(super) struct StallScenario<S: Site> {
-    way: Way,
+pub(super) struct StallScenario<S: StallDatabase> {
+    cause: StallCause,
     pipeline: TestPipeline<S>,
     disk: Option<(Disk, S::Server)>,
-    holding: Holding<S>,
+    blocker: Blocker<S>,
     /// The number of records that are not expected in the table.
     lost: i64,
 }
 
-impl<S: Site> StallScenario<S> {
-    pub(super) async fn of(way: Way) -> Self {
-        let stem = format!("still_{way:?}").to_lowercase();
-        let (disk, mut pipeline) = if way == Way::Disk {
-            let disk = Disk::new(S::FILES);
+impl<S: StallDatabase> StallScenario<S> {
+    pub(super) async fn of(cause: StallCause) -> Self {
+        let stem = format!("still_{cause:?}").to_lowercase();
+        let (disk, mut pipeline) = if cause == StallCause::Disk {
+            let disk = Disk::new(S::DATA_FILES);
             let (server, pipeline) = S::on(&disk, &stem, 2).await;
             (Some((disk, server)), pipeline)
         } else {
@@ -48,96 +48,111 @@ impl<S: Site> StallScenario<S> {
         };
         // Each stalled writer logs a line, so a single writer makes the count predictable.
         pipeline.sink_lines = "writers = 1".into();
-        Self { way, pipeline, disk, holding: Holding::Nothing, lost: 0 }
+        Self { cause, pipeline, disk, blocker: Blocker::Nothing, lost: 0 }
     }
 
     pub(super) async fn run(mut self) {
-        self.before().await;
+        self.inject_before_start().await;
         let process = self.pipeline.run();
         let http = Http::of(&process).await;
-        self.meanwhile().await;
-        let message = self.told(&process, &http).await;
-        let command = self.way.told::<S>().command.map(|begin| {
-            let from = message.find(begin).unwrap_or_else(|| panic!("no {begin} in {message}"));
+        self.inject_while_running().await;
+
+        let message = self.wait_for_report(&process, &http).await;
+        let command = self.cause.expected_report::<S>().command.map(|prefix| {
+            let from = message.find(prefix).unwrap_or_else(|| panic!("no {prefix} in {message}"));
             message[from..].lines().next().expect("a command").to_owned()
         });
-        self.mend(command.as_deref()).await;
-        self.clean(&process, &http).await;
+
+        self.remove_fault(command.as_deref()).await;
+        self.assert_recovered(&process, &http).await;
         process.terminate();
-        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{:?}: {}", self.way, process.text());
+        assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{:?}: {}", self.cause, process.text());
     }
 
     /// Sets up the faults that exist before the sink starts.
-    async fn before(&mut self) {
+    async fn inject_before_start(&mut self) {
         let topic = self.pipeline.topic.clone();
-        self.pipeline.produce(EACH).await;
-        match self.way {
-            Way::Group => {
-                let right = ["--allow-principal", "User:other", "--operation", "Read", "--group", &topic];
-                self.pipeline.kafka.acls(&right).await;
+        self.pipeline.produce(RECORDS_PER_PARTITION).await;
+        match self.cause {
+            StallCause::Group => {
+                let acl = ["--allow-principal", "User:other", "--operation", "Read", "--group", &topic];
+                self.pipeline.kafka.acls(&acl).await;
             }
-            Way::Assignor => self.holding = Holding::Member(Box::new(member(&self.pipeline, "range").await)),
-            Way::TableAtStart => self.take_table_away().await,
-            Way::Password => self.pipeline.url = self.pipeline.schema.login(FIRST).await,
-            Way::Expired => {
+            StallCause::Assignor => {
+                self.blocker = Blocker::Member(Box::new(join_group(&self.pipeline, "range").await))
+            }
+            StallCause::TableAtStart => self.rename_table().await,
+            StallCause::Password => self.pipeline.url = self.pipeline.schema.login(FIRST_PASSWORD).await,
+            StallCause::Expired => {
                 self.pipeline.run_until_end().await;
-                self.pipeline.produce(EACH).await;
-                self.lost = EACH / 2;
-                self.pipeline.kafka.delete_records(&topic, 0, EACH + self.lost).await;
+                self.pipeline.produce(RECORDS_PER_PARTITION).await;
+                self.lost = RECORDS_PER_PARTITION / 2;
+                self.pipeline.kafka.delete_records(&topic, 0, RECORDS_PER_PARTITION + self.lost).await;
             }
             _ => {}
         }
     }
 
     /// Injects the faults that occur while the sink runs.
-    async fn meanwhile(&mut self) {
+    async fn inject_while_running(&mut self) {
         let topic = self.pipeline.topic.clone();
-        if matches!(self.way, Way::Group | Way::Assignor | Way::TableAtStart | Way::Expired) {
+        if matches!(
+            self.cause,
+            StallCause::Group | StallCause::Assignor | StallCause::TableAtStart | StallCause::Expired
+        ) {
             return;
         }
         self.pipeline.wait_for_all_rows().await;
-        match self.way {
-            Way::Topic => {
+        match self.cause {
+            StallCause::Topic => {
                 // From now on, the topic's ACL admits only another user.
-                let right = ["--allow-principal", "User:other", "--operation", "Read", "--topic", &topic];
-                return self.pipeline.kafka.acls(&right).await;
+                let acl = ["--allow-principal", "User:other", "--operation", "Read", "--topic", &topic];
+                return self.pipeline.kafka.acls(&acl).await;
             }
-            Way::Table => self.take_table_away().await,
-            Way::Row => self.holding = Holding::Row(self.pipeline.schema.hold(&topic).await),
-            Way::Disk => self.disk().fill(),
-            Way::Password => self.pipeline.schema.change_password(&self.pipeline.url, SECOND).await,
-            Way::Record => {
+            StallCause::Table => self.rename_table().await,
+            StallCause::Row => {
+                self.blocker = Blocker::Row(self.pipeline.schema.lock_offset_row(&topic).await)
+            }
+            StallCause::Disk => self.disk().fill(),
+            StallCause::Password => {
+                self.pipeline.schema.change_password(&self.pipeline.url, SECOND_PASSWORD).await
+            }
+            StallCause::Record => {
                 self.pipeline.kafka.produce(&topic, [Record::to(0).value("{\"seq\":\"abc\"}")]).await;
             }
             _ => {}
         }
         // On a full disk, the rows must exceed the free space in the table's last pages.
-        self.pipeline.produce(if self.way == Way::Disk { 2_000 } else { EACH }).await;
+        self.pipeline
+            .produce(if self.cause == StallCause::Disk { 2_000 } else { RECORDS_PER_PARTITION })
+            .await;
     }
 
     /// Removes the fault, by running the command from the log unchanged if there is one.
-    async fn mend(&mut self, command: Option<&str>) {
+    async fn remove_fault(&mut self, command: Option<&str>) {
         if let Some(command) = command {
             return match command.strip_prefix("kafka-acls.sh ") {
                 Some(arguments) => {
                     self.pipeline.kafka.acls(&arguments.split(' ').collect::<Vec<_>>()).await;
                 }
-                None => self.carry_out(command).await,
+                None => self.run_in_shell(command).await,
             };
         }
-        match self.way {
-            Way::Table | Way::TableAtStart => {
+        match self.cause {
+            StallCause::Table | StallCause::TableAtStart => {
                 let topic = &self.pipeline.topic;
-                let back = format!("ALTER TABLE {topic}_away RENAME TO \"{topic}\"");
-                self.pipeline.schema.execute(&back).await;
+                let rename_back = format!("ALTER TABLE {topic}_away RENAME TO \"{topic}\"");
+                self.pipeline.schema.execute(&rename_back).await;
             }
-            Way::Disk => self.disk().free(),
-            Way::Password => self.pipeline.schema.change_password(&self.pipeline.url, FIRST).await,
-            _ => self.holding = Holding::Nothing,
+            StallCause::Disk => self.disk().free(),
+            StallCause::Password => {
+                self.pipeline.schema.change_password(&self.pipeline.url, FIRST_PASSWORD).await
+            }
+            _ => self.blocker = Blocker::Nothing,
         }
     }
 
-    async fn carry_out(&self, command: &str) {
+    async fn run_in_shell(&self, command: &str) {
         let program = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("a folder");
         let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
         let shell = Launch::new("/bin/sh").file("oncesink.toml", &self.pipeline.config()).env("PATH", &path);
@@ -145,7 +160,7 @@ impl<S: Site> StallScenario<S> {
         assert_eq!(code, 0, "{command}: {lines:?}");
     }
 
-    async fn take_table_away(&self) {
+    async fn rename_table(&self) {
         let topic = &self.pipeline.topic;
         self.pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" RENAME TO {topic}_away")).await;
     }
@@ -160,53 +175,65 @@ impl<S: Site> StallScenario<S> {
     }
 
     /// Waits for the stall in the log, and then checks `/readyz`, the metrics and `status`.
-    async fn told(&self, process: &Process, http: &Http) -> String {
-        let way = self.way;
-        let Told { says, cause, whole, .. } = way.told::<S>();
+    async fn wait_for_report(&self, process: &Process, http: &Http) -> String {
+        let cause = self.cause;
+        let ExpectedReport { expected, label, affects_whole_sink, .. } = cause.expected_report::<S>();
         // Quotes are escaped in JSON log lines.
-        let escaped = says.replace('"', "\\\"");
+        let escaped = expected.replace('"', "\\\"");
         let line = process.wait_for_line(move |line| line.text.contains(&escaped), TIMEOUT).await;
+
         eventually(TIMEOUT, || async {
             let (status, text) = http.get("/readyz").await;
-            (text.contains(says) && status == if whole { 503 } else { 200 }).then_some(())
+            (text.contains(expected) && status == if affects_whole_sink { 503 } else { 200 }).then_some(())
         })
         .await;
+
         let scrape = http.scrape().await;
-        let standing = scrape.value("oncesink_standstills", &[("cause", cause)]);
-        assert!(standing.is_some_and(|count| count >= 1.0), "{way:?}: {standing:?} of {cause}");
-        assert_eq!(scrape.value("oncesink_sink_up", &[]), Some(f64::from(u8::from(!whole))), "{way:?}");
-        eventually(TIMEOUT, || async { self.status().await.contains(says).then_some(()) }).await;
+        let stalls = scrape.value("oncesink_standstills", &[("cause", label)]);
+        assert!(
+            stalls.is_some_and(|count| count >= 1.0),
+            "{cause:?}: {stalls:?} stalls with the label {label}"
+        );
+        assert_eq!(
+            scrape.value("oncesink_sink_up", &[]),
+            Some(f64::from(u8::from(!affects_whole_sink))),
+            "{cause:?}"
+        );
+        eventually(TIMEOUT, || async { self.status().await.contains(expected).then_some(()) }).await;
         message(&line.text)
     }
 
     /// Checks that rows are written again, and that the log, `/readyz`, the metrics and `status` agree.
-    async fn clean(&self, process: &Process, http: &Http) {
-        let (way, Told { says, lines, .. }) = (self.way, self.way.told::<S>());
+    async fn assert_recovered(&self, process: &Process, http: &Http) {
+        let cause = self.cause;
+        let ExpectedReport { expected, lines, .. } = cause.expected_report::<S>();
         self.pipeline.wait_for_rows(self.pipeline.expected_rows() - self.lost).await;
-        super::ready(http).await;
+        super::wait_until_ready(http).await;
         let scrape = http.scrape().await;
-        assert_eq!(scrape.sum("oncesink_standstills", &[]), 0.0, "{way:?}");
-        assert_eq!(scrape.value("oncesink_sink_up", &[]), Some(1.0), "{way:?}");
+        assert_eq!(scrape.sum("oncesink_standstills", &[]), 0.0, "{cause:?}");
+        assert_eq!(scrape.value("oncesink_sink_up", &[]), Some(1.0), "{cause:?}");
+
         eventually(TIMEOUT, || async {
             let status = self.status().await;
-            (!status.contains(says) && !status.contains("blocked") && status.contains("running"))
+            (!status.contains(expected) && !status.contains("blocked") && status.contains("running"))
                 .then_some(())
         })
         .await;
         assert_eq!(
             self.pipeline.schema.count(&self.pipeline.topic).await,
             self.pipeline.expected_rows() - self.lost,
-            "{way:?}"
+            "{cause:?}"
         );
-        let escaped = says.replace('"', "\\\"");
+
+        let escaped = expected.replace('"', "\\\"");
         let log = process.lines();
-        let told = log.iter().filter(|line| line.text.contains(&escaped)).count();
+        let reports = log.iter().filter(|line| line.text.contains(&escaped)).count();
         // A batch can still fit into the free pages of a full table. The next failure is then a new stall.
         let earlier = log.iter().rev().skip_while(|line| !line.text.contains(&escaped));
         let recoveries = earlier.filter(|line| line.text.contains("recovered after")).count();
-        let lines = if way == Way::Disk { lines + recoveries } else { lines };
-        assert!((1..=lines).contains(&told), "{way:?} is told {told} times:\n{}", process.text());
-        assert!(process.is_running(), "{way:?}: without a restart");
+        let lines = if cause == StallCause::Disk { lines + recoveries } else { lines };
+        assert!((1..=lines).contains(&reports), "{cause:?} is logged {reports} times:\n{}", process.text());
+        assert!(process.is_running(), "{cause:?}: the sink must recover without a restart");
     }
 }
 

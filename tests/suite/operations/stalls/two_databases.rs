@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{ApiKey, Network};
 use oncesink_test_support::scrape::Http;
 
-use super::{EACH, ready, readyz_says};
+use super::{RECORDS_PER_PARTITION, wait_for_readyz, wait_until_ready};
 use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline};
 
 const CONFLICT: &str = "has partitions, but does not write them to this database";
@@ -22,7 +22,7 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
     let mut first = TestPipeline::new("two_databases", 2).await;
     first.kafka_lines = kafka_lines.into();
     let second = second_database::<P>(&first).await;
-    first.produce(EACH).await;
+    first.produce(RECORDS_PER_PARTITION).await;
     let first_process = first.run();
     first.wait_for_all_rows().await;
     first.cli("check").await.assert_success();
@@ -30,12 +30,15 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
 
     let second_process = second.run();
     for process in [&first_process, &second_process] {
-        readyz_says(&Http::of(process).await, 503, CONFLICT).await;
+        wait_for_readyz(&Http::of(process).await, 503, CONFLICT).await;
         assert_eq!(process.text().matches(CONFLICT).count(), 1, "{}", process.text());
     }
-    first.produce(EACH).await;
+    first.produce(RECORDS_PER_PARTITION).await;
     let http = Http::of(&first_process).await;
-    http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_lag_records", &[]) == EACH as f64).await;
+    http.scrape_until(TIMEOUT, |scrape| {
+        scrape.sum("oncesink_lag_records", &[]) == RECORDS_PER_PARTITION as f64
+    })
+    .await;
     let stored_reasons =
         || first.schema.number("SELECT count(*) FROM oncesink_events WHERE kind = 'blocked'");
     eventually_within(TIMEOUT, stored_reasons, |count| *count > 0).await;
@@ -47,7 +50,7 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
 
     second_process.terminate();
     first.wait_for_all_rows().await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
     first.cli("check").await.assert_success();
 }
 
@@ -67,9 +70,9 @@ async fn the_conflict_is_reported_with_the_consumer_protocol_and_a_configured_cl
 async fn a_batch_job_ends_although_its_rows_were_claimed_by_an_earlier_run() {
     let mut first = TestPipeline::new("two_databases_job", 1).await;
     let second = second_database::<Sqlite>(&first).await;
-    first.produce(EACH).await;
+    first.produce(RECORDS_PER_PARTITION).await;
     second.run_until_end().await;
-    first.produce(EACH).await;
+    first.produce(RECORDS_PER_PARTITION).await;
     let _process = first.run();
     first.wait_for_all_rows().await;
     second.cli("status --check").await.assert_failure(1, CONFLICT);
@@ -83,11 +86,11 @@ async fn peers_with_paused_partitions_and_different_urls_are_no_conflict() {
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
     pipeline.brokers = network.bootstrap();
     pipeline.sink_lines = "timeout = '2 s'".into();
-    pipeline.produce(EACH).await;
+    pipeline.produce(RECORDS_PER_PARTITION).await;
     let first = pipeline.run();
     pipeline.wait_for_all_rows().await;
     pipeline.cli("pause @ --reason test").await.assert_success();
-    pipeline.produce(EACH).await;
+    pipeline.produce(RECORDS_PER_PARTITION).await;
     pipeline.url = pipeline.url.replace("127.0.0.1", "localhost");
     let second = pipeline.run();
     // Each process lists the group once per check.

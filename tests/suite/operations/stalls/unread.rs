@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Network};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::ready;
+use super::wait_until_ready;
 use crate::harness::{TIMEOUT, TestPipeline};
 
 async fn wait_for_stall(http: &Http, cause: &str) {
@@ -31,7 +31,7 @@ async fn a_partition_without_a_leader_is_blocked_until_its_broker_returns() {
     pipeline.sink_lines = format!("table.table = '{}'", pipeline.topic);
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
 
     // The replicated partitions elect another leader, and are not reported.
     cluster.broker(3).kill9();
@@ -41,7 +41,7 @@ async fn a_partition_without_a_leader_is_blocked_until_its_broker_returns() {
     assert_eq!(process.text().matches("it has no leader").count(), 1, "{}", process.text());
 
     cluster.broker(3).restart().await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
     wait_for_check(&pipeline, 0, "running").await;
 }
 
@@ -69,7 +69,7 @@ async fn a_missed_assignment_is_reported_and_repaired() {
     network.hide_assignments("oncesink", false);
     pipeline.produce(1).await;
     pipeline.wait_for_all_rows().await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
     wait_for_check(&pipeline, 0, "running").await;
 }
 
@@ -101,7 +101,7 @@ async fn a_matched_topic_that_is_deleted_during_its_claim_leaves_no_stall() {
     pipeline.sink_lines = format!("table.table = '{}'", pipeline.topic);
     let process = pipeline.run();
     let http = Http::of(&process).await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
 
     // The claim is retried for as long as its offset row cannot be created.
     pipeline.schema.execute(&format!("ALTER TABLE kafka_offsets ADD CHECK (topic <> '{matched}')")).await;
@@ -110,5 +110,5 @@ async fn a_matched_topic_that_is_deleted_during_its_claim_leaves_no_stall() {
     pipeline.kafka.delete_topic(&matched).await;
 
     http.scrape_until(TIMEOUT, |scrape| scrape.partitions(&matched).is_empty()).await;
-    ready(&http).await;
+    wait_until_ready(&http).await;
 }
