@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::Bound;
-use crate::arena::Arena;
 use crate::scale::NOISE;
+use crate::testbed::Testbed;
 
 const PARTITIONS: i32 = 6;
 /// The default of the option `memory`. It applies to anonymous memory. The resident part of the program's code
@@ -13,7 +13,7 @@ const LIMIT_MB: f64 = 64.0;
 pub(crate) const COLUMNS: &str =
     "id bigint, customer_id bigint, amount numeric(12,2), status text, note text";
 
-/// The n-th order, about 150 bytes, of which a good half can be compressed away.
+/// Returns the nth order. It has about 150 bytes, and compresses to less than half of that.
 pub(crate) fn order(n: u64) -> String {
     let noise = n.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let status = ["created", "confirmed", "shipped", "delivered"][(noise >> 60) as usize % 4];
@@ -26,9 +26,9 @@ pub(crate) fn order(n: u64) -> String {
     )
 }
 
-pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
-    let tenth = write_backlog(arena, rows / 10).await.seconds;
-    let Cost { seconds, resident_mb, anonymous_mb } = write_backlog(arena, rows).await;
+pub(crate) async fn measure(testbed: &Testbed, rows: u64) -> Vec<Bound> {
+    let tenth = write_backlog(testbed, rows / 10).await.seconds;
+    let Cost { seconds, resident_mb, anonymous_mb } = write_backlog(testbed, rows).await;
     let memory =
         format!("backlog: peak anonymous memory with {rows} records ({resident_mb:.0} MB with code)");
     let time =
@@ -46,10 +46,11 @@ struct Cost {
     anonymous_mb: f64,
 }
 
-async fn write_backlog(arena: &Arena, rows: u64) -> Cost {
-    let topic = arena.kafka.topic("backlog", PARTITIONS).await;
-    arena.kafka.fill(&topic, PARTITIONS, rows, order).await;
-    let sink = arena.sink(&topic, COLUMNS, "", "").await;
+async fn write_backlog(testbed: &Testbed, rows: u64) -> Cost {
+    let topic = testbed.kafka.topic("backlog", PARTITIONS).await;
+    testbed.kafka.fill(&topic, PARTITIONS, rows, order).await;
+    let sink = testbed.sink(&topic, COLUMNS, "", "").await;
+
     let process = sink.start(&["run", "--until-end"]);
     // The kernel records no peak for anonymous memory alone.
     let sample = async {
@@ -60,9 +61,10 @@ async fn write_backlog(arena: &Arena, rows: u64) -> Cost {
         }
         peak
     };
-    let ((seconds, resident_mb), anonymous_mb) = tokio::join!(sink.finish(&process), sample);
+    let ((seconds, resident_mb), anonymous_mb) = tokio::join!(sink.wait_for_success(&process), sample);
+
     let found: (i64, i64) =
         (sink.schema.count("orders").await, sink.schema.value("SELECT sum(id)::bigint FROM orders").await);
-    assert_eq!(found, (rows as i64, (rows * (rows - 1) / 2) as i64), "rows and the sum of their numbers");
+    assert_eq!(found, (rows as i64, (rows * (rows - 1) / 2) as i64), "the row count and the sum of the IDs");
     Cost { seconds, resident_mb, anonymous_mb }
 }

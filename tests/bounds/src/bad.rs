@@ -1,8 +1,8 @@
 //! Measures the speed with bad records that become dead letters, relative to the speed without any.
 
 use crate::Bound;
-use crate::arena::Arena;
 use crate::backlog::{COLUMNS, order};
+use crate::testbed::Testbed;
 
 const PARTITIONS: i32 = 6;
 const ROWS: u64 = 1_200_000;
@@ -36,21 +36,21 @@ impl Fault {
     }
 }
 
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
-    let clean = arena.kafka.topic("clean", PARTITIONS).await;
-    arena.kafka.fill(&clean, PARTITIONS, ROWS, order).await;
+pub(crate) async fn measure(testbed: &Testbed) -> Vec<Bound> {
+    let clean = testbed.kafka.topic("clean", PARTITIONS).await;
+    testbed.kafka.fill(&clean, PARTITIONS, ROWS, order).await;
     // This run warms up the servers.
-    run(arena, &clean, 0).await;
+    run(testbed, &clean, 0).await;
     let mut bounds = Vec::new();
     for (fault, limit, finder) in
         [(Fault::Invalid, 0.5, "oncesink"), (Fault::Rejected, 0.05, "only the database")]
     {
-        let topic = arena.kafka.topic("bad", PARTITIONS).await;
-        arena.kafka.fill(&topic, PARTITIONS, ROWS, move |n| fault.record(n)).await;
+        let topic = testbed.kafka.topic("bad", PARTITIONS).await;
+        testbed.kafka.fill(&topic, PARTITIONS, ROWS, move |n| fault.record(n)).await;
         let mut ratios = Vec::new();
         for _ in 0..ROUNDS {
-            let baseline = run(arena, &clean, 0).await;
-            ratios.push(run(arena, &topic, ROWS / fault.period()).await / baseline);
+            let baseline = run(testbed, &clean, 0).await;
+            ratios.push(run(testbed, &topic, ROWS / fault.period()).await / baseline);
         }
         ratios.sort_by(f64::total_cmp);
         let what = format!("bad: speed with one bad record in {} that {finder} detects", fault.period());
@@ -61,10 +61,10 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
 
 /// Writes a topic with this many bad records. Returns the rows per second between the first and the last
 /// commit.
-async fn run(arena: &Arena, topic: &str, bad: u64) -> f64 {
+async fn run(testbed: &Testbed, topic: &str, bad: u64) -> f64 {
     let columns = format!("{COLUMNS}, CHECK (customer_id >= 0)");
-    let sink = arena.sink(topic, &columns, "on_bad_record = \"dead-letter\"", "").await;
-    sink.finish(&sink.start(&["run", "--until-end"])).await;
+    let sink = testbed.sink(topic, &columns, "on_bad_record = \"dead-letter\"", "").await;
+    sink.wait_for_success(&sink.start(&["run", "--until-end"])).await;
     let found = (sink.schema.count("orders").await, sink.schema.count("oncesink_dead_letters").await);
     assert_eq!(found, ((ROWS - bad) as i64, bad as i64), "rows and dead letters");
     let speed = sink.schema.value(SPEED).await;

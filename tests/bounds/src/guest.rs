@@ -6,7 +6,7 @@ use std::time::Duration;
 use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
 
 use crate::Bound;
-use crate::arena::Arena;
+use crate::testbed::Testbed;
 
 const KINDS: [&str; 2] = ["postgres", "mysql"];
 
@@ -21,18 +21,18 @@ fn trigger(kind: &str, table: &str) -> String {
     )
 }
 
-pub(crate) async fn connections(arena: &Arena) -> Vec<Bound> {
+pub(crate) async fn connections(testbed: &Testbed) -> Vec<Bound> {
     let mut bounds = Vec::new();
     for (kind, has_triggers) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let server = ObservedServer::start(kind).await;
-        let mut fleet = server.fleet(&arena.kafka).await;
+        let mut fleet = server.fleet(&testbed.kafka).await;
         let topics = fleet.topics(40, 3).await;
         for topic in topics.chunks(1) {
             if has_triggers {
                 fleet.database.execute(&trigger(kind, &topic[0])).await;
             }
             fleet.add_sink(topic, "");
-            arena.kafka.fill(&topic[0], 3, 3000, record).await;
+            testbed.kafka.fill(&topic[0], 3, 3000, record).await;
         }
 
         let _process = fleet.run().await;
@@ -59,14 +59,14 @@ pub(crate) async fn connections(arena: &Arena) -> Vec<Bound> {
     bounds
 }
 
-pub(crate) async fn statements(arena: &Arena) -> Vec<Bound> {
+pub(crate) async fn statements(testbed: &Testbed) -> Vec<Bound> {
     let mut bounds = Vec::new();
     for kind in KINDS {
         let server = ObservedServer::start(kind).await;
         let uniform: fn(u64) -> String = |id| format!(r#"{{"id":{id},"a":1}}"#);
         // On MySQL, each set of fields needs its own statement.
         let (value, fields) = if kind == "mysql" { (uniform, "uniform") } else { (record as _, "optional") };
-        let new = server.fleet(&arena.kafka).await.new_statements(1000, value).await;
+        let new = server.fleet(&testbed.kafka).await.new_statements(1000, value).await;
         bounds.push(Bound::at_most(
             50.0,
             "entries",
@@ -77,9 +77,9 @@ pub(crate) async fn statements(arena: &Arena) -> Vec<Bound> {
     bounds
 }
 
-pub(crate) async fn locked(arena: &Arena) -> Vec<Bound> {
-    let schema = arena.postgres.schema("locked").await;
+pub(crate) async fn locked(testbed: &Testbed) -> Vec<Bound> {
+    let schema = testbed.postgres.schema("locked").await;
     let staleness =
-        Fleet::new(&arena.kafka, schema.url(), schema.url()).await.staleness_beside_a_lock(60).await;
+        Fleet::new(&testbed.kafka, schema.url(), schema.url()).await.staleness_beside_a_lock(60).await;
     vec![Bound::at_most(3.0, "s", staleness.as_secs_f64(), "locked: staleness of the other tables")]
 }

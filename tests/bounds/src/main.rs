@@ -1,9 +1,9 @@
-//! `bounds [--rows N] [NAME...]`: what the released command keeps within, each bound measured between a real Kafka and a real Postgres.
+//! `bounds [--rows N] [NAME...]` measures the release build with real Kafka and database servers, and
+//! compares the results with their limits.
 //!
-//! Invariant: every bound is a number that was measured in this run, beside its limit, and every record of the run is in the table, or among the dead letters, once:
-//! a bound that is kept by losing records is none. Speeds are ratios of runs that took turns.
+//! Every result is measured in the current run and printed next to its limit. A result counts only if each
+//! record is stored exactly once, as a row or as a dead letter. Speeds are ratios between alternating runs.
 
-mod arena;
 mod backlog;
 mod bad;
 mod guest;
@@ -16,26 +16,27 @@ mod restart;
 mod scale;
 mod slow_table;
 mod start;
+mod testbed;
 
 use std::fmt;
 use std::process::ExitCode;
 
 use clap::{Parser, ValueEnum};
 
-use crate::arena::Arena;
+use crate::testbed::Testbed;
 
 #[derive(Parser)]
 struct Arguments {
-    /// Records of the backlog.
+    /// The number of records in the backlog.
     #[arg(long, default_value_t = 10_000_000)]
     rows: u64,
-    /// What is measured; everything by default.
+    /// The measurements to run. The default is all of them.
     names: Vec<Name>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Name {
-    /// Memory under a backlog.
+    /// Memory with a large backlog.
     Backlog,
     /// Memory with 12 sinks, and with a compressed topic.
     Memory,
@@ -43,7 +44,7 @@ enum Name {
     Metadata,
     /// Memory and commits with 1,000 partitions.
     Partitions,
-    /// The largest record, and one that is larger.
+    /// Memory with a large record, and the rejection of an oversized one.
     Message,
     /// Speed with bad records.
     Bad,
@@ -57,15 +58,15 @@ enum Name {
     Statements,
     /// The staleness of a sink's other tables while one is locked.
     Locked,
-    /// Fetches and transactions under a steady flow.
+    /// Fetch requests and transactions at a steady rate of records.
     Requests,
-    /// The first row behind a start, and behind a kill.
+    /// The time to the first rows after a start, and after a kill.
     Start,
     /// The first row after a restart with a backlog in 50 Debezium topics.
     Restart,
 }
 
-/// One measured number and what it must not pass.
+/// A measured value and its limit.
 struct Bound {
     what: String,
     measured: f64,
@@ -116,26 +117,26 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: &Arguments) -> ExitCode {
-    let wants = |name| arguments.names.is_empty() || arguments.names.contains(&name);
+    let is_selected = |name| arguments.names.is_empty() || arguments.names.contains(&name);
     let mut all_hold = true;
-    for name in Name::value_variants().iter().copied().filter(|name| wants(*name)) {
-        // Servers of its own, so that nothing that one leaves behind weighs on the next.
-        let arena = Arena::open().await;
+    for name in Name::value_variants().iter().copied().filter(|name| is_selected(*name)) {
+        // Each measurement gets new servers, so that it is not affected by the previous one.
+        let testbed = Testbed::start().await;
         let bounds = match name {
-            Name::Backlog => backlog::measure(&arena, arguments.rows).await,
-            Name::Memory => memory::measure(&arena, arguments.rows).await,
-            Name::Metadata => metadata::measure(&arena).await,
-            Name::Partitions => partitions::measure(&arena).await,
-            Name::Message => message::measure(&arena).await,
-            Name::Bad => bad::measure(&arena).await,
-            Name::SlowTable => slow_table::measure(&arena).await,
-            Name::Connections => guest::connections(&arena).await,
-            Name::Statements => guest::statements(&arena).await,
-            Name::Locked => guest::locked(&arena).await,
-            Name::Scale => scale::measure(&arena).await,
-            Name::Requests => requests::measure(&arena).await,
-            Name::Restart => restart::measure(&arena).await,
-            Name::Start => start::measure(&arena).await,
+            Name::Backlog => backlog::measure(&testbed, arguments.rows).await,
+            Name::Memory => memory::measure(&testbed, arguments.rows).await,
+            Name::Metadata => metadata::measure(&testbed).await,
+            Name::Partitions => partitions::measure(&testbed).await,
+            Name::Message => message::measure(&testbed).await,
+            Name::Bad => bad::measure(&testbed).await,
+            Name::SlowTable => slow_table::measure(&testbed).await,
+            Name::Connections => guest::connections(&testbed).await,
+            Name::Statements => guest::statements(&testbed).await,
+            Name::Locked => guest::locked(&testbed).await,
+            Name::Scale => scale::measure(&testbed).await,
+            Name::Requests => requests::measure(&testbed).await,
+            Name::Restart => restart::measure(&testbed).await,
+            Name::Start => start::measure(&testbed).await,
         };
         for bound in bounds {
             all_hold &= bound.holds();

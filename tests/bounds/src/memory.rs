@@ -5,7 +5,7 @@ use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::process::{Launch, program};
 
 use crate::Bound;
-use crate::arena::{Arena, PATIENCE};
+use crate::testbed::{TIMEOUT, Testbed};
 
 const BACKLOGS_LIMIT_MIB: f64 = 384.0;
 const COMPRESSED_LIMIT_MIB: f64 = 320.0;
@@ -15,7 +15,7 @@ const SINKS: usize = 12;
 const OPTIONAL_FIELDS: usize = 39;
 
 /// With the default of `--rows`, the backlogs have 100,000 and 300,000 records.
-pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
+pub(crate) async fn measure(testbed: &Testbed, rows: u64) -> Vec<Bound> {
     let plain_records = rows / 100;
     let compressed_records = 3 * plain_records;
     let kafka = KafkaCluster::start(KafkaOptions::three()).await;
@@ -23,13 +23,13 @@ pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
     kafka
         .fill_as(&[], &plain, 6, plain_records, |id| (None, format!(r#"{{"id":{id},"note":"{id:0748}"}}"#)))
         .await;
-    let many = peak_mib(arena, &kafka, &plain, 6, SINKS, plain_records).await;
+    let many = peak_mib(testbed, &kafka, &plain, 6, SINKS, plain_records).await;
 
     let compressed = kafka.topic("compressed", 24).await;
     let producer = [("compression.type", "zstd"), ("linger.ms", "100"), ("batch.size", "200000")];
     kafka.fill_as(&producer, &compressed, 24, compressed_records, connect_json()).await;
-    let one = peak_mib(arena, &kafka, &compressed, 24, 1, compressed_records).await;
-    let many_compressed = peak_mib(arena, &kafka, &compressed, 24, SINKS, compressed_records).await;
+    let one = peak_mib(testbed, &kafka, &compressed, 24, 1, compressed_records).await;
+    let many_compressed = peak_mib(testbed, &kafka, &compressed, 24, SINKS, compressed_records).await;
 
     vec![
         Bound::at_most(BACKLOGS_LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
@@ -57,7 +57,7 @@ fn connect_json() -> impl Fn(u64) -> (Option<String>, String) {
 
 /// Runs a process in which each sink copies the whole topic into its own table.
 async fn peak_mib(
-    arena: &Arena,
+    testbed: &Testbed,
     kafka: &KafkaCluster,
     topic: &str,
     partitions: i32,
@@ -70,7 +70,7 @@ async fn peak_mib(
         in_log += kafka.high_watermark(topic, partition).await;
     }
     eprintln!("memory: {records} records were sent, and {topic} has {in_log}");
-    let schema = arena.postgres.schema("memory").await;
+    let schema = testbed.postgres.schema("memory").await;
     let columns = for_optional_fields(|name| format!(", {name} text"));
     let mut config = format!("kafka.brokers = '{}'\nhttp.listen = '127.0.0.1:0'\n", kafka.bootstrap());
     for number in 0..sinks {
@@ -82,12 +82,12 @@ async fn peak_mib(
         );
     }
     let command = || Launch::new(program()).file("oncesink.toml", &config);
-    let (code, lines) = command().arg("migrate").run(PATIENCE).await;
+    let (code, lines) = command().arg("migrate").run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     let process = command().arg("run").start();
     for number in 0..sinks {
         let caught_up = format!("s{number}: caught up");
-        process.wait_for_line(move |line| line.text.contains(&caught_up), PATIENCE).await;
+        process.wait_for_line(move |line| line.text.contains(&caught_up), TIMEOUT).await;
         let rows = schema.count(&format!("t{number}")).await;
         let ids: i64 = schema.value(&format!("SELECT count(DISTINCT id) FROM t{number}")).await;
         assert_eq!((rows, ids as u64), (in_log, records), "the rows and ids of sink {number}");

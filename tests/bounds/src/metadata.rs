@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::eventually;
 
 use crate::Bound;
-use crate::arena::{Arena, PATIENCE};
 use crate::backlog::{COLUMNS, order};
+use crate::testbed::{TIMEOUT, Testbed};
 
 const CLIENT: &str = "oncesink";
 const SINKS: usize = 15;
@@ -15,17 +15,17 @@ const RECORDS: u64 = 30;
 const FAULT_LASTS: Duration = Duration::from_secs(10);
 const RECOVERS_WITHIN: Duration = Duration::from_secs(60);
 
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
-    let network = arena.kafka.network();
-    let topic = arena.kafka.topic("metadata", PARTITIONS).await;
-    arena.kafka.fill(&topic, PARTITIONS, RECORDS, order).await;
+pub(crate) async fn measure(testbed: &Testbed) -> Vec<Bound> {
+    let network = testbed.kafka.network();
+    let topic = testbed.kafka.topic("metadata", PARTITIONS).await;
+    testbed.kafka.fill(&topic, PARTITIONS, RECORDS, order).await;
     let mut running = Vec::new();
     for number in 0..SINKS {
         let protocol = if number % 3 == 0 { "group.protocol = 'consumer'" } else { "" };
-        let sink = arena.sink(&topic, COLUMNS, "", protocol).await;
-        let sink = sink.with(arena.kafka.bootstrap(), &network.bootstrap());
+        let sink = testbed.sink(&topic, COLUMNS, "", protocol).await;
+        let sink = sink.with_replacement(testbed.kafka.bootstrap(), &network.bootstrap());
         let process = sink.start(&["run"]);
-        sink.has_rows(RECORDS).await;
+        sink.wait_for_rows(RECORDS).await;
         running.push((sink, process));
     }
 
@@ -34,10 +34,10 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
     tokio::time::sleep(FAULT_LASTS).await;
     network.hide_brokers(CLIENT, false);
     let began = Instant::now();
-    arena.kafka.fill(&topic, PARTITIONS, RECORDS, order).await;
+    testbed.kafka.fill(&topic, PARTITIONS, RECORDS, order).await;
     let mut recovered = 0;
     for (sink, process) in &running {
-        let has_recovered = eventually(PATIENCE, async || {
+        let has_recovered = eventually(TIMEOUT, async || {
             let is_complete = sink.schema.count("orders").await as u64 == 2 * RECORDS;
             (is_complete || began.elapsed() >= RECOVERS_WITHIN).then_some(is_complete)
         });

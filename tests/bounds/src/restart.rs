@@ -1,9 +1,9 @@
 //! The time until the first row is written after a restart with a backlog in many Debezium topics.
 
 use crate::Bound;
-use crate::arena::Arena;
 use crate::backlog::order;
 use crate::start::now;
+use crate::testbed::Testbed;
 
 const TOPICS: usize = 50;
 const PARTITIONS: i32 = 4;
@@ -43,22 +43,23 @@ fn event(id: u64) -> (Option<String>, String) {
     (Some(with_schema(&columns[..1], format!(r#"{{"id":{id}}}"#))), with_schema(&envelope, change))
 }
 
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
+pub(crate) async fn measure(testbed: &Testbed) -> Vec<Bound> {
     let tables: Vec<String> = (0..TOPICS).map(|n| format!("orders_{n}")).collect();
     let topics: Vec<String> = tables.iter().map(|table| format!("shop.public.{table}")).collect();
     for topic in &topics {
-        arena.kafka.create_topic(topic, PARTITIONS, &[]).await;
-        arena.kafka.fill_with_keys(topic, PARTITIONS, 1, event).await;
+        testbed.kafka.create_topic(topic, PARTITIONS, &[]).await;
+        testbed.kafka.fill_with_keys(topic, PARTITIONS, 1, event).await;
     }
-    let sink = arena.sink("^shop[.]public[.].+", "id bigint", "", "").await;
-    let sink = sink.with("table = \"orders\"", "table = '${topic[2]}', format = 'debezium', create = true");
-    sink.finish(&sink.start(&["run", "--until-end"])).await;
+    let sink = testbed.sink("^shop[.]public[.].+", "id bigint", "", "").await;
+    let sink = sink
+        .with_replacement("table = \"orders\"", "table = '${topic[2]}', format = 'debezium', create = true");
+    sink.wait_for_success(&sink.start(&["run", "--until-end"])).await;
     for topic in &topics {
-        arena.kafka.fill_with_keys(topic, PARTITIONS, EVENTS, |n| event(n + 1)).await;
+        testbed.kafka.fill_with_keys(topic, PARTITIONS, EVENTS, |n| event(n + 1)).await;
     }
 
     let began = now();
-    sink.finish(&sink.start(&["run", "--until-end"])).await;
+    sink.wait_for_success(&sink.start(&["run", "--until-end"])).await;
     let mut first_row = f64::INFINITY;
     for table in &tables {
         assert_eq!(sink.schema.count(table).await as u64, EVENTS + 1, "the rows of {table}");

@@ -3,8 +3,8 @@
 use oncesink_test_support::scrape::Http;
 
 use crate::Bound;
-use crate::arena::Arena;
 use crate::backlog::{COLUMNS, order};
+use crate::testbed::Testbed;
 
 const PARTITIONS: i32 = 2;
 /// One transaction with the records of a partition would exceed the default timeout.
@@ -20,16 +20,16 @@ const LONGEST: &str =
     "SELECT extract(epoch FROM max(pg_xact_commit_timestamp(xmin) - began))::float8 FROM orders";
 
 /// Writes a backlog at the start, then single records, and then another backlog.
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
-    let topic = arena.kafka.topic("slow_table", PARTITIONS).await;
-    let sink = arena.sink(&topic, &format!("{COLUMNS}, began timestamptz"), "", "").await;
+pub(crate) async fn measure(testbed: &Testbed) -> Vec<Bound> {
+    let topic = testbed.kafka.topic("slow_table", PARTITIONS).await;
+    let sink = testbed.sink(&topic, &format!("{COLUMNS}, began timestamptz"), "", "").await;
     sink.schema.execute(SLOW_TRIGGER).await;
-    arena.kafka.fill(&topic, PARTITIONS, BACKLOG, order).await;
+    testbed.kafka.fill(&topic, PARTITIONS, BACKLOG, order).await;
     let process = sink.start(&["run"]);
-    sink.has_rows(BACKLOG).await;
-    arena.kafka.produce_steadily(&topic, PARTITIONS, SINGLE_RECORDS, 4, order).await;
-    arena.kafka.fill(&topic, PARTITIONS, BACKLOG, order).await;
-    sink.has_rows(2 * BACKLOG + SINGLE_RECORDS).await;
+    sink.wait_for_rows(BACKLOG).await;
+    testbed.kafka.produce_steadily(&topic, PARTITIONS, SINGLE_RECORDS, 4, order).await;
+    testbed.kafka.fill(&topic, PARTITIONS, BACKLOG, order).await;
+    sink.wait_for_rows(2 * BACKLOG + SINGLE_RECORDS).await;
     let timeouts =
         Http::of(&process).await.scrape().await.sum("oncesink_retries_total", &[("class", "timeout")]);
     vec![

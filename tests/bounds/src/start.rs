@@ -1,4 +1,4 @@
-//! How long a record waits for a process that starts, and for one that takes over from a killed one.
+//! Measures the time to the first rows after a process starts, and after it takes over from a killed one.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -7,53 +7,59 @@ use oncesink_test_support::scrape::Http;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 
 use crate::Bound;
-use crate::arena::{Arena, PATIENCE, Sink};
 use crate::backlog::{COLUMNS, order};
+use crate::testbed::{Sink, TIMEOUT, Testbed};
 
 const PARTITIONS: i32 = 6;
 const LIMIT_START: f64 = 0.5;
 const LIMIT_HAND_OVER: f64 = 2.0;
 const ROUNDS: usize = 3;
 
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
-    let topic = arena.kafka.topic("start", PARTITIONS).await;
-    let sink = arena.sink(&topic, COLUMNS, "", "").await;
-    let one_each = async || {
+pub(crate) async fn measure(testbed: &Testbed) -> Vec<Bound> {
+    let topic = testbed.kafka.topic("start", PARTITIONS).await;
+    let sink = testbed.sink(&topic, COLUMNS, "", "").await;
+    let produce_to_each_partition = async || {
         sink.schema.execute("DELETE FROM orders").await;
-        arena.kafka.fill(&topic, PARTITIONS, PARTITIONS as u64, order).await;
+        testbed.kafka.fill(&topic, PARTITIONS, PARTITIONS as u64, order).await;
     };
-    one_each().await;
-    sink.finish(&sink.start(&["run", "--until-end"])).await;
-    let client: BaseConsumer = arena.kafka.client_config().create().expect("a client");
+    produce_to_each_partition().await;
+    sink.wait_for_success(&sink.start(&["run", "--until-end"])).await;
+
+    let client: BaseConsumer = testbed.kafka.client_config().create().expect("a client");
     let members = || {
-        client.fetch_group_list(Some(sink.schema.name()), PATIENCE).expect("the group").groups()[0]
+        client.fetch_group_list(Some(sink.schema.name()), TIMEOUT).expect("the group").groups()[0]
             .members()
             .len()
     };
-    let (mut start, mut hand_over) = (0.0_f64, 0.0_f64);
+
+    let mut start = 0.0_f64;
+    let mut hand_over = 0.0_f64;
     for _ in 0..ROUNDS {
-        one_each().await;
-        let (begin, first) = (now(), sink.start(&["run"]));
-        start = start.max(written_at(&sink).await - begin);
+        produce_to_each_partition().await;
+        let started = now();
+        let first = sink.start(&["run"]);
+        start = start.max(last_commit_time(&sink).await - started);
 
         let second = sink.start(&["run"]);
         let http = Http::of(&second).await;
-        let has_some = async || {
+        let has_running_partition = async || {
             http.scrape().await.of("oncesink_partition_state", &[("state", "running")]).next().map(drop)
         };
-        eventually(PATIENCE, has_some).await;
+        eventually(TIMEOUT, has_running_partition).await;
         second.kill9();
-        one_each().await;
-        // The last moment at which the group is known to have had both.
-        let mut word = now();
-        while let (asked, 2) = (now(), members()) {
-            word = asked;
+        produce_to_each_partition().await;
+
+        // Find the last time at which the group is known to have had both members.
+        let mut last_seen_together = now();
+        while let (asked_at, 2) = (now(), members()) {
+            last_seen_together = asked_at;
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
-        hand_over = hand_over.max(written_at(&sink).await - word);
+        hand_over = hand_over.max(last_commit_time(&sink).await - last_seen_together);
         first.terminate();
-        sink.finish(&first).await;
+        sink.wait_for_success(&first).await;
     }
+
     let what = |from: &str| format!("start: from {from} to a row of each partition, the worst of {ROUNDS}");
     vec![
         Bound::at_most(LIMIT_START, "s", start, what("the start")),
@@ -61,9 +67,9 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
     ]
 }
 
-/// When the last partition's row was committed.
-async fn written_at(sink: &Sink) -> f64 {
-    sink.has_rows(PARTITIONS as u64).await;
+/// Waits for a row from each partition, and returns the time of the last commit.
+async fn last_commit_time(sink: &Sink) -> f64 {
+    sink.wait_for_rows(PARTITIONS as u64).await;
     sink.schema
         .value("SELECT extract(epoch FROM max(pg_xact_commit_timestamp(xmin)))::float8 FROM orders")
         .await
