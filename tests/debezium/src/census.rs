@@ -1,4 +1,5 @@
-//! What the topics of a source really hold: equal tables say nothing of an event that Debezium never sent.
+//! Counts the events in the topics of a source. Equal tables prove nothing about a kind of event that
+//! Debezium never sent.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,8 +14,8 @@ use crate::place::Kind;
 use crate::source::Source;
 use crate::tables::{self, LARGE, Table};
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Records of each table and event in a sample.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The number of records in a sample, for each table and kind of event.
 const SAMPLE: usize = 12;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,21 +30,23 @@ enum Event {
     Truncate,
 }
 
-/// Prints the counts, and gives what makes the run void.
-pub(crate) async fn take(source: &Source<'_>, sample: Option<&Path>) -> Vec<String> {
+/// Prints the counts, and returns the reasons why the run proves nothing, if there are any.
+pub(crate) async fn count_events(source: &Source<'_>, sample: Option<&Path>) -> Vec<String> {
     use Event::*;
     let name = source.stream.name;
     let mut counts = BTreeMap::<Event, usize>::new();
     for table in tables::of(source.stream, true) {
-        let consumer = reader(source, &table);
-        let (before, mut lines) = (counts.clone(), String::new());
+        let consumer = consumer_for(source, &table);
+        let before = counts.clone();
+        let mut lines = String::new();
         for _ in 0..source.records(&table).await {
-            let record = consumer.poll(PATIENCE).expect("a record in time").expect("a record");
-            let event = event(&table, &record);
+            let record = consumer.poll(TIMEOUT).expect("a record in time").expect("a record");
+            let event = classify(&table, &record);
             let count = counts.entry(event).or_default();
             *count += 1;
             if *count <= before.get(&event).unwrap_or(&0) + SAMPLE {
-                let (key, value) = (text(record.key()), text(record.payload()));
+                let key = text(record.key());
+                let value = text(record.payload());
                 lines += &format!("{{\"event\":\"{event:?}\",\"key\":{key},\"value\":{value}}}\n");
             }
         }
@@ -53,23 +56,27 @@ pub(crate) async fn take(source: &Source<'_>, sample: Option<&Path>) -> Vec<Stri
         }
     }
     println!("{name}: {counts:?}");
+
     let mut needed = vec![Snapshot, Insert, Update, NewKey, Delete, Tombstone, Truncate];
     needed.extend((source.stream.kind == Kind::Postgres).then_some(UpdateWithoutLargeValue));
     needed.retain(|event| !counts.contains_key(event));
-    let mut void: Vec<String> = needed.iter().map(|event| format!("void: {name} has no {event:?}")).collect();
-    // A changed key is among the deletes.
+    let mut problems: Vec<String> =
+        needed.iter().map(|event| format!("void: {name} has no {event:?}")).collect();
+
+    // A change of a key is counted among the deletes.
     let changes: usize =
         [Insert, Update, UpdateWithoutLargeValue, Delete].iter().filter_map(|event| counts.get(event)).sum();
     if changes < (source.round * crate::ROUNDS) as usize {
-        void.push(format!("void: {name} has only {changes} changes"));
+        problems.push(format!("void: {name} has only {changes} changes"));
     }
-    void
+    problems
 }
 
-fn reader(source: &Source<'_>, table: &Table) -> BaseConsumer {
+fn consumer_for(source: &Source<'_>, table: &Table) -> BaseConsumer {
     let mut config = source.kafka.client_config();
     let consumer: BaseConsumer =
         config.set("group.id", "census").set("enable.auto.commit", "false").create().expect("a consumer");
+
     let mut partitions = TopicPartitionList::new();
     partitions.add_partition_range(&source.topic(table.name), 0, table.partitions() - 1);
     partitions.set_all_offsets(Offset::Beginning).expect("offsets");
@@ -81,11 +88,13 @@ fn text(bytes: Option<&[u8]>) -> &str {
     bytes.map_or("null", |bytes| str::from_utf8(bytes).expect("JSON"))
 }
 
-/// By a search from the end: parsing every schema would take longer than the run.
-fn event(table: &Table, record: &BorrowedMessage<'_>) -> Event {
+/// Finds the operation by searching from the end of the value. Parsing every schema would take longer than
+/// the run itself.
+fn classify(table: &Table, record: &BorrowedMessage<'_>) -> Event {
     let value = text(record.payload());
-    let had_another_key =
-        record.headers().is_some_and(|all| all.iter().any(|header| header.key == "__debezium.oldkey"));
+    let had_another_key = record
+        .headers()
+        .is_some_and(|headers| headers.iter().any(|header| header.key == "__debezium.oldkey"));
     match value.rsplit_once("\"op\":\"").and_then(|(_, rest)| rest.chars().next()) {
         None if record.payload().is_none() => Event::Tombstone,
         Some('r') => Event::Snapshot,
@@ -97,6 +106,6 @@ fn event(table: &Table, record: &BorrowedMessage<'_>) -> Event {
         Some('u') => Event::Update,
         Some('d') => Event::Delete,
         Some('t') => Event::Truncate,
-        _ => panic!("no change event: {value}"),
+        _ => panic!("not a change event: {value}"),
     }
 }

@@ -1,6 +1,8 @@
-//! A column with its type in each database: how its values are written, and which texts of the two mean one value.
+//! A column with its type in each database. It writes SQL literals, and normalizes the values that the
+//! databases print.
 //!
-//! Must not: take away more than a way of printing. What is lost here, no comparison sees.
+//! Normalization must remove only differences in formatting, because the comparison cannot see anything that
+//! is removed here.
 
 use crate::place::Kind;
 
@@ -8,7 +10,8 @@ pub(crate) struct Column {
     pub(crate) name: &'static str,
     postgres: &'static str,
     mysql: &'static str,
-    /// `#` stands for six digits that differ from change to change. Bytes are hex digits, arrays JSON.
+    /// A `#` stands for six digits that differ for each change. Bytes are written in hexadecimal, and arrays
+    /// as JSON.
     values: Vec<String>,
     is_verbatim: bool,
 }
@@ -33,7 +36,7 @@ impl Column {
         format!("{} {}", self.name, if kind == Kind::Postgres { self.postgres } else { self.mysql })
     }
 
-    /// The type of Postgres without its lengths.
+    /// Returns the Postgres type without its length or precision.
     fn family(&self) -> &str {
         if self.is_verbatim {
             "verbatim"
@@ -44,7 +47,7 @@ impl Column {
         }
     }
 
-    /// One of its values or NULL, by `choice`.
+    /// Returns the literal of the value that `choice` selects, which may be NULL.
     pub(crate) fn literal(&self, kind: Kind, choice: usize, change: u32) -> String {
         let Some(value) = self.values.get(choice % (self.values.len() + 1)) else { return "NULL".to_owned() };
         let value = value.replace('#', &(100_000 + change % 900_000).to_string()).replace('\'', "''");
@@ -57,7 +60,8 @@ impl Column {
         }
     }
 
-    /// What is selected for EXCEPT: several types of Postgres, such as `json`, have no equality.
+    /// Returns the expression to select in an EXCEPT query. Some Postgres types, such as `json`, have no
+    /// equality operator.
     pub(crate) fn comparable(&self, kind: Kind) -> String {
         match (self.family(), kind) {
             ("json" | "verbatim", Kind::Postgres) => format!("{}::text", self.name),
@@ -65,7 +69,7 @@ impl Column {
         }
     }
 
-    /// What is selected for [`Self::text`].
+    /// Returns the expression whose result is passed to [`Self::text`].
     pub(crate) fn printable(&self, kind: Kind) -> String {
         match (self.family(), kind) {
             ("array", Kind::Postgres) => format!("to_json({})", self.name),
@@ -73,7 +77,7 @@ impl Column {
         }
     }
 
-    /// The same for what either database prints of one value.
+    /// Normalizes a printed value, so that equal values have the same text in both databases.
     pub(crate) fn text(&self, printed: &[u8]) -> String {
         let text = String::from_utf8_lossy(printed);
         match self.family() {

@@ -1,6 +1,8 @@
-//! A copy against its source: keys and values as text, and where both are of one kind also EXCEPT, both ways.
+//! Compares a copy with its source. Keys and values are compared as text. If both are on the same server,
+//! they are also compared with EXCEPT in both directions.
 //!
-//! Texts are compared there too, since they name the column, and since EXCEPT takes `a` for `A` where a collation does.
+//! The text comparison is needed even then. It names the column that differs, and EXCEPT ignores case if the
+//! collation does.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +10,31 @@ use crate::place::Place;
 use crate::source::Source;
 use crate::tables::{self, Table};
 
-/// How many rows are equal, or all differences.
+/// Returns the number of rows if all are equal, and otherwise a description of all differences.
 pub(crate) async fn tables(source: &Source<'_>, copy: &Place) -> Result<usize, String> {
-    let (mut rows, mut told) = (0, String::new());
+    let mut rows = 0;
+    let mut report = String::new();
     for table in tables::of(source.stream, true).iter().filter(|table| table.fits(copy.kind)) {
-        let (wanted, found) = (texts(table, &source.place).await, texts(table, copy).await);
-        assert!(!wanted.is_empty(), "{} is empty at the source, and proves nothing", table.name);
-        rows += wanted.len();
-        let mut lines = differences(table, &wanted, &found);
+        let expected = texts(table, &source.place).await;
+        let actual = texts(table, copy).await;
+        assert!(
+            !expected.is_empty(),
+            "{} is empty at the source, so comparing it proves nothing",
+            table.name
+        );
+        rows += expected.len();
+
+        let mut lines = differences(table, &expected, &actual);
         if copy.kind == source.place.kind {
             lines.extend(except(table, &source.place, copy).await);
             lines.extend(except(table, copy, &source.place).await);
         }
-        told.extend(lines.iter().map(|line| format!("\n  {}: {line}", table.name)));
+        report.extend(lines.iter().map(|line| format!("\n  {}: {line}", table.name)));
     }
-    if told.is_empty() { Ok(rows) } else { Err(told) }
+    if report.is_empty() { Ok(rows) } else { Err(report) }
 }
 
-/// Values by key and version.
+/// The normalized values of each row, by its key and version.
 type Texts = BTreeMap<String, Vec<Option<String>>>;
 
 async fn texts(table: &Table, place: &Place) -> Texts {
@@ -36,6 +45,7 @@ async fn texts(table: &Table, place: &Place) -> Texts {
         .await
         .printed(&format!("SELECT {key}, {} FROM {}", columns.join(", "), table.name))
         .await;
+
     let rows = rows.iter().map(|row| {
         let values =
             table.columns.iter().zip(&row[1..]).map(|(column, value)| Some(column.text(value.as_ref()?)));
@@ -44,26 +54,28 @@ async fn texts(table: &Table, place: &Place) -> Texts {
     rows.collect()
 }
 
-/// A line for each kind of difference, with its count and the first row that has it.
-fn differences(table: &Table, wanted: &Texts, found: &Texts) -> Vec<String> {
+/// Returns a line for each kind of difference, with its count and the first row that has it.
+fn differences(table: &Table, expected: &Texts, actual: &Texts) -> Vec<String> {
     let mut kinds = BTreeMap::new();
-    let mut note = |kind, example: String| kinds.entry(kind).or_insert((0, example)).0 += 1;
-    let shown =
+    let mut add_difference = |kind, example: String| kinds.entry(kind).or_insert((0, example)).0 += 1;
+    let quote =
         |value: &Option<String>| value.as_ref().map_or("NULL".to_owned(), |text| format!("'{text:.80}'"));
-    for (key, row) in wanted {
-        let Some(other) = found.get(key) else {
-            note("missing", key.clone());
+
+    for (key, row) in expected {
+        let Some(other) = actual.get(key) else {
+            add_difference("missing", key.clone());
             continue;
         };
-        for (column, (wanted, found)) in table.columns.iter().zip(row.iter().zip(other)) {
-            if wanted != found {
-                note(column.name, format!("{key}: {} became {}", shown(wanted), shown(found)));
+        for (column, (expected, actual)) in table.columns.iter().zip(row.iter().zip(other)) {
+            if expected != actual {
+                add_difference(column.name, format!("{key}: {} became {}", quote(expected), quote(actual)));
             }
         }
     }
-    for key in found.keys().filter(|key| !wanted.contains_key(*key)) {
-        note("not at the source", key.clone());
+    for key in actual.keys().filter(|key| !expected.contains_key(*key)) {
+        add_difference("not at the source", key.clone());
     }
+
     kinds.iter().map(|(kind, (rows, example))| format!("{kind}: {rows} rows, such as {example}")).collect()
 }
 

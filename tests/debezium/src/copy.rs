@@ -17,7 +17,7 @@ use oncesink_test_support::watched::Watched;
 
 use self::replica::Replica;
 
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 const TABLES: [&str; 8] =
     ["customer", "purchase", "payment", "basket", "audit", "mark", "payment_method", "sales.voucher"];
 /// Each round kills the sinks, and every second round also kills Connect.
@@ -30,13 +30,15 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
         PostgresServer::start_with_extensions(&[("wal_level", "logical")]),
         MysqlServer::start_with(&[]),
     );
-    let (server, address) = (Database::connect(postgres.url()).await, postgres.address());
+    let server = Database::connect(postgres.url()).await;
+    let address = postgres.address();
     for sql in ["CREATE DATABASE shop", "CREATE ROLE app LOGIN", "CREATE DATABASE replica OWNER app"] {
         server.execute(sql).await;
     }
-    let (source_url, copy_url) =
-        (format!("postgres://postgres@{address}/shop"), format!("postgres://app@{address}/replica"));
-    let (source, mysql_copy) = (Database::connect(&source_url).await, mysql.database("replica").await);
+    let source_url = format!("postgres://postgres@{address}/shop");
+    let copy_url = format!("postgres://app@{address}/replica");
+    let source = Database::connect(&source_url).await;
+    let mysql_copy = mysql.database("replica").await;
     source.execute(include_str!("copy/source.sql")).await;
     mysql_copy.execute(include_str!("copy/mysql.sql")).await;
     // Unique values move between the partitions of this topic.
@@ -61,7 +63,8 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
 
     interrupt_snapshot(&kafka, &source, &connector).await?;
 
-    let (is_done, folder) = (Cell::new(false), tempfile::tempdir().expect("a folder"));
+    let is_done = Cell::new(false);
+    let folder = tempfile::tempdir().expect("a folder");
     let start = || {
         Connect::with_offsets_file(&kafka, std::slice::from_ref(&connector), &folder.path().join("offsets"))
     };
@@ -104,7 +107,7 @@ async fn interrupt_snapshot(kafka: &Kafka, source: &Database, connector: &str) -
         true => (kafka.high_watermark(TOPIC, 0).await >= 40).then_some(Ok(())),
         false => Some(Err(format!("Debezium has failed:\n{:.6000}", connect.log()))),
     };
-    eventually(PATIENCE, look).await?;
+    eventually(TIMEOUT, look).await?;
     connect.kill9();
     source.execute("DELETE FROM sales.voucher WHERE id > 30").await;
     Ok(())
@@ -175,7 +178,7 @@ async fn wait_for_snapshot(source: &Database, connect: &Connect) -> Result<(), S
             true => source.integers(query).await.pop().map(Ok),
             false => Some(Err(format!("Debezium has failed:\n{:.6000}", connect.log()))),
         };
-        eventually(PATIENCE, look).await
+        eventually(TIMEOUT, look).await
     };
     let position = wait_for(
         "SELECT (pg_current_wal_lsn() - '0/0')::bigint FROM pg_stat_replication WHERE state = 'streaming'",

@@ -1,7 +1,7 @@
-//! The steps of docs/start/from-kafka-connect.md with a real Connect and Debezium's JDBC sink: over, back,
-//! and over again, counted after each.
+//! Follows docs/start/from-kafka-connect.md with a real Kafka Connect and Debezium's JDBC sink. It migrates
+//! to oncesink, rolls back and migrates again, and counts the rows after each step.
 //!
-//! The worker never commits by its clock, so it is known what a stop has committed and what a kill has not.
+//! The worker never commits offsets on a timer. Only stopping a connector commits them, and a kill does not.
 
 pub(crate) mod differential;
 mod pipeline;
@@ -16,89 +16,102 @@ use self::pipeline::Pipeline;
 use crate::place::{Kind, Servers};
 
 const KILLS: u32 = 4;
-const REQUEST_PATIENCE: Duration = Duration::from_secs(120);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Panics where a count is wrong.
+/// Runs the migration for each database, with and without a key. Panics if a row count is wrong.
 pub(crate) async fn run(kafka: &Kafka, servers: &Servers) {
-    let mut all = Vec::new();
+    let mut pipelines = Vec::new();
     for kind in [Kind::Postgres, Kind::Mysql] {
         for has_key in [true, false] {
-            all.push(Pipeline::new(kafka, servers.place(kind, "moved").await, has_key).await);
+            pipelines.push(Pipeline::new(kafka, servers.place(kind, "moved").await, has_key).await);
         }
     }
-    let worker = |all: &[Pipeline<'_>]| {
-        Connect::with_jdbc_sinks(kafka, &all.iter().map(|one| one.connector.clone()).collect::<Vec<_>>())
+
+    let start_worker = |pipelines: &[Pipeline<'_>]| {
+        Connect::with_jdbc_sinks(
+            kafka,
+            &pipelines.iter().map(|pipeline| pipeline.connector.clone()).collect::<Vec<_>>(),
+        )
     };
-    let connect = worker(&all);
-    join_all(all.iter_mut().map(|one| under_connect(one, &connect))).await;
-    // Kills those with a key; the others were stopped.
+    let connect = start_worker(&pipelines);
+    join_all(pipelines.iter_mut().map(|pipeline| write_with_connect(pipeline, &connect))).await;
+
+    // This kills the connectors of the tables with a key. The others have already been stopped.
     drop(connect);
-    join_all(all.iter_mut().map(over)).await;
-    let connect = worker(&all);
-    join_all(all.iter_mut().map(|one| back(one, &connect))).await;
+    join_all(pipelines.iter_mut().map(migrate)).await;
+
+    let connect = start_worker(&pipelines);
+    join_all(pipelines.iter_mut().map(|pipeline| roll_back(pipeline, &connect))).await;
     drop(connect);
-    join_all(all.iter_mut().map(over_again)).await;
+
+    join_all(pipelines.iter_mut().map(migrate_again)).await;
 }
 
 /// Sends one request at a time. A standalone worker can deadlock if it stops one connector while it resumes
 /// another.
 async fn request(connect: &Connect, connector: &str, action: &str) {
-    static TURN: Mutex<()> = Mutex::const_new(());
-    let _turn = TURN.lock().await;
-    let answered = tokio::time::timeout(REQUEST_PATIENCE, connect.send_command(connector, action)).await;
+    static LOCK: Mutex<()> = Mutex::const_new(());
+    let _guard = LOCK.lock().await;
+    let answered = tokio::time::timeout(REQUEST_TIMEOUT, connect.send_command(connector, action)).await;
     assert!(answered.is_ok(), "Connect did not answer the request to {action} {connector}");
 }
 
-async fn under_connect(one: &mut Pipeline<'_>, connect: &Connect) {
-    one.import().await;
-    one.says(&["migrate"], 0, "created").await;
-    one.produce().await;
-    one.written_by(connect).await;
-    one.says(&["run"], 3, "still has members").await;
-    one.produce().await;
-    request(connect, &one.name, "stop").await;
-    one.is_ready().await;
-    one.produce().await;
-    if one.has_key {
-        request(connect, &one.name, "resume").await;
-        one.written_by(connect).await;
+async fn write_with_connect(pipeline: &mut Pipeline<'_>, connect: &Connect) {
+    pipeline.import().await;
+    pipeline.assert_command_output(&["migrate"], 0, "created").await;
+
+    pipeline.produce().await;
+    pipeline.wait_for_connector(connect).await;
+    pipeline.assert_command_output(&["run"], 3, "still has members").await;
+
+    pipeline.produce().await;
+    request(connect, &pipeline.name, "stop").await;
+    pipeline.wait_until_ready().await;
+
+    pipeline.produce().await;
+    if pipeline.has_key {
+        request(connect, &pipeline.name, "resume").await;
+        pipeline.wait_for_connector(connect).await;
     }
 }
 
-async fn over(one: &mut Pipeline<'_>) {
-    one.is_ready().await;
-    let beyond = one.beyond_commits().await;
+async fn migrate(pipeline: &mut Pipeline<'_>) {
+    pipeline.wait_until_ready().await;
+    let uncommitted = pipeline.uncommitted_rows().await;
     println!(
-        "{}: Connect was {}, with {beyond} rows beyond its offsets",
-        one.name,
-        if one.has_key { "killed" } else { "stopped" }
+        "{}: Connect was {}, with {uncommitted} rows beyond its offsets",
+        pipeline.name,
+        if pipeline.has_key { "killed" } else { "stopped" }
     );
-    assert_eq!(beyond > 0, one.has_key);
+    assert_eq!(uncommitted > 0, pipeline.has_key);
+
     for kill in 0..KILLS {
-        one.produce().await;
-        one.kill_at_a_commit(kill).await;
+        pipeline.produce().await;
+        pipeline.kill_during_commit(kill).await;
     }
-    one.says(&["run", "--until-end"], 0, "").await;
-    one.count(&format!("over, through {KILLS} kills")).await;
-    one.produce().await;
-    one.stop_amid_rows().await;
-    one.says(&["check"], 0, "Kafka has the stored offsets of ").await;
-    one.produce().await;
-    one.connector += &format!("\nconsumer.override.group.id=oncesink-{}", one.name);
+    pipeline.assert_command_output(&["run", "--until-end"], 0, "").await;
+    pipeline.assert_exactly_once(&format!("over, through {KILLS} kills")).await;
+
+    pipeline.produce().await;
+    pipeline.stop_while_writing().await;
+    pipeline.assert_command_output(&["check"], 0, "Kafka has the stored offsets of ").await;
+
+    pipeline.produce().await;
+    pipeline.connector += &format!("\nconsumer.override.group.id=oncesink-{}", pipeline.name);
 }
 
-async fn back(one: &mut Pipeline<'_>, connect: &Connect) {
-    one.written_by(connect).await;
-    one.says(&["run"], 3, "has Kafka Connect as a member").await;
-    request(connect, &one.name, "stop").await;
-    one.check_comes_to("was advanced by another program").await;
-    one.count("back").await;
+async fn roll_back(pipeline: &mut Pipeline<'_>, connect: &Connect) {
+    pipeline.wait_for_connector(connect).await;
+    pipeline.assert_command_output(&["run"], 3, "has Kafka Connect as a member").await;
+    request(connect, &pipeline.name, "stop").await;
+    pipeline.wait_for_check_output("was advanced by another program").await;
+    pipeline.assert_exactly_once("back").await;
 }
 
-async fn over_again(one: &mut Pipeline<'_>) {
-    one.produce().await;
-    one.import().await;
-    one.is_ready().await;
-    one.says(&["run", "--until-end"], 0, "").await;
-    one.count("over again").await;
+async fn migrate_again(pipeline: &mut Pipeline<'_>) {
+    pipeline.produce().await;
+    pipeline.import().await;
+    pipeline.wait_until_ready().await;
+    pipeline.assert_command_output(&["run", "--until-end"], 0, "").await;
+    pipeline.assert_exactly_once("over again").await;
 }

@@ -1,7 +1,9 @@
-//! `debezium [--changes N] [--only STREAM] [--sample FOLDER] [--source-only]`: tables of Postgres and MySQL are changed, a real Debezium captures them, and
-//! the command copies each stream into both databases while it is killed again and again.
+//! `debezium [--changes N] [--only STREAM] [--sample FOLDER] [--source-only]` changes tables in Postgres and
+//! MySQL, and captures the changes with a real Debezium. The command copies each stream into both databases,
+//! and is killed repeatedly.
 //!
-//! Exits 0 only if every copy equals its source, and the topics held every kind of event that the run is about.
+//! The program exits with 0 only if every copy equals its source, and the topics contained every required
+//! kind of event.
 
 mod census;
 mod changes;
@@ -29,29 +31,29 @@ use crate::place::{Kind, Servers};
 use crate::sink::Sink;
 use crate::source::{STREAMS, Source};
 
-/// The changes come in so many parts, and each part brings every sink a kill.
+/// The changes are made in this many rounds. Every sink is killed once in each round.
 const ROUNDS: u32 = 10;
-/// With fewer changes some kind of event would not occur.
-const FEWEST: u32 = 1_000;
+/// With fewer changes, some kinds of event would not occur.
+const MIN_CHANGES: u32 = 1_000;
 
 #[derive(Parser)]
 struct Arguments {
-    /// Changed rows of each source, behind its snapshot; a tenth of them for the streams without schemas.
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(i64::from(FEWEST)..))]
+    /// The number of changes in each source after its snapshot. Streams without schemas get a tenth of them.
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(i64::from(MIN_CHANGES)..))]
     changes: u32,
-    /// These streams alone.
+    /// Run only these streams.
     #[arg(long, value_delimiter = ',', value_parser = STREAMS.map(|stream| stream.name))]
     only: Vec<String>,
-    /// Write some records of each topic and kind of event into this folder.
+    /// Write sample records of each topic and kind of event into this folder.
     #[arg(long)]
     sample: Option<PathBuf>,
-    /// Copy nothing: for a look at what Debezium sends.
+    /// Start no sinks. Use this to inspect what Debezium sends.
     #[arg(long)]
     source_only: bool,
     /// Only follow the guide to copying a database.
     #[arg(long, exclusive = true)]
     copy: bool,
-    /// Instead: move from Debezium's JDBC sink to the command and back, and count the rows.
+    /// Only migrate from Debezium's JDBC sink to the command and back, and count the rows.
     #[arg(long = "move", exclusive = true)]
     moves: bool,
     /// Run only the second part of --move, which compares imported configurations with their connectors.
@@ -63,18 +65,19 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let faults = run(&Arguments::parse()).await.unwrap_or_else(|fault| vec![fault]);
-    for fault in &faults {
-        eprintln!("failed: {fault}");
+    let failures = run(&Arguments::parse()).await.unwrap_or_else(|failure| vec![failure]);
+    for failure in &failures {
+        eprintln!("failed: {failure}");
     }
-    if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// What is wrong in the end, or why the end was not reached.
+/// Returns the failures of the final checks, or the error that ended the run early.
 async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     if arguments.copy {
         return copy::run().await;
     }
+
     let (kafka, servers) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start(!arguments.moves));
     if arguments.moves {
@@ -84,12 +87,14 @@ async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     if let Some(cases) = &arguments.import {
         return Ok(differential::run(&kafka, &servers, cases).await);
     }
+
     let mut pipelines = Vec::new();
     for stream in STREAMS {
         if !arguments.only.is_empty() && !arguments.only.iter().any(|name| name == stream.name) {
             continue;
         }
-        let changes = if stream.schemas { arguments.changes } else { FEWEST.max(arguments.changes / 10) };
+        let changes =
+            if stream.schemas { arguments.changes } else { MIN_CHANGES.max(arguments.changes / 10) };
         let source = Source::new(stream, changes.div_ceil(ROUNDS), &kafka, &servers).await;
         let changes = Changes::begin(&source).await;
         let mut sinks = Vec::new();
@@ -100,28 +105,29 @@ async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
         }
         pipelines.push((source, changes, sinks));
     }
+
     let connectors: Vec<String> = pipelines.iter().map(|(source, ..)| source.connector()).collect();
     let connect = Connect::start(&kafka, &connectors);
-    try_join_all(pipelines.iter().map(|(source, ..)| source.snapshot_taken(&connect))).await?;
+    try_join_all(pipelines.iter().map(|(source, ..)| source.wait_for_snapshot(&connect))).await?;
 
     for number in 1..=ROUNDS {
         let rounds = pipelines
             .iter_mut()
             .map(|(source, changes, sinks)| round(number, source, changes, sinks, &connect));
-        all(rounds).await?;
+        run_all(rounds).await?;
         eprintln!("round {number} of {ROUNDS}");
     }
     connect.stop().await;
 
-    let mut faults = Vec::new();
+    let mut failures = Vec::new();
     for (source, _, sinks) in &pipelines {
-        faults.extend(census::take(source, arguments.sample.as_deref()).await);
-        faults.extend(all(sinks.iter().map(|sink| finish(source, sink))).await.err());
+        failures.extend(census::count_events(source, arguments.sample.as_deref()).await);
+        failures.extend(run_all(sinks.iter().map(|sink| finish(source, sink))).await.err());
     }
     if arguments.only.is_empty() && !arguments.source_only {
-        faults.extend(copy::run().await.unwrap_or_else(|fault| vec![fault]));
+        failures.extend(copy::run().await.unwrap_or_else(|failure| vec![failure]));
     }
-    Ok(faults)
+    Ok(failures)
 }
 
 async fn round(
@@ -132,29 +138,34 @@ async fn round(
     connect: &Connect,
 ) -> Result<(), String> {
     if number == ROUNDS / 2 {
-        // Under sinks that run, and have written the table as it was. The copies go first, as they must.
+        // Change the schema while the sinks are running, after they have written to the old table. The copies
+        // must be altered before the source.
         let running: Vec<_> = sinks.iter().map(Sink::start).collect();
         let catch_up =
-            || all(sinks.iter().zip(&running).map(|(sink, process)| sink.catch_up(source, process)));
+            || run_all(sinks.iter().zip(&running).map(|(sink, process)| sink.catch_up(source, process)));
         catch_up().await?;
+
         for sink in sinks {
-            sink.place.execute(&tables::extension(sink.place.kind)).await;
+            sink.place.execute(&tables::shared_schema_change(sink.place.kind)).await;
         }
         changes.alter(source).await;
         changes.make(source, false).await;
-        source.captured(connect).await?;
+
+        source.wait_until_captured(connect).await?;
         catch_up().await?;
         running.iter().for_each(|process| process.kill9());
         return Ok(());
     }
+
     changes.make(source, number.is_multiple_of(3)).await;
-    source.captured(connect).await?;
-    all(sinks.iter().map(|sink| sink.kill_at_a_commit(number))).await
+    source.wait_until_captured(connect).await?;
+    run_all(sinks.iter().map(|sink| sink.kill_during_commit(number))).await
 }
 
 async fn finish(source: &Source<'_>, sink: &Sink) -> Result<(), String> {
     sink.catch_up(source, &sink.start()).await?;
-    let rows = compare::tables(source, &sink.place).await.map_err(|why| format!("{}: {why}", sink.name))?;
+    let rows =
+        compare::tables(source, &sink.place).await.map_err(|error| format!("{}: {error}", sink.name))?;
     println!(
         "{}: {rows} rows are equal after {} changes and {ROUNDS} kills",
         sink.name,
@@ -163,8 +174,10 @@ async fn finish(source: &Source<'_>, sink: &Sink) -> Result<(), String> {
     Ok(())
 }
 
-/// Side by side and each to its end, so that one run tells the reasons of all.
-async fn all(steps: impl Iterator<Item = impl Future<Output = Result<(), String>>>) -> Result<(), String> {
-    let faults: Vec<String> = join_all(steps).await.into_iter().filter_map(Result::err).collect();
-    if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
+/// Runs the steps concurrently and waits for all of them, so that one run reports every failure.
+async fn run_all(
+    steps: impl Iterator<Item = impl Future<Output = Result<(), String>>>,
+) -> Result<(), String> {
+    let failures: Vec<String> = join_all(steps).await.into_iter().filter_map(Result::err).collect();
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
 }

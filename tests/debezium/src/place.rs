@@ -1,4 +1,5 @@
-//! The two servers, and a schema or database on them for each source and each copy: on one server EXCEPT can see both.
+//! The two servers. Each source and each copy gets its own schema or database, so that an EXCEPT query can
+//! read both if they share a server.
 
 use oncesink_test_support::database::Session;
 use oncesink_test_support::mysql::MysqlServer;
@@ -21,7 +22,7 @@ impl Kind {
     }
 }
 
-/// With the logs that Debezium reads.
+/// The servers are configured to write the logs that Debezium reads.
 pub(crate) struct Servers {
     postgres: PostgresServer,
     mysql: MysqlServer,
@@ -39,8 +40,9 @@ impl Servers {
         };
         let (postgres, mysql) = tokio::join!(postgres, MysqlServer::start_with(&[("log-bin", "binlog")]));
         println!("versions: postgres {}, {}", postgres.version().await, mysql.version().await);
+
         let mut session = Session::open(postgres.url()).await.expect("a session");
-        session.execute(tables::POSTGRES_TYPES).await.expect("making types");
+        session.execute(tables::POSTGRES_TYPES).await.expect("creating types");
         if extensions {
             session.execute(tables::POSTGRES_EXTENSIONS).await.expect("creating extensions");
         }
@@ -68,7 +70,7 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// One in which both databases read and print values as alike as they can.
+    /// Opens a session in which both databases parse and print values as similarly as possible.
     pub(crate) async fn session(&self) -> Session {
         let mut session = Session::open(&self.url).await.expect("a session");
         let settings = match self.kind {

@@ -1,4 +1,4 @@
-//! The tables of one connector, their topics, and how far Debezium has come with them.
+//! The source tables of one connector, their topics, and Debezium's progress.
 
 use std::time::Duration;
 
@@ -9,9 +9,10 @@ use oncesink_test_support::postgres::address;
 use crate::place::{Kind, Place, Servers};
 use crate::tables::{self, Table};
 
-/// For the start of Connect, or the changes of a round, on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(600);
-/// Captured and not copied: when a row of it is in Kafka, Debezium has read all that came before.
+/// This is long enough to start Connect, or to capture the changes of a round, on a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(600);
+/// This table is captured but not copied. Once one of its rows is in Kafka, Debezium has read all earlier
+/// changes.
 const MARKS: &str = "marks";
 
 #[derive(Debug, Clone, Copy)]
@@ -31,14 +32,14 @@ pub(crate) const STREAMS: [Stream; 4] = [
 
 pub(crate) struct Source<'a> {
     pub(crate) stream: Stream,
-    /// Changes of a round.
+    /// The number of changes in each round.
     pub(crate) round: u32,
     pub(crate) place: Place,
     pub(crate) kafka: &'a Kafka,
 }
 
 impl<'a> Source<'a> {
-    /// Makes tables and topics.
+    /// Creates the tables and the topics.
     pub(crate) async fn new(stream: Stream, round: u32, kafka: &'a Kafka, servers: &Servers) -> Self {
         let source = Self { stream, round, place: servers.place(stream.kind, "shop").await, kafka };
         let mut statements =
@@ -56,12 +57,14 @@ impl<'a> Source<'a> {
         format!("{}.{}.{table}", self.stream.name, self.place.name)
     }
 
-    /// Debezium's defaults, but where they lose something: TRUNCATE, the months of an interval, the upper half of `bigint unsigned`, and without a
-    /// schema the scale of a decimal.
+    /// Returns the connector's configuration. It uses Debezium's defaults, except where they lose data:
+    /// TRUNCATE, the months of an interval, the upper half of `bigint unsigned`, and the scale of a decimal
+    /// without a schema.
     pub(crate) fn connector(&self) -> String {
         let (Stream { name, kind, schemas }, place) = (self.stream, &self.place.name);
         let (host, port) = address(&self.place.url).split_once(':').expect("host and port");
-        let own = match kind {
+
+        let specific = match kind {
             Kind::Postgres => format!(
                 "connector.class=io.debezium.connector.postgresql.PostgresConnector
                  database.user=postgres
@@ -88,6 +91,7 @@ impl<'a> Source<'a> {
                 100 + u8::from(schemas)
             ),
         };
+
         format!(
             "name={name}
              topic.prefix={name}
@@ -99,19 +103,20 @@ impl<'a> Source<'a> {
              key.converter.schemas.enable={schemas}
              value.converter=org.apache.kafka.connect.json.JsonConverter
              value.converter.schemas.enable={schemas}
-             {own}",
+             {specific}",
             if schemas { "precise" } else { "string" }
         )
     }
 
-    /// The first mark is part of the snapshot, so a later one comes from the log.
-    pub(crate) async fn snapshot_taken(&self, connect: &Connect) -> Result<(), String> {
+    /// Waits until the snapshot is complete. The first mark is part of the snapshot, so the next one comes
+    /// from the log.
+    pub(crate) async fn wait_for_snapshot(&self, connect: &Connect) -> Result<(), String> {
         self.wait_for_mark(0, connect).await?;
-        self.captured(connect).await
+        self.wait_until_captured(connect).await
     }
 
     /// Waits until Debezium has read all changes so far.
-    pub(crate) async fn captured(&self, connect: &Connect) -> Result<(), String> {
+    pub(crate) async fn wait_until_captured(&self, connect: &Connect) -> Result<(), String> {
         let mark = self.marks().await;
         self.place.execute(&[format!("INSERT INTO {MARKS} VALUES ({mark})")]).await;
         self.wait_for_mark(mark, connect).await
@@ -122,17 +127,17 @@ impl<'a> Source<'a> {
     }
 
     async fn wait_for_mark(&self, mark: i64, connect: &Connect) -> Result<(), String> {
-        let came = eventually(Duration::MAX, async || match connect.is_healthy() {
+        let arrived = eventually(Duration::MAX, async || match connect.is_healthy() {
             true => (self.marks().await > mark).then_some(true),
             false => Some(false),
         });
-        match tokio::time::timeout(PATIENCE, came).await {
+        match tokio::time::timeout(TIMEOUT, arrived).await {
             Ok(true) => Ok(()),
-            _ => Err(format!("{}: Debezium does not get on:\n{:.6000}", self.stream.name, connect.log())),
+            _ => Err(format!("{}: Debezium makes no progress:\n{:.6000}", self.stream.name, connect.log())),
         }
     }
 
-    /// How many the topic of a table has now.
+    /// Returns the current number of records in the topic of a table.
     pub(crate) async fn records(&self, table: &Table) -> i64 {
         let mut records = 0;
         for partition in 0..table.partitions() {

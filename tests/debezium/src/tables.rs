@@ -1,13 +1,15 @@
-//! The captured tables: one for each thing that goes wrong with change events, and one with the types that the sinks write.
+//! The captured tables. Each tests one difficulty of change events, and one has the types that the sinks can
+//! write.
 //!
-//! Left out is what Debezium itself does not carry: the leading zeros of `varbit`, the offset of a `timetz`, arrays of arrays.
+//! Values that Debezium itself does not preserve are omitted: the leading zeros of `varbit`, the offset of a
+//! `timetz`, and nested arrays.
 
 use crate::column::{Column, column};
 use crate::place::Kind;
 use crate::source::Stream;
 use crate::special;
 
-/// In `public`, so that a source and its copy have the same ones.
+/// These types are created in `public`, so that a source and its copy share them.
 pub(crate) const POSTGRES_TYPES: &str = "CREATE TYPE mood AS ENUM ('calm', 'rough sea');
     CREATE DOMAIN positive AS integer CHECK (VALUE > 0); CREATE EXTENSION citext";
 /// For a server that has pgvector and PostGIS.
@@ -15,16 +17,16 @@ pub(crate) const POSTGRES_EXTENSIONS: &str =
     "CREATE EXTENSION hstore; CREATE EXTENSION isn; CREATE EXTENSION ltree;
     CREATE EXTENSION vector; CREATE EXTENSION postgis; CREATE TYPE berth AS (pier text, place integer)";
 
-/// Changed in the middle of the run.
+/// The schema of this table changes in the middle of the run.
 const ALTERED: &str = "accounts";
-/// Its key has a text, `code`, beside the `id` that all have.
-const TWO_KEYS: &str = "order_lines";
-/// Its topic has one partition, or nothing would say what came before a TRUNCATE.
+/// The key of this table has a text column `code`, in addition to the usual `id`.
+const COMPOSITE_KEY: &str = "order_lines";
+/// The topic of this table has one partition, because a TRUNCATE is ordered only within its partition.
 pub(crate) const TRUNCATED: &str = "carts";
-/// Postgres keeps its values apart, and logs only those that an update changes.
+/// Postgres stores the values of this table out of line, and logs only those that an update changes.
 pub(crate) const LARGE: &str = "documents";
-/// Values of Postgres that MySQL does not have.
-const ENDLESS: &str = "endless";
+/// This table has infinite and NaN values, which MySQL cannot store.
+const INFINITE: &str = "endless";
 /// Types that only Postgres has, including those of extensions.
 const SPECIAL: &str = "special";
 
@@ -36,9 +38,9 @@ const DOCUMENTS: &[&str] =
 
 pub(crate) struct Table {
     pub(crate) name: &'static str,
-    /// Its part of the changes, against that of the others.
+    /// The table's share of the changes, relative to the other tables.
     pub(crate) share: usize,
-    /// Without the key.
+    /// The columns, without the key.
     pub(crate) columns: Vec<Column>,
 }
 
@@ -52,32 +54,34 @@ impl Table {
     }
 
     pub(crate) fn fits(&self, kind: Kind) -> bool {
-        ![ENDLESS, SPECIAL].contains(&self.name) || kind == Kind::Postgres
+        ![INFINITE, SPECIAL].contains(&self.name) || kind == Kind::Postgres
     }
 
     /// The names of the key's columns.
     pub(crate) fn key_columns(&self) -> &'static str {
-        if self.name == TWO_KEYS { "id, code" } else { "id" }
+        if self.name == COMPOSITE_KEY { "id, code" } else { "id" }
     }
 
-    /// Names and literals of the key of the row with this number.
+    /// Returns the column names and literals for the key of the row with this number.
     pub(crate) fn key(&self, row: u32) -> Vec<(&'static str, String)> {
         match self.name {
-            TWO_KEYS => vec![("id", (row / 3).to_string()), ("code", format!("'å \"{}\"'", row % 3))],
+            COMPOSITE_KEY => vec![("id", (row / 3).to_string()), ("code", format!("'å \"{}\"'", row % 3))],
             _ => vec![("id", row.to_string())],
         }
     }
 
-    /// `version` is set by every change: MySQL does not log an update that changes nothing.
+    /// Returns the DDL of the table. Every change sets `version`, because MySQL does not log an update that
+    /// changes nothing.
     pub(crate) fn create(&self, kind: Kind) -> String {
-        let (name, key) = (self.name, self.key_columns());
-        let code = if name == TWO_KEYS { "code varchar(20), " } else { "" };
+        let name = self.name;
+        let key = self.key_columns();
+        let code = if name == COMPOSITE_KEY { "code varchar(20), " } else { "" };
         let columns: String = self.columns.iter().map(|column| column.definition(kind) + ", ").collect();
         let mut sql = format!(
             "CREATE TABLE {name} (id bigint, {code}version integer NOT NULL, {columns}PRIMARY KEY ({key}))"
         );
         if name == LARGE && kind == Kind::Postgres {
-            // Compressed, these values would fit into their row.
+            // If these values were compressed, they would be stored inline.
             for column in &self.columns {
                 sql += &format!("; ALTER TABLE {name} ALTER {} SET STORAGE EXTERNAL", column.name);
             }
@@ -90,32 +94,33 @@ impl Table {
     }
 }
 
-/// The tables of a stream, before the change of schema or behind it.
+/// Returns the tables of a stream, before or after the schema change.
 pub(crate) fn of(stream: Stream, altered: bool) -> Vec<Table> {
     let item = || [column("item", "text", "text", TEXTS), column("quantity", "integer", "int", &["#", "0"])];
     let mut tables = vec![
-        Table::new(ALTERED, 20, usual_types().into_iter().chain(changing(altered))),
-        Table::new(TWO_KEYS, 12, item()),
+        Table::new(ALTERED, 20, usual_types().into_iter().chain(changing_columns(altered))),
+        Table::new(COMPOSITE_KEY, 12, item()),
         Table::new(TRUNCATED, 8, item()),
-        Table::new(LARGE, 2, large(stream.kind)),
+        Table::new(LARGE, 2, large_columns(stream.kind)),
     ];
     match (stream.schemas, stream.kind) {
-        // Without a schema many of these would need a line each in the sink's file.
+        // Without schemas, many of these types would need a column option in the sink's configuration.
         (false, _) => {}
         (true, Kind::Mysql) => {
             tables.push(Table::new("kinds", 5, common_types().into_iter().chain(mysql_types())))
         }
         (true, Kind::Postgres) => {
             tables.push(Table::new("kinds", 5, common_types().into_iter().chain(postgres_types())));
-            tables.push(Table::new(ENDLESS, 1, endless()));
+            tables.push(Table::new(INFINITE, 1, infinite_columns()));
             tables.push(Table::new(SPECIAL, 5, special::columns()));
         }
     }
     tables
 }
 
-/// A column that gets another scale, so that the same bytes mean another number; and one that goes for one that comes.
-fn changing(altered: bool) -> [Column; 2] {
+/// Returns the columns that the schema change affects. The first gets another scale, so that the same bytes
+/// mean another number. The second is replaced by a new column.
+fn changing_columns(altered: bool) -> [Column; 2] {
     match altered {
         false => [
             column("balance", "numeric(12,2)", "decimal(12,2)", &["#.25", "-#.01", "0"]),
@@ -128,9 +133,9 @@ fn changing(altered: bool) -> [Column; 2] {
     }
 }
 
-/// The part of the change of schema that source and copies share.
-pub(crate) fn extension(kind: Kind) -> Vec<String> {
-    let [wider, new] = changing(true).map(|column| column.definition(kind));
+/// Returns the part of the schema change that applies to both the source and its copies.
+pub(crate) fn shared_schema_change(kind: Kind) -> Vec<String> {
+    let [wider, new] = changing_columns(true).map(|column| column.definition(kind));
     let widen = match kind {
         Kind::Postgres => format!("ALTER {}", wider.replacen(' ', " TYPE ", 1)),
         Kind::Mysql => format!("MODIFY {wider}"),
@@ -138,16 +143,17 @@ pub(crate) fn extension(kind: Kind) -> Vec<String> {
     vec![format!("ALTER TABLE {ALTERED} {widen}, ADD {new}")]
 }
 
-/// The part of the source alone.
-pub(crate) fn reduction() -> Vec<String> {
-    let [_, old] = changing(false);
+/// Returns the part of the schema change that applies only to the source.
+pub(crate) fn source_schema_change() -> Vec<String> {
+    let [_, old] = changing_columns(false);
     vec![format!("ALTER TABLE {ALTERED} DROP {}", old.name)]
 }
 
-/// Each type has its own way to say that a value is not there.
-fn large(source: Kind) -> Vec<Column> {
+/// Returns columns with large values. Debezium marks an unavailable value differently for each type.
+fn large_columns(source: Kind) -> Vec<Column> {
     let list = |first: &str, other: &str, count| format!("[{first}{}]", format!(",{other}").repeat(count));
-    let (words, uuid) = (list("\"#\"", "\"a word or two of many\"", 120), format!("\"{UUID}\""));
+    let words = list("\"#\"", "\"a word or two of many\"", 120);
+    let uuid = format!("\"{UUID}\"");
     let mut columns = vec![
         column("body", "text", "mediumtext", &[&format!("# {}", "long ".repeat(600)), "short"]),
         column("extra", "jsonb", "json", &[&words]),
@@ -206,11 +212,11 @@ fn postgres_types() -> Vec<Column> {
         column("a_oid", "oid", "int unsigned", &["#", "4294967295"]),
         column("a_citext", "public.citext", "text", &["MiXed #"]),
         column("a_letter", "\"char\"", "char(1)", &["x"]),
-        // No column of type name: behind the snapshot Debezium sends null for it.
+        // There is no column of type `name`, because Debezium sends null for it after the snapshot.
         column("a_uuid", "uuid", "char(36)", &[UUID]),
         column("a_json", "json", "json", DOCUMENTS),
         column("a_timetz", "timetz", "varchar(32)", &["08:15:01.#+00"]),
-        // No part is 0: Debezium would print it, Postgres would not.
+        // No component is 0, because Debezium would print it and Postgres would not.
         column("a_interval", "interval", "varchar(64)", &["P1Y2M3DT4H5M6.5S", "P-1Y-2M3DT-4H-5M-6S"]),
         column("a_inet", "inet", "varchar(50)", &["192.0.2.1", "2001:db8::1/64"]),
         column("a_cidr", "cidr", "varchar(50)", &["192.0.2.0/24"]),
@@ -246,7 +252,7 @@ fn mysql_types() -> Vec<Column> {
     ]
 }
 
-fn endless() -> [Column; 3] {
+fn infinite_columns() -> [Column; 3] {
     [
         column("a_wall_time", "timestamp", "", &["infinity", "-infinity"]),
         column("a_moment", "timestamptz", "", &["infinity", "-infinity"]),

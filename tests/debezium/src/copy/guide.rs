@@ -3,7 +3,7 @@
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::process::{Launch, Stream};
 
-use super::PATIENCE;
+use super::TIMEOUT;
 
 /// Returns the block of the guide that contains `text`.
 pub(super) fn block(language: &str, text: &str) -> String {
@@ -37,7 +37,7 @@ impl Shell<'_> {
             .file("publish.sql", &block("sql", "CREATE PUBLICATION"))
             .file("counts.sql", &block("sql", "count(*)"))
             .file("sequences.sql", &block("sql", "pg_sequences"));
-        match shell.run(PATIENCE).await {
+        match shell.run(TIMEOUT).await {
             (0, lines) => Ok(lines
                 .into_iter()
                 .filter(|line| line.stream == Stream::Out)

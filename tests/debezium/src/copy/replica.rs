@@ -8,7 +8,7 @@ use oncesink_test_support::process::{Launch, Stream, program};
 use oncesink_test_support::watched::Watched;
 use serde_json::Value;
 
-use super::{PATIENCE, TABLES, guide};
+use super::{TABLES, TIMEOUT, guide};
 
 pub(super) struct Replica {
     kind: &'static str,
@@ -38,7 +38,7 @@ impl Replica {
 
     /// Runs a command that must succeed, and returns its output.
     pub(super) async fn run(&self, line: &str) -> Result<String, String> {
-        match self.command(line).run(PATIENCE).await {
+        match self.command(line).run(TIMEOUT).await {
             (0, lines) => Ok(lines
                 .into_iter()
                 .filter(|line| line.stream == Stream::Out)
@@ -106,9 +106,11 @@ impl Replica {
 
     /// Returns a line for each table that differs from its source.
     pub(super) async fn differences(&self, source: &str) -> Vec<String> {
-        let (mut differences, mut equal) = (Vec::new(), 0);
+        let mut differences = Vec::new();
+        let mut equal = 0;
         for table in TABLES {
-            let (expected, found) = (rows(source, table).await, rows(&self.url, self.table(table)).await);
+            let expected = rows(source, table).await;
+            let found = rows(&self.url, self.table(table)).await;
             equal += expected.intersection(&found).count();
             for (what, one, other) in [("lacks", &expected, &found), ("has the extra", &found, &expected)] {
                 differences.extend(

@@ -24,8 +24,8 @@ use self::target::{Contents, Target};
 use crate::place::{Kind, Servers};
 
 /// How long a worker may take to start all connectors and write their records.
-const WORKER_PATIENCE: Duration = Duration::from_secs(1200);
-const COMMAND_PATIENCE: Duration = Duration::from_secs(180);
+const WORKER_TIMEOUT: Duration = Duration::from_secs(1200);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(180);
 const PARALLEL: usize = 4;
 /// The option for the default time zone of the MySQL test server.
 const SERVER_ZONE: &str = "zone = \"+05:00\"";
@@ -57,7 +57,8 @@ pub(crate) async fn run(kafka: &Kafka, servers: &Servers, only: &[String]) -> Ve
         let setup = case.setup.replace('@', &prefix);
         let reference = Target::new(servers, case.kind, &format!("{prefix}_reference"), &setup).await;
         let migrated = Target::new(servers, case.kind, &format!("{prefix}_migrated"), &setup).await;
-        let (sent, file) = (BTreeMap::new(), String::new());
+        let sent = BTreeMap::new();
+        let file = String::new();
         runs.push(Run { case, prefix, reference, migrated, sent, file, fault: None });
     }
     produce(kafka, &mut runs, |case| case.topics, Half::First).await;
@@ -85,7 +86,8 @@ pub(crate) async fn run(kafka: &Kafka, servers: &Servers, only: &[String]) -> Ve
             Err(why) => faults.push(format!("import: {name}: {why}\n{}", run.file)),
         }
     }
-    let (versions, equal) = (Connect::jdbc_versions(), runs.len() - faults.len());
+    let versions = Connect::jdbc_versions();
+    let equal = runs.len() - faults.len();
     println!("import: {equal} of {} configurations give the same tables as {versions}", runs.len());
     if only.is_empty() || only.iter().any(|name| name == VALUES) {
         for kind in [Kind::Postgres, Kind::Mysql] {
@@ -125,14 +127,15 @@ async fn write_with_connect(kafka: &Kafka, runs: &mut [Run], target: fn(&Run) ->
 
 async fn write_with_worker(kafka: &Kafka, runs: Vec<&mut Run>, target: fn(&Run) -> &Target) {
     let connectors: Vec<String> = runs.iter().map(|run| run.connector(target(run))).collect();
-    let (connect, start) = (Connect::with_committing_sinks(kafka, &connectors), Instant::now());
+    let connect = Connect::with_committing_sinks(kafka, &connectors);
+    let start = Instant::now();
     for run in runs {
         let name = target(run).name.clone();
         let group = kafka.group_offsets(&format!("connect-{name}"));
         for (topic, sent) in &run.sent {
             while run.fault.is_none() && group.of(topic, 1).await != Some(vec![*sent]) {
                 assert!(connect.is_running(), "{}", connect.log());
-                if connect.log().contains(&format!("{{id={name}-0}}")) || start.elapsed() > WORKER_PATIENCE {
+                if connect.log().contains(&format!("{{id={name}-0}}")) || start.elapsed() > WORKER_TIMEOUT {
                     run.fault = Some(format!("the connector {name} did not finish {topic}"));
                 }
                 tokio::time::sleep(Duration::from_millis(500)).await;
@@ -183,7 +186,7 @@ impl Run {
     }
 
     async fn expect_success(&mut self, command: &str, process: &Process) {
-        let code = tokio::time::timeout(COMMAND_PATIENCE, process.wait_exit(2 * COMMAND_PATIENCE)).await;
+        let code = tokio::time::timeout(COMMAND_TIMEOUT, process.wait_exit(2 * COMMAND_TIMEOUT)).await;
         if code != Ok(0) {
             self.fault.get_or_insert(format!("{command} ended with {code:?}: {}", process.text()));
         }
@@ -191,7 +194,8 @@ impl Run {
 
     async fn compare(&self, halfway: &Contents) -> Result<String, String> {
         self.fault.clone().map_or(Ok(()), Err)?;
-        let (expected, found) = (self.reference.contents().await, self.migrated.contents().await);
+        let expected = self.reference.contents().await;
+        let found = self.migrated.contents().await;
         if expected != found {
             return Err(format!("the databases differ\nConnect:\n{expected}oncesink:\n{found}"));
         }

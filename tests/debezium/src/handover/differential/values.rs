@@ -6,7 +6,7 @@ use oncesink_test_support::connector_values::Recording;
 use oncesink_test_support::kafka::{Connect, Kafka};
 use oncesink_test_support::process::program;
 
-use super::WORKER_PATIENCE;
+use super::WORKER_TIMEOUT;
 use super::target::Target;
 use crate::place::{Kind, Servers};
 
@@ -20,10 +20,11 @@ pub(super) async fn run(kafka: &Kafka, servers: &Servers, kind: Kind) -> Vec<Str
     let Target { name, connection, url, .. } = &reference;
     let connector =
         format!("name={name}\n{connection}\nconnection.password=secret\n{}", recording.connector());
-    let (connect, start) = (Connect::with_committing_sinks(kafka, &[connector]), Instant::now());
+    let connect = Connect::with_committing_sinks(kafka, &[connector]);
+    let start = Instant::now();
     let group = kafka.group_offsets(&format!("connect-{name}"));
     while group.of(&recording.topic, 1).await != Some(vec![recording.records() as i64]) {
-        if !connect.is_healthy() || start.elapsed() > WORKER_PATIENCE {
+        if !connect.is_healthy() || start.elapsed() > WORKER_TIMEOUT {
             return vec![format!("import: the connector {name} did not finish: {:.4000}", connect.log())];
         }
         tokio::time::sleep(Duration::from_millis(500)).await;
