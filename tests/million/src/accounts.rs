@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 use oncesink_test_support::database::Database;
 
-use crate::books::Books;
 use crate::database::integer_type;
 use crate::orders::{Orders, PARTITIONS, cents, share};
+use crate::totals::Totals;
 
 pub(crate) const ACCOUNTS: i64 = 10_000;
 
@@ -49,44 +49,46 @@ impl Accounts {
     }
 
     /// Compares the accounts with all orders.
-    pub(crate) fn books(&self, orders: Orders) -> Books {
-        self.books_until(orders, |_| i64::MAX)
+    pub(crate) fn totals(&self, orders: Orders) -> Totals {
+        self.totals_until(orders, |_| i64::MAX)
     }
 
     /// Returns the number of duplicates so far, while the run continues.
-    pub(crate) fn doubled(&self, orders: Orders) -> i64 {
+    pub(crate) fn duplicates(&self, orders: Orders) -> i64 {
         let last = |partition| {
-            let own = self.0.iter().filter(|[of, ..]| *of == i64::from(partition));
-            own.map(|[_, _, seq, ..]| *seq).max().unwrap_or(-1)
+            let accounts = self.0.iter().filter(|[of, ..]| *of == i64::from(partition));
+            accounts.map(|[_, _, seq, ..]| *seq).max().unwrap_or(-1)
         };
-        self.books_until(orders, last).doubled
+        self.totals_until(orders, last).duplicates
     }
 
-    fn books_until(&self, orders: Orders, last: impl Fn(i32) -> i64) -> Books {
+    fn totals_until(&self, orders: Orders, last: impl Fn(i32) -> i64) -> Totals {
         // The surplus of each account, in orders and in cents.
-        let mut over: BTreeMap<i64, (i64, i64)> =
+        let mut surplus: BTreeMap<i64, (i64, i64)> =
             self.0.iter().map(|&[_, account, _, times, total]| (account, (times, total))).collect();
         for partition in 0..PARTITIONS {
             let last = last(partition);
-            for seq in orders.good_places(partition).take_while(|seq| *seq <= last) {
-                let (times, total) = over.entry(of(partition, seq)).or_default();
+            for seq in orders.valid_sequence_numbers(partition).take_while(|seq| *seq <= last) {
+                let (times, total) = surplus.entry(of(partition, seq)).or_default();
                 *times -= 1;
                 *total -= cents(seq);
             }
         }
-        let off: Vec<i64> = over.values().map(|(_, total)| total.abs()).filter(|by| *by > 0).collect();
+
+        let errors: Vec<i64> =
+            surplus.values().map(|(_, total)| total.abs()).filter(|error| *error > 0).collect();
         let sums = format!(
             "{} of {} sums are off, by {} hundredths",
-            off.len(),
-            over.len(),
-            off.iter().sum::<i64>()
+            errors.len(),
+            surplus.len(),
+            errors.iter().sum::<i64>()
         );
-        Books {
+        Totals {
             rows: self.0.iter().map(|[.., times, _]| times).sum(),
-            missing: over.values().map(|(times, _)| 0.max(-times)).sum(),
-            doubled: over.values().map(|(times, _)| 0.max(*times)).sum(),
+            missing: surplus.values().map(|(times, _)| 0.max(-times)).sum(),
+            duplicates: surplus.values().map(|(times, _)| 0.max(*times)).sum(),
             cents: (self.0.iter().map(|[.., total]| total).sum(), orders.cents()),
-            broken: if off.is_empty() { Vec::new() } else { vec![sums.clone()] },
+            broken: if errors.is_empty() { Vec::new() } else { vec![sums.clone()] },
             sums: Some(sums),
         }
     }

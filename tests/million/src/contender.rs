@@ -11,9 +11,9 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::proxy::Proxy;
 
 use crate::accounts::Accounts;
-use crate::books::Books;
 use crate::database::{Dialect, create_tables, dialect_of, url_for};
 use crate::orders::{Mode, Orders, TOPIC};
+use crate::totals::Totals;
 
 /// How long a dead or frozen member keeps its partitions. It is short, but longer than a busy machine delays
 /// a heartbeat.
@@ -28,7 +28,7 @@ const MEMORY: &str = "18MB";
 const WRITERS: usize = 3;
 
 /// What all contenders share.
-pub(crate) struct Arena {
+pub(crate) struct Testbed {
     pub(crate) kafka: String,
     pub(crate) server: Server,
     pub(crate) orders: Orders,
@@ -101,14 +101,20 @@ impl Launcher for &Contender {
 }
 
 impl Contender {
-    /// Makes the tables.
-    pub(crate) async fn new(arena: &Arena, kind: Kind) -> Self {
-        let url = url_for(&arena.server, kind).await;
+    /// Creates the tables.
+    pub(crate) async fn new(testbed: &Testbed, kind: Kind) -> Self {
+        let url = url_for(&testbed.server, kind).await;
         let database = Database::connect(&url).await;
-        let contender =
-            Self { kind, orders: arena.orders, database, url, kafka: arena.kafka.clone(), mode: arena.mode };
+        let contender = Self {
+            kind,
+            orders: testbed.orders,
+            database,
+            url,
+            kafka: testbed.kafka.clone(),
+            mode: testbed.mode,
+        };
         let dialect = contender.dialect();
-        create_tables(&contender.database, arena.mode).await;
+        create_tables(&contender.database, testbed.mode).await;
         contender.execute(dialect.throttle).await;
         if kind == Kind::Oncesink {
             migrate(contender.command("", &contender.url)).await;
@@ -149,10 +155,10 @@ impl Contender {
     }
 
     /// Returns the number of duplicates so far.
-    pub(crate) async fn doubled(&self) -> i64 {
+    pub(crate) async fn duplicates(&self) -> i64 {
         match self.mode {
-            Mode::Add => Accounts::read(&self.database).await.doubled(self.orders),
-            _ => Books::read(&self.database, self.orders, self.mode).await.doubled,
+            Mode::Add => Accounts::read(&self.database).await.duplicates(self.orders),
+            _ => Totals::read(&self.database, self.orders, self.mode).await.duplicates,
         }
     }
 

@@ -86,55 +86,61 @@ pub(crate) async fn inflict(contender: &Contender) -> (Damage, i64) {
     let mut instances = Instances::start(contender);
     let mut damage = Damage::default();
     let begin = Instant::now();
-    let doubled_by_kills = tokio::select! {
-        doubled = schedule(&mut instances, &mut damage, &progress) => doubled,
+    let duplicates_after_kills = tokio::select! {
+        duplicates = schedule(&mut instances, &mut damage, &progress) => duplicates,
         () = throttle::pace(contender, &progress) => 0,
     };
+
     let damaged = begin.elapsed();
-    throttle::open(contender).await;
+    throttle::disable(contender).await;
     finish(contender).await;
     instances.stop_all().await;
+
     if contender.kind == Kind::Oncesink {
         damage.fenced = instances.count_lines("another process claimed it")
             + instances.count_lines("in a consumer group rebalance");
         damage.in_doubt = instances.count_lines("in doubt: ");
     }
-    let (damaged, whole) = (damaged.as_secs_f64(), begin.elapsed().as_secs_f64());
+    let damaged = damaged.as_secs_f64();
+    let whole = begin.elapsed().as_secs_f64();
     eprintln!("{}: {damaged:.0} s of damage, {whole:.0} s in all", contender.kind);
-    (damage, doubled_by_kills)
+    (damage, duplicates_after_kills)
 }
 
 async fn schedule(instances: &mut Instances<'_>, damage: &mut Damage, progress: &Progress) -> i64 {
     let steps = KILLS + 1 + FREEZES;
-    instances.all_owned().await;
+    instances.wait_until_all_are_owned().await;
+
     for kill in 0..KILLS {
         if JOINS.contains(&kill) {
-            join_and_go(instances, damage, kill == JOINS[1]).await;
+            join_and_leave(instances, damage, kill == JOINS[1]).await;
         }
         damage.kill(instances, kill % 3, kill % 4 > 0).await;
         progress.set(kill + 1, steps);
     }
-    let doubled = instances.contender.doubled().await;
+
+    let duplicates = instances.contender.duplicates().await;
     lose_a_commit(instances, damage).await;
     progress.set(KILLS + 1, steps);
+
     for freeze in 0..FREEZES {
         instances.freeze(freeze).await;
         damage.freezes += 1;
         progress.set(KILLS + 2 + freeze, steps);
     }
-    doubled
+    duplicates
 }
 
 /// Adds a fourth instance, and removes it once it has partitions.
-async fn join_and_go(instances: &mut Instances<'_>, damage: &mut Damage, by_kill: bool) {
-    let guest = instances.crew.start("");
-    instances.owns_some(guest).await;
+async fn join_and_leave(instances: &mut Instances<'_>, damage: &mut Damage, by_kill: bool) {
+    let newcomer = instances.group.start("");
+    instances.wait_for_assignment(newcomer).await;
     damage.rebalances += 1;
     if by_kill {
-        damage.kill(instances, guest, true).await;
-        instances.all_owned().await;
+        damage.kill(instances, newcomer, true).await;
+        instances.wait_until_all_are_owned().await;
     } else {
-        instances.leave(guest).await;
+        instances.leave(newcomer).await;
     }
     damage.rebalances += 1;
 }
@@ -142,13 +148,13 @@ async fn join_and_go(instances: &mut Instances<'_>, damage: &mut Damage, by_kill
 /// Adds an instance that loses the response to a successful COMMIT.
 async fn lose_a_commit(instances: &mut Instances<'_>, damage: &mut Damage) {
     let proxy = Proxy::start(&instances.contender.url);
-    let guest = instances.crew.start_behind("", Some(proxy));
-    instances.owns_some(guest).await;
+    let newcomer = instances.group.start_behind("", Some(proxy));
+    instances.wait_for_assignment(newcomer).await;
     damage.rebalances += 1;
-    let proxy = instances.crew.running[guest].proxy.as_ref().expect("the proxy of the new instance");
+    let proxy = instances.group.running[newcomer].proxy.as_ref().expect("the proxy of the new instance");
     instances.require(faults::inject(proxy, Point::CommitOf("orders".into()), Action::CutAfter).await).await;
     damage.in_doubt += 1;
-    instances.leave(guest).await;
+    instances.leave(newcomer).await;
     damage.rebalances += 1;
 }
 
@@ -158,6 +164,7 @@ async fn finish(contender: &Contender) {
     while contender.written().await != ends && begin.elapsed() < FINISH {
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
+
     // A bad order may follow the last row.
     let all: Vec<i64> = (0..crate::orders::PARTITIONS).map(|p| contender.orders.of(p)).collect();
     let stored = "SELECT last_offset FROM kafka_offsets ORDER BY partition_id";

@@ -19,30 +19,30 @@ const TAKEN_OVER: i64 = 1_500;
 /// The instances of a contender.
 pub(crate) struct Instances<'a> {
     pub(crate) contender: &'a Contender,
-    pub(crate) crew: InstanceGroup<&'a Contender>,
+    pub(crate) group: InstanceGroup<&'a Contender>,
 }
 
 impl<'a> Instances<'a> {
     /// Starts three static members.
     pub(crate) fn start(contender: &'a Contender) -> Self {
-        Self { contender, crew: InstanceGroup::new(contender, &["a", "b", "c"]) }
+        Self { contender, group: InstanceGroup::new(contender, &["a", "b", "c"]) }
     }
 
     /// Returns the partitions that an instance owns.
     async fn owned(&self, index: usize) -> Vec<i64> {
-        self.contender.owned_by(self.crew.process(index).pid()).await
+        self.contender.owned_by(self.group.process(index).pid()).await
     }
 
     /// Waits until an instance owns a partition.
-    pub(crate) async fn owns_some(&self, index: usize) {
+    pub(crate) async fn wait_for_assignment(&self, index: usize) {
         self.until("an instance has partitions", async || !self.owned(index).await.is_empty()).await;
     }
 
     /// Waits until each partition belongs to a running instance.
-    pub(crate) async fn all_owned(&self) {
+    pub(crate) async fn wait_until_all_are_owned(&self) {
         let are_all_owned = async || {
             let mut owned = 0;
-            for index in 0..self.crew.running.len() {
+            for index in 0..self.group.running.len() {
                 owned += self.owned(index).await.len();
             }
             owned == PARTITIONS as usize
@@ -62,7 +62,7 @@ impl<'a> Instances<'a> {
                 eprintln!("{}", self.contender.database.lines(query).await.join("\n"));
             }
         }
-        self.crew.require(step);
+        self.group.require(step);
     }
 
     /// Kills an instance, either during a transaction or at any moment. A static member is restarted.
@@ -70,18 +70,18 @@ impl<'a> Instances<'a> {
         if in_transaction {
             self.freeze_in_transaction(index).await;
         }
-        self.crew.process(index).kill9();
-        if self.crew.running[index].name.is_empty() {
-            self.crew.remove_exited(index);
+        self.group.process(index).kill9();
+        if self.group.running[index].name.is_empty() {
+            self.group.remove_exited(index);
         } else {
-            self.crew.restart(index);
+            self.group.restart(index);
         }
     }
 
     /// Suspends an instance while it writes rows. A control that was suspended later in its transaction would
     /// keep its offset row locked, so that nobody could take over.
     async fn freeze_in_transaction(&self, index: usize) {
-        let process = self.crew.process(index);
+        let process = self.group.process(index);
         let is_writing = async || {
             let sessions = (self.contender.dialect().writing)(&tcp_ports(process.pid()));
             !self.contender.integers(&sessions).await.is_empty()
@@ -95,11 +95,13 @@ impl<'a> Instances<'a> {
         self.freeze_in_transaction(index).await;
         let partitions =
             Vec::from_iter(self.owned(index).await.into_iter().map(|partition| partition as usize));
+
         let before = self.contender.written().await;
         for &partition in &partitions {
             let lag = self.contender.orders.of(partition as i32) - before[partition];
             assert!(lag > BACKLOG, "too few orders are left for a freeze: {lag}");
         }
+
         let is_taken_over = async || {
             let now = self.contender.written().await;
             let have_moved =
@@ -107,30 +109,31 @@ impl<'a> Instances<'a> {
             (have_moved || self.contender.wait_for_frozen_rows().await) && self.owned(index).await.is_empty()
         };
         self.until("others have a frozen instance's partitions", is_taken_over).await;
-        self.crew.process(index).thaw();
-        self.owns_some(index).await;
+
+        self.group.process(index).thaw();
+        self.wait_for_assignment(index).await;
     }
 
     /// Stops an instance, and waits until others have its partitions.
     pub(crate) async fn leave(&mut self, index: usize) {
-        self.check_exit(self.crew.stop(index).await);
-        self.crew.remove_exited(index);
-        self.all_owned().await;
+        self.check_exit(self.group.stop(index).await);
+        self.group.remove_exited(index);
+        self.wait_until_all_are_owned().await;
     }
 
     pub(crate) async fn stop_all(&self) {
-        self.check_exit(self.crew.stop_all().await);
+        self.check_exit(self.group.stop_all().await);
     }
 
     /// Only the command must exit with 0. A control exits with 1 when it loses the response to a COMMIT.
     fn check_exit(&self, exit: Result<(), StepError>) {
         if self.contender.kind == Kind::Oncesink {
-            self.crew.require(exit);
+            self.group.require(exit);
         }
     }
 
     /// Counts the log lines that contain `text`, including those of processes that have exited.
     pub(crate) fn count_lines(&self, text: &str) -> usize {
-        self.crew.logs().map(|(_, log)| log.lines().filter(|line| line.contains(text)).count()).sum()
+        self.group.logs().map(|(_, log)| log.lines().filter(|line| line.contains(text)).count()).sum()
     }
 }

@@ -6,18 +6,18 @@
 //! faults happened, and both controls wrote duplicates. A run into a table ends with a [`verification`].
 
 mod accounts;
-mod books;
 mod contender;
 mod damage;
 mod database;
+mod dead_letters;
 mod events;
 mod file;
 mod instances;
-mod letters;
 mod orders;
 mod redis;
 mod repair;
 mod throttle;
+mod totals;
 mod verdict;
 mod verification;
 
@@ -32,12 +32,12 @@ use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::PostgresServer;
 
-use crate::books::Books;
-use crate::contender::{Arena, Contender, Kind};
+use crate::contender::{Contender, Kind, Testbed};
 use crate::damage::Damage;
 use crate::database::{create_tables, dialect_of};
-use crate::letters::Letters;
+use crate::dead_letters::DeadLetters;
 use crate::orders::Mode;
+use crate::totals::Totals;
 use crate::verdict::Verdict;
 use crate::verification::Verification;
 
@@ -55,7 +55,7 @@ struct Arguments {
     /// The database that holds the rows or the outbox.
     #[arg(long, value_enum, default_value_t)]
     target: Target,
-    /// One order in a hundred is bad, and has to be found once among the dead letters.
+    /// Make one order in a hundred bad. Each of them must become a dead letter exactly once.
     #[arg(long)]
     bad: bool,
     /// Time verify at two sizes and repair a table under load, instead of disturbing the load.
@@ -138,7 +138,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// A broker's heap for a topic of 300 MB.
+/// The broker's heap is large enough for a topic of 300 MB.
 const HEAP_MB: u32 = 192;
 
 async fn run(arguments: &Arguments) -> ExitCode {
@@ -154,43 +154,43 @@ async fn run(arguments: &Arguments) -> ExitCode {
     let (kafka, server) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)), start(arguments.target));
     let orders = orders::produce(&kafka, arguments.mode, arguments.rows, arguments.bad).await;
-    let arena = Arena { kafka: kafka.bootstrap().to_owned(), server, orders, mode: arguments.mode };
+    let testbed = Testbed { kafka: kafka.bootstrap().to_owned(), server, orders, mode: arguments.mode };
 
-    let naive = contend(&arena, Kind::Naive);
-    let unfenced = contend(&arena, Kind::Unfenced);
+    let naive = contend(&testbed, Kind::Naive);
+    let unfenced = contend(&testbed, Kind::Unfenced);
     let (naive, unfenced) = tokio::join!(naive, unfenced);
-    let result = contend(&arena, Kind::Oncesink).await;
+    let result = contend(&testbed, Kind::Oncesink).await;
 
     println!("damage: {}", result.damage);
-    println!("control naive: {}", naive.books);
-    println!("control unfenced: {}", unfenced.books);
-    println!("result: {}", result.books);
-    if let Some(letters) = &result.letters {
-        println!("dead letters: {letters}");
+    println!("control naive: {}", naive.totals);
+    println!("control unfenced: {}", unfenced.totals);
+    println!("result: {}", result.totals);
+    if let Some(dead_letters) = &result.dead_letters {
+        println!("dead letters: {dead_letters}");
     }
     let mut verdict = Verdict::default();
     for (name, outcome) in [("result", &result), ("control naive", &naive), ("control unfenced", &unfenced)] {
         verdict.add(name, outcome.damage.shortcomings());
     }
-    verdict.add("result", result.books.faults(orders.total_good()));
-    verdict.add("dead letters", result.letters.iter().flat_map(Letters::faults));
-    verdict.check_control("naive", &naive.books);
-    verdict.check_control("unfenced", &unfenced.books);
-    verdict.require(unfenced.doubled_by_kills == 0, "void: control unfenced did not survive the kills");
-    verdict.add("verify", verify(&arena, &result.url).await);
+    verdict.add("result", result.totals.faults(orders.total_good()));
+    verdict.add("dead letters", result.dead_letters.iter().flat_map(DeadLetters::faults));
+    verdict.check_control("naive", &naive.totals);
+    verdict.check_control("unfenced", &unfenced.totals);
+    verdict.require(unfenced.duplicates_after_kills == 0, "void: control unfenced did not survive the kills");
+    verdict.add("verify", verify(&testbed, &result.url).await);
     if arguments.keep {
-        println!("kept: {}", arena.server.keep().await.expect("a database server"));
+        println!("kept: {}", testbed.server.keep().await.expect("a database server"));
     }
     verdict.finish()
 }
 
 /// Verifies the table of the command, and returns what is wrong.
-async fn verify(arena: &Arena, url: &str) -> Vec<String> {
-    let empty_url = arena.server.create("undisturbed", false).await.admin;
+async fn verify(testbed: &Testbed, url: &str) -> Vec<String> {
+    let empty_url = testbed.server.create("undisturbed", false).await.admin;
     let empty = Database::connect(&empty_url).await;
     let dialect = dialect_of(&empty);
-    create_tables(&empty, arena.mode).await;
-    let Arena { kafka, orders, mode, .. } = arena;
+    create_tables(&empty, testbed.mode).await;
+    let Testbed { kafka, orders, mode, .. } = testbed;
     Verification { brokers: kafka, kind: dialect.kind, orders: *orders, mode: *mode }
         .run(url, &empty_url)
         .await
@@ -244,21 +244,21 @@ async fn start(target: Target) -> Server {
 struct Outcome {
     url: String,
     damage: Damage,
-    /// Rows written twice before anything was frozen.
-    doubled_by_kills: i64,
-    books: Books,
+    /// The number of duplicates before any instance was frozen.
+    duplicates_after_kills: i64,
+    totals: Totals,
     /// The dead letters of the command, in a run with bad orders.
-    letters: Option<Letters>,
+    dead_letters: Option<DeadLetters>,
 }
 
-async fn contend(arena: &Arena, kind: Kind) -> Outcome {
-    let contender = Contender::new(arena, kind).await;
-    let (damage, doubled_by_kills) = damage::inflict(&contender).await;
-    let books = Books::read(&contender.database, arena.orders, arena.mode).await;
-    let letters = match contender.orders.with_bad() && kind == Kind::Oncesink {
-        true => Some(Letters::read(&contender).await),
+async fn contend(testbed: &Testbed, kind: Kind) -> Outcome {
+    let contender = Contender::new(testbed, kind).await;
+    let (damage, duplicates_after_kills) = damage::inflict(&contender).await;
+    let totals = Totals::read(&contender.database, testbed.orders, testbed.mode).await;
+    let dead_letters = match contender.orders.with_bad() && kind == Kind::Oncesink {
+        true => Some(DeadLetters::read(&contender).await),
         false => None,
     };
-    eprintln!("{kind}: {damage}; {books}");
-    Outcome { url: contender.url.clone(), damage, doubled_by_kills, books, letters }
+    eprintln!("{kind}: {damage}; {totals}");
+    Outcome { url: contender.url.clone(), damage, duplicates_after_kills, totals, dead_letters }
 }

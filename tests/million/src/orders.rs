@@ -11,7 +11,7 @@ use crate::accounts;
 
 /// The topic, and the table that gets its name.
 pub(crate) const TOPIC: &str = "orders";
-/// Partitions of the topic.
+/// The number of partitions of the topic.
 pub(crate) const PARTITIONS: i32 = 6;
 const BYTES: usize = 300;
 const STEP: i64 = 5_000;
@@ -47,28 +47,28 @@ impl Mode {
     }
 }
 
-/// What was produced.
+/// The orders that were produced.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Orders {
     total: i64,
-    /// One in a hundred is bad.
+    /// Whether one in a hundred is bad.
     bad: bool,
 }
 
 /// What is wrong with an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fault {
-    /// Its amount is a word.
-    Spoilt,
-    /// Its customer is below zero, which only the table refuses.
-    Refused,
+    /// The amount is not a number.
+    InvalidAmount,
+    /// The customer ID is negative, which only the table's constraint rejects.
+    ViolatesCheck,
 }
 
-/// One in `BAD_EVERY` orders is bad, and one in `REFUSED_EVERY` violates the constraint.
+/// One in `BAD_EVERY` orders is bad, and one in `VIOLATION_EVERY` violates the constraint.
 const BAD_EVERY: i64 = 100;
-const REFUSED_EVERY: i64 = 5_000;
+const VIOLATION_EVERY: i64 = 5_000;
 /// With this remainder, exactly 1 % of a million orders are bad, including the last of some partitions.
-const BAD_PLACE: i64 = 66;
+const BAD_REMAINDER: i64 = 66;
 
 impl Orders {
     /// Returns the number of orders in a partition.
@@ -78,31 +78,31 @@ impl Orders {
 
     /// Returns what is wrong with the order that has this sequence number, if anything.
     pub(crate) fn fault(self, seq: i64) -> Option<Fault> {
-        match (self.bad, seq % BAD_EVERY, seq % REFUSED_EVERY) {
-            (true, _, BAD_PLACE) => Some(Fault::Refused),
-            (true, BAD_PLACE, _) => Some(Fault::Spoilt),
+        match (self.bad, seq % BAD_EVERY, seq % VIOLATION_EVERY) {
+            (true, _, BAD_REMAINDER) => Some(Fault::ViolatesCheck),
+            (true, BAD_REMAINDER, _) => Some(Fault::InvalidAmount),
             _ => None,
         }
     }
 
     /// Returns the SQL condition that selects the bad orders.
     pub(crate) fn is_bad(self) -> String {
-        format!("{} AND seq % {BAD_EVERY} = {BAD_PLACE}", self.bad)
+        format!("{} AND seq % {BAD_EVERY} = {BAD_REMAINDER}", self.bad)
     }
 
     /// Returns the sequence numbers of the valid orders in a partition.
-    pub(crate) fn good_places(self, partition: i32) -> impl Iterator<Item = i64> {
+    pub(crate) fn valid_sequence_numbers(self, partition: i32) -> impl Iterator<Item = i64> {
         (0..self.of(partition)).filter(move |seq| self.fault(*seq).is_none())
     }
 
     /// Returns the number of valid orders in a partition.
     pub(crate) fn good(self, partition: i32) -> i64 {
-        self.good_places(partition).count() as i64
+        self.valid_sequence_numbers(partition).count() as i64
     }
 
     /// Returns the sequence number that follows the last valid order of a partition.
     pub(crate) fn end(self, partition: i32) -> i64 {
-        self.good_places(partition).last().map_or(0, |seq| seq + 1)
+        self.valid_sequence_numbers(partition).last().map_or(0, |seq| seq + 1)
     }
 
     /// Returns the total number of valid orders.
@@ -121,9 +121,9 @@ impl Orders {
         self.bad
     }
 
-    /// The sum of the amounts of all good orders, in hundredths.
+    /// Returns the sum of the amounts of all valid orders, in cents.
     pub(crate) fn cents(self) -> i64 {
-        (0..PARTITIONS).flat_map(|partition| self.good_places(partition).map(cents)).sum()
+        (0..PARTITIONS).flat_map(|partition| self.valid_sequence_numbers(partition).map(cents)).sum()
     }
 }
 
@@ -141,14 +141,14 @@ pub(crate) fn cents(seq: i64) -> i64 {
 fn value(mode: Mode, partition: i32, seq: i64, fault: Option<Fault>) -> Vec<u8> {
     let cents = cents(seq);
     let amount = match fault {
-        Some(Fault::Spoilt) => "\"much\"".to_owned(),
+        Some(Fault::InvalidAmount) => "\"much\"".to_owned(),
         _ => format!("{}.{:02}", cents / 100, cents % 100),
     };
     let (customer, times) = match mode {
         Mode::Add => (accounts::of(partition, seq), "\"times\":1,"),
         _ => (seq % 50_021, ""),
     };
-    let customer = if fault == Some(Fault::Refused) { -1 } else { customer };
+    let customer = if fault == Some(Fault::ViolatesCheck) { -1 } else { customer };
     let head = format!(
         "{{\"partition_id\":{partition},\"seq\":{seq},\"customer\":{customer},\"amount\":{amount},{times}\"note\":\""
     );

@@ -8,7 +8,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::process::{Launch, program};
 
-use crate::verification::{PATIENCE, measure};
+use crate::verification::{TIMEOUT, measure};
 
 const PARTITIONS: i32 = 6;
 /// The number of keys that the workload `updates` writes in turn. Each stays in its partition.
@@ -99,9 +99,11 @@ impl Pipeline<'_> {
         };
         let damage = format!("DELETE FROM {name} WHERE id = 1; {change}");
         self.database.execute(&damage).await;
+
         let offsets = format!("SELECT last_offset FROM kafka_offsets WHERE topic = '{name}'");
         let stored = async || self.database.integers(&offsets).await.into_iter().sum::<i64>();
-        let (loaded, sink) = (stored().await, self.command("run").start());
+        let loaded = stored().await;
+        let sink = self.command("run").start();
         let stream = async {
             loop {
                 self.kafka
@@ -109,16 +111,18 @@ impl Pipeline<'_> {
                     .await;
             }
         };
+
         let repair = async {
-            eventually_within(PATIENCE, stored, |stored| *stored > loaded).await;
+            eventually_within(TIMEOUT, stored, |stored| *stored > loaded).await;
             measure(self.command("verify --repair --yes")).await
         };
         let repair = tokio::select! {
             repair = repair => repair,
             () = stream => unreachable!("the stream has no end"),
         };
+
         sink.terminate();
-        assert_eq!([repair.code, sink.wait_exit(PATIENCE).await], [0; 2], "{}", repair.output);
+        assert_eq!([repair.code, sink.wait_exit(TIMEOUT).await], [0; 2], "{}", repair.output);
         let amounts =
             self.database.integers(&format!("SELECT amount FROM {name} WHERE id < 4 ORDER BY id")).await;
         assert_eq!(amounts, [0, 1, 2, 3]);

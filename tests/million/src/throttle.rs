@@ -1,24 +1,25 @@
-//! Keeps the rows from being through before the damage is done: what writes rows is held up by a trigger, for all contenders alike.
+//! Delays writes with a trigger, so that the rows do not run out before all faults have happened. The same
+//! delay applies to every contender.
 //!
-//! Transactions are open nearly all the time, too, so that a kill finds one.
+//! As a result, a transaction is open nearly all the time, so a kill can hit one.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use crate::contender::Contender;
 
-/// Transactions are at least so long while there is damage to come.
+/// The range of the delay for each transaction, while faults remain.
 const SHORTEST_MS: i64 = 60;
 const LONGEST_MS: i64 = 250;
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How much of the damage is done, in thousandths.
+/// The share of the faults that have happened, in thousandths.
 #[derive(Debug, Default)]
 pub(crate) struct Progress(AtomicU32);
 
 impl Progress {
-    pub(crate) fn set(&self, done: usize, of: usize) {
-        self.0.store((1000 * done / of.max(1)) as u32, Ordering::Relaxed);
+    pub(crate) fn set(&self, done: usize, total: usize) {
+        self.0.store((1000 * done / total.max(1)) as u32, Ordering::Relaxed);
     }
 
     fn get(&self) -> i64 {
@@ -26,8 +27,10 @@ impl Progress {
     }
 }
 
-/// Holds the rows back to the pace of the damage, for ever, by the partition that is the furthest. Seven tenths of the rows are for
-/// the damage; the others are for after it, and so that no partition runs out when its owner is the fastest.
+/// Adjusts the delay so that the fastest partition keeps pace with the faults. This function never returns.
+///
+/// The faults may use 70 % of the rows. The rest is reserved for the time after them, so that no partition
+/// runs out even if its owner is the fastest.
 pub(crate) async fn pace(contender: &Contender, progress: &Progress) {
     loop {
         let written = contender.written().await;
@@ -36,15 +39,15 @@ pub(crate) async fn pace(contender: &Contender, progress: &Progress) {
         let ahead = shares.max().unwrap_or(0) - progress.get() * 7 / 10;
         let ms = (SHORTEST_MS + ahead * 10).clamp(SHORTEST_MS, LONGEST_MS);
         set(contender, ms).await;
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Ends holding up.
-pub(crate) async fn open(contender: &Contender) {
+/// Removes the delay.
+pub(crate) async fn disable(contender: &Contender) {
     set(contender, 0).await;
 }
 
 async fn set(contender: &Contender, ms: i64) {
-    contender.execute(&(contender.dialect().hold_up)(ms)).await;
+    contender.execute(&(contender.dialect().set_delay)(ms)).await;
 }

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::books::Books;
+use crate::totals::Totals;
 
 #[derive(Default)]
 pub(crate) struct Verdict {
@@ -29,12 +29,12 @@ impl Verdict {
     }
 
     /// A control that writes to a table must duplicate rows, but cannot lose any through the intended faults.
-    pub(crate) fn check_control(&mut self, control: &str, books: &Books) {
+    pub(crate) fn check_control(&mut self, control: &str, totals: &Totals) {
         self.require(
-            books.missing == 0,
+            totals.missing == 0,
             &format!("void: control {control} lost rows to an unintended fault"),
         );
-        self.require_duplicates(control, books.doubled > 0);
+        self.require_duplicates(control, totals.duplicates > 0);
     }
 
     /// Prints the failures, and returns the exit code of the run.

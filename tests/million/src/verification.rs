@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::orders::{Mode, Orders};
 
-/// Far more than a million rows need on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(900);
+/// This is far longer than a million rows need, even on a busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The topic and the mapping of a run.
 pub(crate) struct Verification<'v> {
@@ -131,8 +131,10 @@ impl Verification<'_> {
 
 /// Runs a command to its end.
 pub(crate) async fn measure(launch: Launch) -> Measured {
-    let (began, process, mut peak_mb) = (Instant::now(), launch.start(), 0.0);
-    while process.is_running() && began.elapsed() < PATIENCE {
+    let began = Instant::now();
+    let process = launch.start();
+    let mut peak_mb = 0.0;
+    while process.is_running() && began.elapsed() < TIMEOUT {
         peak_mb = process.peak_mb().unwrap_or(peak_mb);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }

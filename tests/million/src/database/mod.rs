@@ -47,9 +47,9 @@ pub(crate) fn integer_type(database: &Database) -> &'static str {
 pub(crate) struct Dialect {
     /// The command's `kind`.
     pub(crate) kind: &'static str,
-    /// Creates a trigger that delays each transaction by the milliseconds that `hold_up` sets.
+    /// Creates a trigger that delays each transaction by the milliseconds that `set_delay` sets.
     pub(crate) throttle: &'static str,
-    pub(crate) hold_up: fn(i64) -> String,
+    pub(crate) set_delay: fn(i64) -> String,
     /// Selects the sequence number that follows the last row of each partition.
     pub(crate) written: &'static str,
     /// Selects the sessions from these client ports that are writing rows.
@@ -58,7 +58,7 @@ pub(crate) struct Dialect {
     pub(crate) waiting: &'static str,
     /// Counts the dead letters, their attempts, the distinct bad orders, the valid orders, the invalid
     /// amounts and the check violations. `@bad` stands for the condition that selects bad orders.
-    pub(crate) letters: &'static str,
+    pub(crate) dead_letters: &'static str,
     /// Lists the offsets and the sessions, for the report of a failure.
     pub(crate) diagnostics: [&'static str; 2],
 }

@@ -15,7 +15,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
                           WHERE table_schema = DATABASE() AND table_name = 'throttle'));
             END IF;
         END;",
-    hold_up: |ms| format!("ALTER TABLE throttle COMMENT = '{ms}'"),
+    set_delay: |ms| format!("ALTER TABLE throttle COMMENT = '{ms}'"),
     // This takes one index lookup for each partition.
     written: "
         SELECT CAST(COALESCE((SELECT max(seq) + 1 FROM orders WHERE partition_id = p.id), 0) AS SIGNED)
@@ -25,7 +25,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
     waiting: "
         SELECT count(*) FROM information_schema.innodb_trx
         WHERE trx_state = 'LOCK WAIT' AND trx_query LIKE 'INSERT INTO orders%'",
-    letters: "
+    dead_letters: "
         SELECT count(*), CAST(sum(attempts) AS SIGNED), count(DISTINCT CASE WHEN @bad THEN concat(partition_id, '/', seq) END),
                count(CASE WHEN NOT (@bad) THEN 1 END), count(CASE WHEN reason = 'not_a_number' THEN 1 END),
                count(CASE WHEN reason = 'check' THEN 1 END)

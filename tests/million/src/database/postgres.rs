@@ -10,7 +10,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
         CREATE FUNCTION hold_up() RETURNS trigger LANGUAGE plpgsql AS
             'BEGIN PERFORM pg_sleep((SELECT ms FROM throttle) / 1000.0); RETURN NULL; END';
         CREATE TRIGGER hold_up AFTER INSERT ON orders FOR EACH STATEMENT EXECUTE FUNCTION hold_up();",
-    hold_up: |ms| format!("UPDATE throttle SET ms = {ms} WHERE ms <> {ms}"),
+    set_delay: |ms| format!("UPDATE throttle SET ms = {ms} WHERE ms <> {ms}"),
     written: "
         SELECT COALESCE(max(seq) + 1, 0) FROM generate_series(0, 5) AS p (id)
         LEFT JOIN orders ON partition_id = p.id GROUP BY p.id ORDER BY p.id",
@@ -18,7 +18,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
     waiting: "
         SELECT count(*) FROM pg_stat_activity
         WHERE wait_event = 'transactionid' AND state = 'active' AND query LIKE 'INSERT INTO orders%'",
-    letters: "
+    dead_letters: "
         SELECT count(*), sum(attempts)::bigint, count(DISTINCT (partition_id, seq)) FILTER (WHERE @bad),
                count(*) FILTER (WHERE NOT (@bad)), count(*) FILTER (WHERE reason = 'not_a_number'),
                count(*) FILTER (WHERE reason = 'check' AND sql_state = '23514')

@@ -50,7 +50,7 @@ fn plan(is_relay: bool) -> Vec<Fault> {
 }
 
 pub(super) async fn inflict(ours: &mut Ours<'_>, source: &Source) {
-    let plan = plan(ours.crew.launcher.proxy.is_some());
+    let plan = plan(ours.group.launcher.proxy.is_some());
     let begin = Instant::now();
     for (number, fault) in plan.iter().enumerate() {
         // Without this wait, most events would be published after the last fault.
@@ -86,8 +86,8 @@ async fn strike(ours: &mut Ours<'_>, source: &Source, fault: Fault) {
                 .await;
         }
         Fault::CutDelete => {
-            let proxy = ours.crew.launcher.proxy.as_ref().expect("a relay");
-            ours.crew
+            let proxy = ours.group.launcher.proxy.as_ref().expect("a relay");
+            ours.group
                 .require(faults::inject(proxy, Point::CommitOf("DELETE ".into()), Action::CutAfter).await);
         }
     }
@@ -95,14 +95,14 @@ async fn strike(ours: &mut Ours<'_>, source: &Source, fault: Fault) {
 
 async fn kill(ours: &mut Ours<'_>, api: ApiKey, fate: fn(&RequestFault)) {
     let (index, held) = first(ours, |name| ours.network.hold(name, api)).await;
-    ours.crew.kill_and_restart(index);
+    ours.group.kill_and_restart(index);
     fate(&held);
 }
 
 async fn freeze(ours: &Ours<'_>, source: &Source, api: ApiKey) {
     let network = ours.network;
     let (index, held) = first(ours, |name| network.hold(name, api)).await;
-    ours.crew.process(index).freeze();
+    ours.group.process(index).freeze();
     let rebalances = || network.requests(ours.client(1 - index), ApiKey::SyncGroup);
     let before = rebalances();
     let waited = source.written();
@@ -112,7 +112,7 @@ async fn freeze(ours: &Ours<'_>, source: &Source, api: ApiKey) {
     // The next fault must not catch a request from the old membership.
     let joins = || network.requests(ours.client(index), ApiKey::SyncGroup);
     let before = joins();
-    ours.crew.process(index).thaw();
+    ours.group.process(index).thaw();
     ours.until("a woken instance joins again", || joins() > before).await;
 }
 

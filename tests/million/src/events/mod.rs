@@ -52,7 +52,7 @@ async fn command(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> 
     };
     damage::inflict(&mut ours, &source).await;
     let versions = source.finish(&ours.follower).await;
-    ours.crew.require(ours.crew.stop_all().await);
+    ours.group.require(ours.group.stop_all().await);
     Count::of(kafka, OUTPUT, &versions).await
 }
 

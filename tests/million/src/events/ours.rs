@@ -14,7 +14,7 @@ pub(super) const OUTPUT: &str = "order.events";
 
 pub(super) struct Ours<'a> {
     pub(super) network: &'a Network,
-    pub(super) crew: InstanceGroup<Settings>,
+    pub(super) group: InstanceGroup<Settings>,
     pub(super) follower: Follower,
 }
 
@@ -24,17 +24,17 @@ impl<'a> Ours<'a> {
         let follower = Follower::start(kafka, OUTPUT);
         let settings = Settings { brokers: kafka.network().bootstrap(), proxy: url.map(Proxy::start) };
         migrate(settings.command("", "operator")).await;
-        Self { network: kafka.network(), crew: InstanceGroup::new(settings, &["a", "b"]), follower }
+        Self { network: kafka.network(), group: InstanceGroup::new(settings, &["a", "b"]), follower }
     }
 
     /// Returns the `client.id` of an instance.
     pub(super) fn client(&self, index: usize) -> &str {
-        &self.crew.running[index].client
+        &self.group.running[index].client
     }
 
     /// Waits until a condition holds. Both instances must keep running.
     pub(super) async fn until(&self, what: &str, holds: impl Fn() -> bool) {
-        self.crew.require(self.crew.until(what, Duration::from_millis(10), async || holds()).await);
+        self.group.require(self.group.until(what, Duration::from_millis(10), async || holds()).await);
     }
 }
 

@@ -16,9 +16,9 @@ pub(crate) async fn run(brokers: &str, orders: Orders, mode: Mode, keep: bool) -
     let side = async |kind| {
         let side = Side::new(brokers, orders, mode, kind).await;
         let damage = side.inflict().await;
-        let books = side.books().await;
-        eprintln!("{kind}: {damage}; {books}");
-        (side, damage, books)
+        let totals = side.totals().await;
+        eprintln!("{kind}: {damage}; {totals}");
+        (side, damage, totals)
     };
     let ((_naive, naive_damage, naive), (once, damage, result)) =
         tokio::join!(side(Kind::Naive), side(Kind::Oncesink));

@@ -12,11 +12,11 @@ use oncesink_test_support::{control, eventually_within};
 use sqlx::ConnectOptions;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
 
-use crate::books::Books;
 use crate::contender::{Kind, ROWS};
 use crate::damage::Damage;
 use crate::database::create_tables;
 use crate::orders::{Mode, Orders, PARTITIONS};
+use crate::totals::Totals;
 
 /// Three in four kills hit a transaction.
 const KILLS: i64 = 22;
@@ -75,24 +75,25 @@ impl Side {
         let options = SqliteConnectOptions::from_str(&self.url()).expect("a valid URL");
         let mut probe = options.busy_timeout(Duration::ZERO).connect().await.expect("opening the file");
         // A static member gets its partitions back at once.
-        let mut crew = InstanceGroup::new(self, &["a"]);
+        let mut group = InstanceGroup::new(self, &["a"]);
         // The last fifth of the rows is written after the kills.
         let step = self.orders.total_good() * 4 / 5 / KILLS;
         for kill in 0..KILLS {
             // The steps vary, so that the kills do not always coincide with the end of a fetch.
             let target = self.rows().await + step * (80 + kill * 37 % 40) / 100;
             let is_reached = async || self.rows().await >= target;
-            crew.require(crew.until(&format!("{target} rows are written"), POLL_INTERVAL, is_reached).await);
+            group
+                .require(group.until(&format!("{target} rows are written"), POLL_INTERVAL, is_reached).await);
             let in_transaction = kill % 4 > 0;
             if in_transaction {
                 let is_writing = async || is_locked(&mut probe).await;
-                crew.require(faults::freeze_in_transaction(crew.process(0), is_writing).await);
+                group.require(faults::freeze_in_transaction(group.process(0), is_writing).await);
             }
-            crew.kill_and_restart(0);
+            group.kill_and_restart(0);
             damage.killed(in_transaction);
         }
         if self.kind == Kind::Oncesink {
-            assert_eq!(crew.process(0).wait_exit(FINISH).await, 0, "{}", crew.process(0).text());
+            assert_eq!(group.process(0).wait_exit(FINISH).await, 0, "{}", group.process(0).text());
         } else {
             // The control does not stop at the end of the topic.
             let ends = Vec::from_iter((0..PARTITIONS).map(|partition| self.orders.end(partition)));
@@ -113,8 +114,8 @@ impl Side {
     }
 
     /// Compares the table with the orders.
-    pub(crate) async fn books(&self) -> Books {
-        Books::read(&self.database, self.orders, self.mode).await
+    pub(crate) async fn totals(&self) -> Totals {
+        Totals::read(&self.database, self.orders, self.mode).await
     }
 
     /// Copies the database to a file that outlives the run, and returns its path.

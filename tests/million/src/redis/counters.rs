@@ -7,8 +7,8 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::redis::{RedisServer, cmd};
 
 use crate::accounts::{self, ACCOUNTS};
-use crate::books::Books;
 use crate::orders::{PARTITIONS, cents};
+use crate::totals::Totals;
 
 /// The key of a counter is this prefix and the number of its account.
 pub(super) const PREFIX: &str = "account:";
@@ -17,7 +17,8 @@ const UNIT: i64 = 1_000_000_000_000;
 
 /// Returns the partition, the account and the increment of the nth record.
 fn increment(nth: i64) -> (i32, i64, i64) {
-    let (partition, seq) = ((nth % i64::from(PARTITIONS)) as i32, nth / i64::from(PARTITIONS));
+    let partition = (nth % i64::from(PARTITIONS)) as i32;
+    let seq = nth / i64::from(PARTITIONS);
     (partition, accounts::of(partition, seq), UNIT + cents(seq))
 }
 
@@ -39,7 +40,7 @@ pub(super) fn applied(server: &RedisServer) -> i64 {
 }
 
 /// Compares each counter with the sum of its increments among the first `rows` records.
-pub(super) fn books(server: &RedisServer, rows: i64) -> Books {
+pub(super) fn totals(server: &RedisServer, rows: i64) -> Totals {
     let found = read(server);
     let mut expected = vec![0; found.len()];
     for (_, account, amount) in (0..rows).map(increment) {
@@ -50,10 +51,10 @@ pub(super) fn books(server: &RedisServer, rows: i64) -> Books {
     let amounts = |values: &[i64]| values.iter().map(|value| value % UNIT).sum();
     let wrong = pairs().filter(|(found, expected)| found != expected).count();
     let sums = (wrong > 0).then(|| format!("{wrong} of {ACCOUNTS} counters are wrong"));
-    Books {
+    Totals {
         rows: found.iter().map(|value| value / UNIT).sum(),
         missing: surpluses().map(|surplus| 0.max(-surplus)).sum(),
-        doubled: surpluses().map(|surplus| 0.max(surplus)).sum(),
+        duplicates: surpluses().map(|surplus| 0.max(surplus)).sum(),
         cents: (amounts(&found), amounts(&expected)),
         broken: Vec::from_iter(sums.clone()),
         sums,

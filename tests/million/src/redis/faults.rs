@@ -121,10 +121,10 @@ async fn strike(
     let instance = write.instance;
     match fault {
         Fault::KillAfterWrite | Fault::KillBeforeWrite | Fault::KillWithLateWrite => {
-            side.crew.kill_and_restart(instance);
+            side.group.kill_and_restart(instance);
             damage.kills += 1;
         }
-        Fault::Freeze => side.crew.process(instance).freeze(),
+        Fault::Freeze => side.group.process(instance).freeze(),
         Fault::LostReply => damage.lost_replies += 1,
         Fault::LateWrite => write.disconnect_client(),
         Fault::ServerCrash | Fault::PowerFailure => {
@@ -144,7 +144,7 @@ async fn strike(
         damage.late_writes += usize::from(write.deliver().await);
     }
     if fault == Fault::Freeze {
-        side.crew.process(instance).thaw();
+        side.group.process(instance).thaw();
         damage.freezes += 1;
     }
 }

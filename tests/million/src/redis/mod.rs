@@ -25,9 +25,9 @@ pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
     let contend = async |kind| {
         let mut side = Side::start(kafka, kind).await;
         let damage = faults::inflict(&mut side, rows).await;
-        let books = counters::books(&side.server, rows);
-        eprintln!("{kind}: {damage}; {books}");
-        (damage, books)
+        let totals = counters::totals(&side.server, rows);
+        eprintln!("{kind}: {damage}; {totals}");
+        (damage, totals)
     };
     let (damage, result) = contend(Kind::Oncesink).await;
     let (naive_damage, naive) = contend(Kind::Naive).await;
@@ -39,6 +39,6 @@ pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
     verdict.add("result", result.faults(rows));
     verdict.add("result", damage.shortcomings());
     verdict.add("control naive", naive_damage.shortcomings());
-    verdict.require_duplicates("naive", naive.doubled > 0);
+    verdict.require_duplicates("naive", naive.duplicates > 0);
     verdict.finish()
 }

@@ -21,11 +21,11 @@ use crate::contender::{Kind, ROWS, SESSION};
 use crate::orders::PARTITIONS;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) struct Side<'k> {
     pub(super) kind: Kind,
-    pub(super) crew: InstanceGroup<Settings>,
+    pub(super) group: InstanceGroup<Settings>,
     pub(super) server: RedisServer,
     /// The number of records in the topic.
     pub(super) produced: i64,
@@ -87,7 +87,7 @@ impl<'k> Side<'k> {
         let settings = Settings { kind, brokers: kafka.bootstrap().into(), topic: topic.clone(), relays };
         Self {
             kind,
-            crew: InstanceGroup::new(settings, &NAMES),
+            group: InstanceGroup::new(settings, &NAMES),
             server,
             produced: 0,
             kafka,
@@ -131,20 +131,20 @@ impl<'k> Side<'k> {
     /// in the counters.
     pub(super) async fn finish(&mut self) {
         if self.kind != Kind::Oncesink {
-            return self.crew.processes().for_each(Process::kill9);
+            return self.group.processes().for_each(Process::kill9);
         }
-        self.crew.require(self.crew.stop_all().await);
-        self.crew.restart_as(0, |launch| launch.arg("--until-end"));
-        let process = self.crew.process(0);
+        self.group.require(self.group.stop_all().await);
+        self.group.restart_as(0, |launch| launch.arg("--until-end"));
+        let process = self.group.process(0);
         assert_eq!(process.wait_exit(STEP_TIMEOUT).await, 0, "{}", process.text());
     }
 
     async fn until(&self, what: &str, holds: impl AsyncFnMut() -> bool) {
-        let waited = self.crew.until(what, LOOK_EVERY, holds).await;
+        let waited = self.group.until(what, POLL_INTERVAL, holds).await;
         if waited.is_err() {
-            eprintln!("{}: {}", self.kind, counters::books(&self.server, self.produced));
+            eprintln!("{}: {}", self.kind, counters::totals(&self.server, self.produced));
         }
-        self.crew.require(waited);
+        self.group.require(waited);
     }
 
     /// Returns the server's append-only file.

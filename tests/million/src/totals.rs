@@ -10,10 +10,10 @@ use crate::orders::{Mode, Orders, PARTITIONS};
 
 /// The result of the comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Books {
+pub(crate) struct Totals {
     pub(crate) rows: i64,
     pub(crate) missing: i64,
-    pub(crate) doubled: i64,
+    pub(crate) duplicates: i64,
     /// The actual and the expected sum of the amounts, in cents.
     pub(crate) cents: (i64, i64),
     /// Describes each partition with a wrong sequence, and any wrong sums.
@@ -33,11 +33,11 @@ struct Sequence {
     cents: i64,
 }
 
-impl Books {
+impl Totals {
     /// Reads the table.
     pub(crate) async fn read(database: &Database, orders: Orders, mode: Mode) -> Self {
         if mode == Mode::Add {
-            return Accounts::read(database).await.books(orders);
+            return Accounts::read(database).await.totals(orders);
         }
         let integer = integer_type(database);
         let query = format!(
@@ -54,48 +54,52 @@ impl Books {
             last,
             cents,
         });
-        let mut books = Self::of(orders, &sequences.collect::<Vec<_>>());
+
+        let mut totals = Self::of(orders, &sequences.collect::<Vec<_>>());
         let bad = format!("SELECT count(*) FROM orders WHERE {}", orders.is_bad());
         match database.integers(&bad).await[0] {
             0 => {}
-            bad => books.broken.push(format!("{bad} rows of bad orders")),
+            bad => totals.broken.push(format!("{bad} rows of bad orders")),
         }
-        books
+        totals
     }
 
     /// Compares the totals with the orders.
     fn of(orders: Orders, found: &[Sequence]) -> Self {
-        let mut books = Self {
+        let mut totals = Self {
             rows: 0,
             missing: 0,
-            doubled: 0,
+            duplicates: 0,
             cents: (0, orders.cents()),
             broken: Vec::new(),
             sums: None,
         };
+
         let mut distinct = 0;
         for Sequence { partition, rows, different, first, last, cents } in found {
-            let (good, end) = (orders.good(*partition), orders.end(*partition));
-            books.rows += rows;
-            books.cents.0 += cents;
+            let good = orders.good(*partition);
+            let end = orders.end(*partition);
+            totals.rows += rows;
+            totals.cents.0 += cents;
             distinct += different;
             if (*rows, *different, *first, *last) != (good, good, 0, end - 1) {
-                books.broken.push(format!(
+                totals.broken.push(format!(
                     "partition {partition}: {rows} rows, {different} different, {first}..={last}, of {good} before {end}"
                 ));
             }
         }
+
         let seen = |partition: &i32| found.iter().any(|sequence| sequence.partition == *partition);
-        books.broken.extend((0..PARTITIONS).filter(|p| !seen(p)).map(|p| format!("partition {p}: no row")));
-        books.missing = orders.total_good() - distinct;
-        books.doubled = books.rows - distinct;
-        books
+        totals.broken.extend((0..PARTITIONS).filter(|p| !seen(p)).map(|p| format!("partition {p}: no row")));
+        totals.missing = orders.total_good() - distinct;
+        totals.duplicates = totals.rows - distinct;
+        totals
     }
 
     /// Returns the failures, given the number of rows that must each exist once.
     pub(crate) fn faults(&self, rows: i64) -> Vec<String> {
         let mut faults = self.broken.clone();
-        if (self.rows, self.missing, self.doubled) != (rows, 0, 0) {
+        if (self.rows, self.missing, self.duplicates) != (rows, 0, 0) {
             faults.push(self.to_string());
         }
         if self.cents.0 != self.cents.1 {
@@ -108,9 +112,9 @@ impl Books {
     }
 }
 
-impl fmt::Display for Books {
+impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "rows {}, missing {}, doubled {}", self.rows, self.missing, self.doubled)?;
+        write!(f, "rows {}, missing {}, doubled {}", self.rows, self.missing, self.duplicates)?;
         self.sums.iter().try_for_each(|sums| write!(f, ", {sums}"))
     }
 }
