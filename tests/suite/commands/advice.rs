@@ -24,7 +24,7 @@ pub(super) fn launch(config: &str, args: &[&str]) -> Launch {
 }
 
 /// Runs a command in a shell, as if an operator had pasted it.
-pub(super) async fn carry_out(config: &str, command: &str) -> CommandOutput {
+pub(super) async fn run_in_shell(config: &str, command: &str) -> CommandOutput {
     let script = format!("oncesink() {{ $binary \"$@\"; }}; {command}");
     let shell = Launch::new("/bin/sh")
         .file("oncesink.toml", config)
@@ -79,10 +79,10 @@ async fn suggested_command_continues_from_the_stored_offsets_after_a_rename<P: T
 
         // The second suggestion is meant for an empty table, so it is refused here.
         let written = 100 + 20 * (round - 1);
-        carry_out(config, start_over)
+        run_in_shell(config, start_over)
             .await
             .assert_failure(1, &format!("up to {written} records a second time"));
-        carry_out(config, keep_offsets).await.assert_success();
+        run_in_shell(config, keep_offsets).await.assert_success();
         let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
         eventually_within(
             TIMEOUT,
@@ -105,7 +105,8 @@ async fn reset_that_would_duplicate_rows_needs_write_again<P: TestDatabaseServer
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
 
-    let (config, topic) = (pipeline.config(), pipeline.topic.clone());
+    let config = pipeline.config();
+    let topic = pipeline.topic.clone();
     let reset = async |line: &str| {
         command_output(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(TIMEOUT).await)
     };
@@ -228,8 +229,8 @@ async fn suggested_command_continues_after_a_rename_on_sqlite() {
     let is_suggested = async || status().await.contains(&commands[0]).then_some(());
     eventually(TIMEOUT, is_suggested).await;
 
-    carry_out(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
-    carry_out(&config, &commands[0]).await.assert_success();
+    run_in_shell(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
+    run_in_shell(&config, &commands[0]).await.assert_success();
     eventually_within(
         TIMEOUT,
         || pipeline.schema.file.count("(SELECT DISTINCT seq FROM orders_v2)"),
@@ -270,12 +271,12 @@ async fn commands_suggested_for_stopped_partitions_lose_and_duplicate_nothing() 
     let config = pipeline.config();
 
     // The record is still bad, so the partition stops at it again.
-    carry_out(&config, &bad[0]).await.assert_success();
-    let skipped = async || (carry_out(&config, &bad[1]).await.code == 0).then_some(());
+    run_in_shell(&config, &bad[0]).await.assert_success();
+    let skipped = async || (run_in_shell(&config, &bad[1]).await.code == 0).then_some(());
     eventually(TIMEOUT, skipped).await;
     // An operator would find this offset by looking at the rows.
-    carry_out(&config, &missing[0].replace("OFFSET", "10")).await.assert_success();
-    carry_out(&config, &gone[0]).await.assert_success();
+    run_in_shell(&config, &missing[0].replace("OFFSET", "10")).await.assert_success();
+    run_in_shell(&config, &gone[0]).await.assert_success();
 
     let table = format!("\"{topic}\"");
     let distinct = format!("(SELECT DISTINCT partition_id, seq FROM {table}) AS d");
@@ -300,7 +301,7 @@ async fn suggested_command_reads_a_recreated_topic_from_its_beginning() {
     let commands = suggested_commands(&line);
     assert_eq!(commands.len(), 1, "{commands:?}");
 
-    carry_out(&pipeline.config(), &commands[0]).await.assert_success();
+    run_in_shell(&pipeline.config(), &commands[0]).await.assert_success();
     pipeline.wait_for_all_rows().await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
@@ -314,14 +315,14 @@ async fn status_suggests_a_safe_reset_for_a_deleted_offset_row() {
 
     pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let config = pipeline.config();
-    let status = carry_out(&config, "oncesink status").await.assert_success();
+    let status = run_in_shell(&config, "oncesink status").await.assert_success();
     let line = status.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&status);
     assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{status}");
 
     let reset = &line[line.find("oncesink ").expect(line)..];
-    carry_out(&config, &reset.replace("OFFSET", "10")).await.assert_success();
+    run_in_shell(&config, &reset.replace("OFFSET", "10")).await.assert_success();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
     pipeline.wait_for_all_rows().await;
-    assert!(!carry_out(&config, "oncesink status").await.assert_success().contains("stopped"));
+    assert!(!run_in_shell(&config, "oncesink status").await.assert_success().contains("stopped"));
 }

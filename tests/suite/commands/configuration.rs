@@ -7,7 +7,7 @@ use oncesink_test_support::process::Launch;
 use super::fixture::{CommandPipeline, run};
 use crate::harness::command_output;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const BAD: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopcis = [\"t\"]\ntarget = { kind = \"postgres\", url = \"postgres://h/d\", colums = 1 }\n";
 
@@ -61,7 +61,7 @@ async fn the_resolved_configuration_can_be_read_again() {
             .env("ONCESINK_SINKS__O__BATCH__ROWS", "5000")
             .env("ONCESINK_SINKS__O__TABLE__UNKNOWN_FIELDS", "ignore")
             .args(line.split(' '))
-            .run(PATIENCE)
+            .run(EXIT_TIMEOUT)
     };
 
     let printed = command_output(resolve(GOOD, "config --resolved").await).assert_success();
@@ -76,8 +76,8 @@ async fn the_resolved_configuration_can_be_read_again() {
         assert!(format!("{printed}\n").contains(line), "{line}{printed}");
     }
 
-    let again =
-        command_output(launch(&printed).args(["config", "--resolved"]).run(PATIENCE).await).assert_success();
+    let again = command_output(launch(&printed).args(["config", "--resolved"]).run(EXIT_TIMEOUT).await)
+        .assert_success();
     let values = |text: &str| -> Vec<String> {
         text.lines().map(|line| line.split(" #").next().unwrap_or(line).trim().to_owned()).collect()
     };
@@ -119,7 +119,7 @@ async fn misspelt_environment_variable_suggests_the_nearest_option() {
         ("ONCESINK_SINK__O__DRAIN", "unknown option \"sink\" at the top level; did you mean \"sinks\"?"),
     ] {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", GOOD).env(name, "x");
-        command_output(launch.args(["check"]).run(PATIENCE).await)
+        command_output(launch.args(["check"]).run(EXIT_TIMEOUT).await)
             .assert_failure(2, &format!("{name}: {expected}"));
     }
 }
@@ -134,13 +134,13 @@ async fn suggested_commands_include_the_config_flag() {
     };
 
     let named = ["--config", "my shop.toml", "check"];
-    let output = command_output(launch(&named).run(PATIENCE).await);
+    let output = command_output(launch(&named).run(EXIT_TIMEOUT).await);
     output.assert_failure(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
 
-    command_output(launch(&["migrate", "--config", "my shop.toml"]).run(PATIENCE).await).assert_success();
+    command_output(launch(&["migrate", "--config", "my shop.toml"]).run(EXIT_TIMEOUT).await).assert_success();
     fixture.stopped_at(0, 3).await;
-    let status =
-        command_output(launch(&["--config", "my shop.toml", "status"]).run(PATIENCE).await).assert_success();
+    let status = command_output(launch(&["--config", "my shop.toml", "status"]).run(EXIT_TIMEOUT).await)
+        .assert_success();
     let place = format!("o {}/0", fixture.topic);
     for command in [
         format!("oncesink resume {place} --config 'my shop.toml'"),

@@ -29,7 +29,7 @@ mod rebuild;
 mod sections;
 mod start;
 mod startup;
+mod subcommands;
 mod terminal;
 mod test;
-mod verbs;
 mod verify;

@@ -21,7 +21,7 @@ on_all!(
     #[slow_on(mysql)]
     rows_with_different_columns_get_their_own_results,
     #[slow_on(mysql, sqlite)]
-    what_cannot_work_is_rejected_at_the_start,
+    invalid_expressions_are_rejected_at_startup,
     #[slow_on(mysql)]
     verify_neither_runs_an_expression_nor_calls_its_table_equal,
 );
@@ -162,7 +162,7 @@ async fn rows_with_different_columns_get_their_own_results<P: TestDatabase>() {
     assert_eq!(pipeline.schema.texts("SELECT name FROM t ORDER BY id").await, ["Xx", "none", "Yy"]);
 }
 
-async fn what_cannot_work_is_rejected_at_the_start<P: TestDatabase>() {
+async fn invalid_expressions_are_rejected_at_startup<P: TestDatabase>() {
     let mut pipeline =
         pipeline::<P>("CREATE TABLE t (id integer PRIMARY KEY, n integer, v integer)", "").await;
     let upsert = "mode = 'upsert', delete = 'none'";

@@ -131,7 +131,7 @@ async fn a_schema_that_cannot_be_used_is_a_configuration_error() {
         );
         let folder = folder(&config).await;
         folder.write("conf/cycle.proto", "syntax = \"proto3\"; import \"cycle.proto\";");
-        let said = folder.assert_output(&format!("{COMMAND} config"), 2, expected).await;
-        assert!(said.contains("conf/oncesink.toml:4: sinks.orders."), "{said}");
+        let output = folder.assert_output(&format!("{COMMAND} config"), 2, expected).await;
+        assert!(output.contains("conf/oncesink.toml:4: sinks.orders."), "{output}");
     }
 }

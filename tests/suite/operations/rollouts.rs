@@ -13,14 +13,14 @@ use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 const PROTOCOLS: [&str; 2] = ["", "group.protocol = 'consumer'"];
 
 /// Waits for this reason, and asserts that the probe does not pass before it appears.
-async fn halts(process: &Process, reason: &str) {
+async fn wait_until_halted(process: &Process, reason: &str) {
     let http = Http::of(process).await;
     let is_final = |(status, text): &(u16, String)| *status == 200 || text.contains(reason);
     let (status, text) = eventually_within(TIMEOUT, || http.get("/startedz"), is_final).await;
     assert_eq!(status, 503, "{text}");
 }
 
-async fn passes(process: &Process) {
+async fn wait_until_started(process: &Process) {
     let http = Http::of(process).await;
     eventually_within(TIMEOUT, || http.get("/startedz"), |(status, _)| *status == 200).await;
 }
@@ -50,10 +50,10 @@ async fn a_standby_with_another_table_halts() {
     pipeline.schema.execute(&format!("CREATE TABLE orders_v2 (LIKE \"{}\")", pipeline.topic)).await;
     pipeline.sink_lines = "table.table = 'orders_v2'".to_owned();
     let new = pipeline.run();
-    halts(&new, "orders_v2").await;
+    wait_until_halted(&new, "orders_v2").await;
 
     pipeline.cli("reset @ --to stored --reason renamed").await.assert_success();
-    passes(&new).await;
+    wait_until_started(&new).await;
 }
 
 async fn a_renamed_sink_halts_until_its_reset<P: TestDatabase>() {
@@ -64,12 +64,12 @@ async fn a_renamed_sink_halts_until_its_reset<P: TestDatabase>() {
     let config = pipeline.config().replace("sinks.ledger", "sinks.journal");
     let renamed = |arguments: &[&str]| pipeline.command(arguments).file("oncesink.toml", &config);
     let new = renamed(&["run"]).start();
-    halts(&new, &format!("reset journal {} --to stored", pipeline.topic)).await;
+    wait_until_halted(&new, &format!("reset journal {} --to stored", pipeline.topic)).await;
 
     let reset = renamed(&["reset", &pipeline.topic, "--to", "stored", "--reason", "renamed"]);
     let (code, lines) = reset.run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
-    passes(&new).await;
+    wait_until_started(&new).await;
 }
 
 on_all!(
@@ -87,10 +87,10 @@ async fn a_forbidden_group_halts_until_it_is_granted() {
         pipeline.kafka.acls(&allow("User:other")).await;
 
         let new = pipeline.run();
-        halts(&new, "Grant READ on the group").await;
+        wait_until_halted(&new, "Grant READ on the group").await;
 
         pipeline.kafka.acls(&allow("User:ANONYMOUS")).await;
-        passes(&new).await;
+        wait_until_started(&new).await;
     }
 }
 
@@ -103,7 +103,7 @@ async fn a_standby_without_partitions_passes() {
         let _old = pipeline.run();
         pipeline.wait_for_all_rows().await;
 
-        passes(&pipeline.run()).await;
+        wait_until_started(&pipeline.run()).await;
     }
 }
 
@@ -114,7 +114,7 @@ async fn paused_and_stopped_partitions_pass() {
     pipeline.cli("run --until-end").await.assert_failure(4, "stopped");
     pipeline.cli("pause @/1 --reason maintenance").await.assert_success();
 
-    passes(&pipeline.run()).await;
+    wait_until_started(&pipeline.run()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,7 +122,7 @@ async fn a_sink_whose_topic_does_not_exist_yet_passes() {
     let pipeline = TestPipeline::new("rollout_no_topic", 1).await;
     pipeline.kafka.delete_topic(&pipeline.topic).await;
 
-    passes(&pipeline.run()).await;
+    wait_until_started(&pipeline.run()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -139,7 +139,7 @@ async fn sinks_that_wait_for_kafka_connect_pass() {
     );
     let new = pipeline.command(&["run"]).file("oncesink.toml", &(pipeline.config() + &successor)).start();
 
-    passes(&new).await;
+    wait_until_started(&new).await;
     let (status, reason) = Http::of(&new).await.get("/readyz").await;
     assert!(status == 503 && reason.contains("still has members"), "{status}: {reason}");
 }

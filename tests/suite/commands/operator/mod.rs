@@ -30,7 +30,7 @@ async fn members<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, member
 }
 
 /// Waits until `status` shows these states.
-async fn states_become<P: TestDatabase>(pipeline: &TestPipeline<P>, states: &[&str]) {
+async fn wait_for_states<P: TestDatabase>(pipeline: &TestPipeline<P>, states: &[&str]) {
     let shown = || members(pipeline, "status", "effective_state");
     eventually_within(TIMEOUT, shown, |shown| *shown == serde_json::json!(states)).await;
 }

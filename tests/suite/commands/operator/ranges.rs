@@ -26,7 +26,7 @@ async fn pipeline<P: TestDatabase>(stem: &str, sink_lines: &str) -> TestPipeline
     pipeline
 }
 
-async fn halts_at<P: TestDatabase>(pipeline: &TestPipeline<P>, state: &str, offset: i64) {
+async fn wait_for_stop_at<P: TestDatabase>(pipeline: &TestPipeline<P>, state: &str, offset: i64) {
     let row = format!("kafka_offsets WHERE state = '{state}' AND last_offset = {offset}");
     eventually_within(TIMEOUT, || pipeline.schema.count(&row), |rows| *rows == 1).await;
 }
@@ -44,7 +44,7 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
         .produce(&pipeline.topic, records(0..62, |offset| (3..60).contains(&offset) && offset % 10 != 0))
         .await;
     let process = pipeline.run();
-    halts_at(&pipeline, "stopped", 3).await;
+    wait_for_stop_at(&pipeline, "stopped", 3).await;
     logged(&[&process], &format!("run: oncesink resume ledger {}/0 --dead-letter", pipeline.topic), 1).await;
 
     let printed = output(&pipeline, "skip @/0 --expect 3 --dry-run").await;
@@ -67,10 +67,10 @@ async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Te
         printed,
         "ledger: @/0 resumes at offset 3, and saves its bad records before offset 25 as dead letters"
     );
-    halts_at(&pipeline, "stopped", 25).await;
+    wait_for_stop_at(&pipeline, "stopped", 25).await;
     assert_eq!(counts(&pipeline).await, (5, 20));
     output(&pipeline, "resume @ --dead-letter --until 1970-01-01T00:01:35Z").await;
-    halts_at(&pipeline, "stopped", 35).await;
+    wait_for_stop_at(&pipeline, "stopped", 35).await;
     end(process).await;
 
     // The range is stored, so it also applies to a process that starts later. It ends where the topic ended.
@@ -90,7 +90,7 @@ async fn too_many_bad_records_are_passed_by_a_reset_or_as_dead_letters() {
         pipeline("range_flood", "on_bad_record = \"skip\"\nbad_records_max = 5").await;
     pipeline.kafka.produce(&pipeline.topic, records(0..40, |offset| (2..38).contains(&offset))).await;
     let process = pipeline.run();
-    halts_at(&pipeline, "paused", 2).await;
+    wait_for_stop_at(&pipeline, "paused", 2).await;
     let status = output(&pipeline, "status").await;
     assert!(status.contains("@/0 is stopped.") && status.contains("@/0 --dead-letter"), "{status}");
     assert!(!status.contains("paused"), "the log and the metric say stopped: {status}");
@@ -99,7 +99,7 @@ async fn too_many_bad_records_are_passed_by_a_reset_or_as_dead_letters() {
         output(&pipeline, "reset @/0 --to 10 --reason garbage").await,
         "ledger: @/0: from offset 2 to 10"
     );
-    halts_at(&pipeline, "paused", 10).await;
+    wait_for_stop_at(&pipeline, "paused", 10).await;
     // The two bad records after the range are skipped, as the policy says.
     output(&pipeline, "resume @/0 --dead-letter --until 36").await;
     pipeline.wait_for_rows(4).await;

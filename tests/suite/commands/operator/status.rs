@@ -23,7 +23,7 @@ async fn status_follows_a_sink_from_before_its_first_run_until_it_is_killed() {
     pipeline.wait_for_all_rows().await;
     logged(&[&watch], "\"effective_state\":\"running\"", 1).await;
     drop(watch);
-    states_become(&pipeline, &["running"; 2]).await;
+    wait_for_states(&pipeline, &["running"; 2]).await;
     output(&pipeline, "status --check").await;
 
     // At first, the dead process is still a member of the group.
@@ -34,7 +34,7 @@ async fn status_follows_a_sink_from_before_its_first_run_until_it_is_killed() {
         states == json!(["stalled", "stalled"]) || states == json!(["no process", "no process"]),
         "{states}"
     );
-    states_become(&pipeline, &["no process"; 2]).await;
+    wait_for_states(&pipeline, &["no process"; 2]).await;
     assert_eq!(
         members(&pipeline, "status", "state").await,
         json!(["running", "running"]),
@@ -48,9 +48,9 @@ async fn the_members_are_found_under_the_consumer_protocol() {
     let mut pipeline = TestPipeline::new("status_protocol", 1).await;
     pipeline.kafka_lines = "group.protocol = \"consumer\"".to_owned();
     let process = pipeline.run();
-    states_become(&pipeline, &["running"]).await;
+    wait_for_states(&pipeline, &["running"]).await;
     end(process).await;
-    states_become(&pipeline, &["no process"]).await;
+    wait_for_states(&pipeline, &["no process"]).await;
 }
 
 /// The new process cannot join until the session of the killed one has timed out.
@@ -63,7 +63,7 @@ async fn a_partition_is_not_running_while_a_join_is_unanswered() {
     pipeline.wait_for_all_rows().await;
     killed.kill9();
     let _joining = pipeline.run();
-    states_become(&pipeline, &["rebalancing"]).await;
+    wait_for_states(&pipeline, &["rebalancing"]).await;
     command(&pipeline, "status --check").await.assert_failure(1, "waiting for its members to join");
 }
 
@@ -76,7 +76,8 @@ async fn the_lag_before_the_first_run_follows_the_start_option() {
     pipeline.run_until_end().await;
     pipeline.schema.execute("DELETE FROM kafka_offsets; DELETE FROM oncesink_topics").await;
     pipeline.produce(3).await;
-    let (config, group) = (pipeline.config(), format!("group = \"{}\"", pipeline.topic));
+    let config = pipeline.config();
+    let group = format!("group = \"{}\"", pipeline.topic);
     for (start, lag) in [
         ("earliest", 7),
         ("latest", 0),
@@ -101,7 +102,8 @@ async fn for_an_expired_offset_status_and_resume_name_only_the_reset() {
     pipeline.produce(8).await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 6).await;
     command(&pipeline, "run --until-end").await.assert_failure(4, "has expired");
-    let (status, reset) = (output(&pipeline, "status").await, "reset ledger @/0 --to earliest --reason");
+    let status = output(&pipeline, "status").await;
+    let reset = "reset ledger @/0 --to earliest --reason";
     assert!(status.contains(reset) && !status.contains("resume"), "{status}");
     for line in ["resume", "resume @/0", "resume @ --dead-letter"] {
         command(&pipeline, line).await.assert_failure(1, &reset.replace('@', &pipeline.topic));

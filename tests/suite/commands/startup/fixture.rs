@@ -56,7 +56,8 @@ pub(super) struct StartupCases {
 impl StartupCases {
     pub(super) async fn new(kind: &str) -> Self {
         let servers = Servers::shared().await;
-        let (kafka, postgres) = (servers.kafka(), servers.postgres());
+        let kafka = servers.kafka();
+        let postgres = servers.postgres();
         let topic = kafka.topic(&format!("start_{kind}"), 1).await;
         kafka.produce(&topic, [Record::to(0).value("{\"n\":1}")]).await;
         let schema = postgres.schema("printed").await;
@@ -70,12 +71,14 @@ impl StartupCases {
     }
 
     pub(super) async fn all(self, rows: Vec<Row>) {
-        let (fixture, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
+        let fixture = Arc::new(self);
+        let semaphore = Arc::new(Semaphore::new(3));
         let mut running = tokio::task::JoinSet::new();
         for row in rows {
-            let (fixture, few) = (Arc::clone(&fixture), Arc::clone(&few));
+            let fixture = Arc::clone(&fixture);
+            let semaphore = Arc::clone(&semaphore);
             running.spawn(async move {
-                let _turn = few.acquire().await.unwrap();
+                let _turn = semaphore.acquire().await.unwrap();
                 fixture.row(&row).await
             });
         }
@@ -125,13 +128,13 @@ impl StartupCases {
         let file = self.file(&schema, row.file);
         let mut problems = Vec::new();
         let (code, lines) = launch(&file, &["check"]).run(TIMEOUT).await;
-        self.look(row, &schema, "check", code, row.exit, &lines, &mut problems);
+        self.check_output(row, &schema, "check", code, row.exit, &lines, &mut problems);
         let (code, lines) = match row.run {
             Run::Ends => launch(&file, &["run", "--until-end"]).run(TIMEOUT).await,
             Run::Waits => waits(&file).await,
         };
         let exit = if row.run == Run::Waits { 0 } else { row.exit };
-        self.look(row, &schema, "run", code, exit, &lines, &mut problems);
+        self.check_output(row, &schema, "run", code, exit, &lines, &mut problems);
         if self.kafka.has_group(schema.name()).await {
             problems.push("a group was made".to_owned());
         }
@@ -145,7 +148,7 @@ impl StartupCases {
     }
 
     #[allow(clippy::too_many_arguments)]
-    fn look(
+    fn check_output(
         &self,
         row: &Row,
         schema: &Schema,

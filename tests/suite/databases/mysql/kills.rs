@@ -8,9 +8,9 @@ use oncesink_test_support::eventually_within;
 use crate::delivery::rebalance::load::Load;
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline};
 
-/// A pipeline with a line of the audit for each row that was ever written and committed: idempotent upserts
-/// alone do not pass this.
-async fn audited(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
+/// Returns a pipeline whose trigger adds an audit row for every committed insert. The audit would reveal a
+/// duplicate even if an upsert hid it.
+async fn audited_pipeline(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
     let pipeline = TestPipeline::<Mysql>::create(stem, partitions).await;
     let note = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
     let trigger = Mysql::after_insert("note", &pipeline.topic, "NEW.seq >= 0", note);
@@ -18,7 +18,7 @@ async fn audited(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
     pipeline
 }
 
-async fn fired_once(pipeline: &TestPipeline<Mysql>) {
+async fn assert_trigger_fired_once(pipeline: &TestPipeline<Mysql>) {
     pipeline.assert_exactly_once().await;
     let distinct = pipeline.schema.number("SELECT count(DISTINCT partition_id, seq) FROM audit").await;
     assert_eq!(
@@ -30,7 +30,7 @@ async fn fired_once(pipeline: &TestPipeline<Mysql>) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn trigger_fires_once_per_record_despite_kills() {
-    let mut pipeline = audited("kill9", 3).await;
+    let mut pipeline = audited_pipeline("kill9", 3).await;
     // A static member gets its partitions back immediately, which leaves time for many kills.
     pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     pipeline.sink_lines = "batch = { rows = 300 }".to_owned();
@@ -45,7 +45,7 @@ async fn trigger_fires_once_per_record_despite_kills() {
     load.stop(&mut pipeline).await;
     let _last = pipeline.run();
     pipeline.wait_for_all_rows().await;
-    fired_once(&pipeline).await;
+    assert_trigger_fired_once(&pipeline).await;
 }
 
 /// Kills one of the sink's sessions that has an open transaction. Returns the number of sessions killed.
@@ -59,7 +59,7 @@ async fn kill_one_session(pipeline: &TestPipeline<Mysql>) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeatedly_killed_sessions_lose_no_rows() {
-    let mut pipeline = audited("ended", 3).await;
+    let mut pipeline = audited_pipeline("ended", 3).await;
     pipeline.sink_lines = "batch = { rows = 100 }".into();
     pipeline.produce(3_000).await;
     let process = pipeline.run();
@@ -72,7 +72,7 @@ async fn repeatedly_killed_sessions_lose_no_rows() {
     assert!(ended > 0, "no session was killed");
 
     pipeline.wait_for_all_rows().await;
-    fired_once(&pipeline).await;
+    assert_trigger_fired_once(&pipeline).await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
 }

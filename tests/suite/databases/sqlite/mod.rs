@@ -4,4 +4,4 @@ mod asynchronous;
 mod harness;
 mod kills;
 mod one_process;
-mod verbs;
+mod subcommands;

@@ -46,15 +46,15 @@ async fn a_pause_covers_partitions_with_and_without_an_offset() {
     .await;
     assert_eq!(fixture.count(), 0);
     fixture.command("resume @").await.assert_success();
-    fixture.count_reaches(20).await;
+    fixture.wait_for_count(20).await;
 
     fixture.command("pause @/1 --reason later").await.assert_success();
     fixture.produce(10).await;
-    fixture.count_reaches(30).await;
+    fixture.wait_for_count(30).await;
     assert_eq!(offsets(&fixture.directory())[&1].len(), 10);
     fixture.command("resume @/1").await.assert_success();
-    fixture.count_reaches(40).await;
-    fixture.each_once();
+    fixture.wait_for_count(40).await;
+    fixture.assert_each_written_once();
     assert!(process.is_running(), "{}", process.text());
 }
 

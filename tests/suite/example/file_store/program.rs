@@ -78,12 +78,12 @@ impl FileStorePipeline {
         offsets(&self.directory()).values().map(|offsets| offsets.len() as i64).sum()
     }
 
-    pub(super) async fn count_reaches(&self, count: i64) {
+    pub(super) async fn wait_for_count(&self, count: i64) {
         eventually_within(TIMEOUT, async || self.count(), |found| *found >= count).await;
     }
 
     /// Checks that each record has exactly one line, in the order of its partition.
-    pub(super) fn each_once(&self) {
+    pub(super) fn assert_each_written_once(&self) {
         let found = offsets(&self.directory());
         assert_eq!(found.len() as i32, self.partitions);
         for (partition, offsets) in found {
@@ -120,13 +120,14 @@ async fn lines_are_written_once_despite_kills() {
 
     for _ in 0..KILLS {
         fixture.produce(2_000).await;
-        let (before, process) = (fixture.count(), fixture.run());
-        fixture.count_reaches(before + 1).await;
+        let before = fixture.count();
+        let process = fixture.run();
+        fixture.wait_for_count(before + 1).await;
         process.kill9();
     }
 
     fixture.command("run --until-end").await.assert_success();
-    fixture.each_once();
+    fixture.assert_each_written_once();
 }
 
 /// The first process is frozen, replaced by a second one, and then thawed.
@@ -139,14 +140,14 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     fixture.produce(3_000).await;
 
     let first = fixture.run();
-    fixture.count_reaches(500).await;
+    fixture.wait_for_count(500).await;
     first.freeze();
     let frozen_at = fixture.count();
-    assert!(frozen_at < 12_000, "it was done before it could be frozen");
+    assert!(frozen_at < 12_000, "the process finished before it could be frozen");
 
     let second = fixture.run();
-    fixture.count_reaches(12_000).await;
-    fixture.each_once();
+    fixture.wait_for_count(12_000).await;
+    fixture.assert_each_written_once();
 
     first.thaw();
     // Wait until both processes own partitions, so that both write the next records.
@@ -158,9 +159,9 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     eventually_within(TIMEOUT, shared, |owners| *owners == 2).await;
 
     fixture.produce(500).await;
-    fixture.count_reaches(14_000).await;
+    fixture.wait_for_count(14_000).await;
     assert!(first.is_running() && second.is_running(), "{}\n{}", first.text(), second.text());
-    fixture.each_once();
+    fixture.assert_each_written_once();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -194,7 +195,7 @@ async fn a_third_partys_program_has_every_command() {
         shown.contains("-> lines\n       line = ") && shown.contains("longer than largest_line"),
         "{shown}"
     );
-    assert_eq!(fixture.count(), 0, "nothing was written by looking");
+    assert_eq!(fixture.count(), 0, "read-only commands must not write anything");
 
     let process = fixture.run();
     wait_for_log(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
@@ -220,14 +221,18 @@ async fn a_third_partys_program_has_every_command() {
     assert!(fixture.command("status").await.assert_success().contains("1 new dead letter"));
     fixture.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.assert_success();
     fixture.command("run --until-end").await.assert_success();
-    assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3, 5, 5], "again, as ordered");
+    assert_eq!(
+        offsets(&fixture.directory())[&0],
+        [0, 1, 3, 5, 5],
+        "the records must be written again, as requested"
+    );
     fixture.command("reset @ --to latest --reason on").await.assert_success();
     let events = fixture.command("events").await.assert_success();
     for kind in ["skipped", "resumed", "reset"] {
         assert!(events.contains(kind), "{kind}: {events}");
     }
     let line = super::lines::lines(&fixture.directory()).swap_remove(1);
-    assert!(line.ends_with("\"value\":{\"n\": 1.00}}"), "the value is as it was written: {line}");
+    assert!(line.ends_with("\"value\":{\"n\": 1.00}}"), "the value must be unchanged: {line}");
 }
 
 /// The directory has lines that the offsets of the new group do not account for.

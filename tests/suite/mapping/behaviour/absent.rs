@@ -1,6 +1,6 @@
 //! A column is left unchanged if the record has no field for it.
 
-use super::case::{Case, gone, kv, v};
+use super::case::{Case, kv, tombstone, v};
 
 cases!(
     absent_field_keeps_the_default_or_existing_value,
@@ -25,7 +25,7 @@ fn absent_field_keeps_the_default_or_existing_value() -> Case {
         v(r#"{"id":2,"n":4}"#),
     ])
     .rows("SELECT id, st, n FROM t ORDER BY id", ["1|new|3", "2|old|4"])
-    .books([2, 2, 0, 0])
+    .counts([2, 2, 0, 0])
     .fillers([v(r#"{"id":{n},"n":1}"#), v(r#"{"id":{n},"n":1,"st":"x"}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
@@ -51,7 +51,7 @@ fn renamed_field_counts_as_one_removed_and_one_added() -> Case {
             ("lax", 0, 0, "missing_field", Some("addr")),
             ("strict", 0, 0, "unknown_field", Some("address")),
         ])
-        .books([1, 0, 0, 0])
+        .counts([1, 0, 0, 0])
 }
 
 fn partial_updates_of_one_key_are_merged() -> Case {
@@ -68,7 +68,7 @@ fn partial_updates_of_one_key_are_merged() -> Case {
         v(r#"{"id":2,"b":null}"#),
     ])
     .rows("SELECT id, a, b, c FROM t ORDER BY id", ["1|5|6|0", "2|4|null|3"])
-    .books([2, 4, 0, 0])
+    .counts([2, 4, 0, 0])
     .fillers(
         [v(r#"{"id":{n},"a":1}"#), v(r#"{"id":{n},"b":1}"#), v(r#"{"id":{n},"a":1,"b":2}"#)],
         "DELETE FROM t WHERE id >= 1000",
@@ -87,7 +87,7 @@ fn partial_upserts(options: &str, rows: [&str; 2]) -> Case {
         kv("2", r#"{"n":9}"#),
         kv("2", r#"{"name":"b","n":2}"#),
         kv("2", r#"{"n":3}"#),
-        gone("3"),
+        tombstone("3"),
         kv("3", r#"{"n":4}"#),
         kv("1", r#"{"n":5}"#),
     ])
@@ -96,19 +96,19 @@ fn partial_upserts(options: &str, rows: [&str; 2]) -> Case {
 }
 
 fn an_upsert_without_a_required_field_needs_its_row() -> Case {
-    partial_upserts("", ["1|a|5", "2|b|3"]).books([2, 2, 1, 0])
+    partial_upserts("", ["1|a|5", "2|b|3"]).counts([2, 2, 1, 0])
 }
 
 fn a_sum_without_a_required_field_needs_its_row() -> Case {
-    partial_upserts(r#","columns":{"n":{"add":true}}"#, ["1|a|12", "2|b|5"]).books([2, 2, 1, 0])
+    partial_upserts(r#","columns":{"n":{"add":true}}"#, ["1|a|12", "2|b|5"]).counts([2, 2, 1, 0])
 }
 
 fn a_newer_record_without_a_required_field_needs_its_row() -> Case {
-    partial_upserts(r#","newer":"n""#, ["1|a|6", "2|b|3"]).books([3, 1, 1, 0])
+    partial_upserts(r#","newer":"n""#, ["1|a|6", "2|b|3"]).counts([3, 1, 1, 0])
 }
 
 /// Returns records with 64 different sets of fields. With `by_key`, each key occurs many times.
-fn many_shapes(by_key: bool) -> impl Iterator<Item = super::case::Rec> {
+fn records_with_varying_fields(by_key: bool) -> impl Iterator<Item = super::case::Rec> {
     (0..128_u32).map(move |n| {
         let fields = (0..6).filter(|bit| n >> bit & 1 == 1).map(|bit| format!("\"f{bit}\":{n}"));
         let id = if by_key { n % 5 } else { n };
@@ -129,9 +129,9 @@ fn records_of_many_shapes_keep_the_order_of_each_key() -> Case {
     };
     let rows: [String; 5] = [0, 1, 2, 3, 4].map(row);
     Case::new(SHAPES, r#""mode":"upsert","key":["id"],"key_from":"value","delete":"none""#)
-        .records(many_shapes(true))
+        .records(records_with_varying_fields(true))
         .rows("SELECT id, f0, f1, f2, f3, f4, f5 FROM t ORDER BY id", rows.each_ref().map(String::as_str))
-        .books([5, 123, 0, 0])
+        .counts([5, 123, 0, 0])
 }
 
 fn records_of_many_shapes_are_inserted_as_they_are() -> Case {
@@ -140,7 +140,7 @@ fn records_of_many_shapes_are_inserted_as_they_are() -> Case {
     };
     let sums: Vec<String> = (0..6).map(sum).collect();
     Case::new(SHAPES, "")
-        .records(many_shapes(false))
+        .records(records_with_varying_fields(false))
         .rows("SELECT sum(f0), sum(f1), sum(f2), sum(f3), sum(f4), sum(f5) FROM t", [sums.join("|").as_str()])
-        .books([128, 0, 0, 0])
+        .counts([128, 0, 0, 0])
 }

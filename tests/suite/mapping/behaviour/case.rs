@@ -17,7 +17,8 @@ pub(crate) struct Rec {
 
 impl Rec {
     pub(crate) fn at(mut self, topic: &str, partition: i32) -> Self {
-        (self.topic, self.partition) = (topic.to_owned(), partition);
+        self.topic = topic.to_owned();
+        self.partition = partition;
         self
     }
 
@@ -55,7 +56,7 @@ pub(crate) fn kv(key: &str, value: &str) -> Rec {
 }
 
 /// Returns a tombstone.
-pub(crate) fn gone(key: &str) -> Rec {
+pub(crate) fn tombstone(key: &str) -> Rec {
     rec(Some(key.as_bytes()), None)
 }
 
@@ -64,7 +65,7 @@ pub(crate) type BadAt = (&'static str, i32, i64, &'static str, Option<&'static s
 
 /// The record counts of a case that is written in one batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Books {
+pub(crate) struct RecordCounts {
     pub(crate) read: usize,
     pub(crate) written: usize,
     pub(crate) collapsed: usize,
@@ -78,7 +79,7 @@ pub(crate) struct Books {
 pub(crate) struct Expected {
     pub(crate) rows: Vec<(String, Vec<String>)>,
     pub(crate) bad: Vec<BadAt>,
-    pub(crate) books: Option<Books>,
+    pub(crate) counts: Option<RecordCounts>,
 }
 
 /// A different expected result for one database, and its reason.
@@ -103,7 +104,7 @@ pub(crate) struct Case {
     /// Templates for records that enlarge a batch. `{n}` is replaced with a number.
     pub(crate) fillers: Vec<Rec>,
     /// The statement that deletes the rows of those records.
-    pub(crate) unfill: String,
+    pub(crate) delete_fillers: String,
     /// A required column type that some servers lack.
     pub(crate) needs: Option<&'static str>,
     /// Whether the records are too many to be written one by one, and are written in halves instead.
@@ -161,8 +162,9 @@ impl Case {
     }
 
     /// Expects these counts when all records are written in one batch.
-    pub(crate) fn books(mut self, [written, collapsed, deleted, skipped]: [usize; 4]) -> Self {
-        self.expected.books = Some(Books { written, collapsed, deleted, skipped, ..Books::default() });
+    pub(crate) fn counts(mut self, [written, collapsed, deleted, skipped]: [usize; 4]) -> Self {
+        self.expected.counts =
+            Some(RecordCounts { written, collapsed, deleted, skipped, ..RecordCounts::default() });
         self
     }
 
@@ -186,9 +188,9 @@ impl Case {
 
     /// Adds templates for filler records, and the statement that deletes their rows. `{n}` is replaced with
     /// numbers from 1,000 upwards.
-    pub(crate) fn fillers(mut self, fillers: impl IntoIterator<Item = Rec>, unfill: &str) -> Self {
+    pub(crate) fn fillers(mut self, fillers: impl IntoIterator<Item = Rec>, delete_fillers: &str) -> Self {
         self.fillers.extend(fillers);
-        self.unfill = unfill.to_owned();
+        self.delete_fillers = delete_fillers.to_owned();
         self
     }
 
@@ -204,10 +206,11 @@ impl Case {
             assert!(!differs.why.is_empty(), "a difference without a reason");
         }
         let mut expected = differs.map_or(&self.expected, |differs| &differs.expected).clone();
-        if let Some(books) = &mut expected.books {
-            (books.read, books.bad) = (self.records.len(), expected.bad.len());
-            let total = books.written + books.collapsed + books.deleted + books.skipped + books.bad;
-            assert_eq!(total, books.read, "the expected books do not balance: {books:?}");
+        if let Some(counts) = &mut expected.counts {
+            counts.read = self.records.len();
+            counts.bad = expected.bad.len();
+            let total = counts.written + counts.collapsed + counts.deleted + counts.skipped + counts.bad;
+            assert_eq!(total, counts.read, "the expected counts do not add up: {counts:?}");
         }
         expected.bad.sort_unstable();
         expected

@@ -1,6 +1,6 @@
 //! Fields without a column are merged into a JSON column, or are kept in a column for the whole value.
 
-use super::case::{Case, Database, gone, kv, v};
+use super::case::{Case, Database, kv, tombstone, v};
 
 cases!(
     an_upsert_merges_fields_at_any_depth,
@@ -43,7 +43,7 @@ fn merging_keeps_numbers_nulls_and_strings() -> Case {
     Case::new(TABLE, &format!(r#""mode":"upsert",{MERGE}"#))
         .records([
             kv("1", r#"{"z":1}"#),
-            gone("1"),
+            tombstone("1"),
             kv("1", r#"{"a":[13.404954000000043,123456789012345678901234567890],"b":1}"#),
             kv("1", r#"{"b":null,"d":["!1!","-!-","null",""]}"#),
             kv("1", &too_deep),

@@ -1,6 +1,6 @@
 //! The tests in `when`, and the option `delete_when`.
 
-use super::case::{Case, gone, kv, v};
+use super::case::{Case, kv, tombstone, v};
 use super::sections::ORDERS;
 
 cases!(
@@ -96,7 +96,7 @@ fn delete_needs_only_its_key_and_keeps_the_order() -> Case {
             ]
             .map(v),
         )
-        .records([gone("1")])
+        .records([tombstone("1")])
         .rows("SELECT id, coalesce(a, 0) FROM t", ["1|0"])
         .bad([("t", 0, 5, "no_key", Some("id")), ("t", 0, 6, "tombstone", None)])
         .fillers([v(r#"{"id":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
@@ -160,7 +160,7 @@ fn delete_with_two_different_keys_is_bad() -> Case {
     Case::new(TABLE, r#""delete":"tombstone","delete_when":{"header.op":"d"}"#)
         .records(["1", "2", "3"].map(|key| kv(key, r#"{"a":1}"#)))
         .records([kv("1", r#"{"id":2}"#), kv("2", "{}")].map(|record| record.header("op", Some("d"))))
-        .records([gone("3")])
+        .records([tombstone("3")])
         .rows(ROWS, ["1|1"])
         .bad([("t", 0, 3, "rejected", Some("id"))])
 }

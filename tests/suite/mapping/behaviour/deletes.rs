@@ -1,13 +1,13 @@
 //! What tombstones delete, and how they combine with earlier and later records.
 
-use super::case::{Case, gone, kv, v};
+use super::case::{Case, kv, tombstone, v};
 
 cases!(
     delete_uses_only_the_key,
     no_value_leaks_from_one_record_into_another,
     deletes_and_writes_are_applied_in_order,
     null_value_is_a_tombstone_and_empty_value_is_bad,
-    a_deleted_parent_takes_only_the_rows_that_are_its_children_then,
+    a_delete_cascades_only_to_the_current_children,
     a_delete_needs_a_whole_key,
 );
 
@@ -16,9 +16,9 @@ fn delete_uses_only_the_key() -> Case {
         "CREATE TABLE t (id integer PRIMARY KEY, b integer NOT NULL, h varchar(5)); INSERT INTO t VALUES (1, 1, 'x'), (2, 2, 'x')",
         r#""mode":"upsert","key":["id"],"delete":"tombstone","columns":{"b":"value.a","h":"header.h"}"#,
     )
-    .records([gone(r#"{"id":1}"#).header("h", Some("longer than five")), kv(r#"{"id":2}"#, r#"{"a":5}"#)])
+    .records([tombstone(r#"{"id":1}"#).header("h", Some("longer than five")), kv(r#"{"id":2}"#, r#"{"a":5}"#)])
     .rows("SELECT id, b, h FROM t", ["2|5|x"])
-    .books([1, 0, 1, 0])
+    .counts([1, 0, 1, 0])
 }
 
 /// This covers every mode and every way to handle tombstones.
@@ -30,7 +30,7 @@ fn no_value_leaks_from_one_record_into_another() -> Case {
         };
         let of = move |n: i32| {
             let key = if topic == "ups" { format!("k{n}") } else { String::new() };
-            if n == 3 { kv(&key, &value(3)) } else { gone(&key) }
+            if n == 3 { kv(&key, &value(3)) } else { tombstone(&key) }
         };
         (1..=5).map(move |n| of(n).at(topic, 0)).collect::<Vec<_>>()
     };
@@ -44,7 +44,7 @@ fn no_value_leaks_from_one_record_into_another() -> Case {
             ["k3|9", "k3|9", "k3|9"],
         )
         .bad([0, 1, 3, 4].map(|offset| ("bad", 0, offset, "tombstone", None)))
-        .books([3, 0, 4, 4])
+        .counts([3, 0, 4, 4])
 }
 
 fn deletes_and_writes_are_applied_in_order() -> Case {
@@ -55,29 +55,29 @@ fn deletes_and_writes_are_applied_in_order() -> Case {
     .records([
         // Insert, delete and insert again. Nothing of the first row may remain.
         kv("1", r#"{"v":1,"w":1}"#),
-        gone("1"),
+        tombstone("1"),
         kv("1", r#"{"v":2}"#),
         // Insert and delete.
         kv("2", r#"{"v":3}"#),
-        gone("2"),
+        tombstone("2"),
         // Delete, and then insert with other fields.
-        gone("3"),
+        tombstone("3"),
         kv("3", r#"{"w":4}"#),
         // The same sequences are applied to existing rows.
-        gone("4"),
+        tombstone("4"),
         kv("4", r#"{"v":9}"#),
         kv("5", r#"{"v":9}"#),
-        gone("5"),
-        gone("5"),
+        tombstone("5"),
+        tombstone("5"),
         kv("6", r#"{"v":1}"#),
-        gone("6"),
+        tombstone("6"),
         kv("6", r#"{"v":2}"#),
         kv("6", r#"{"w":3}"#),
     ])
     .rows("SELECT id, v, w FROM t ORDER BY id", ["1|2|7", "3|null|4", "4|9|7", "6|2|3"])
-    .books([4, 6, 6, 0])
+    .counts([4, 6, 6, 0])
     .fillers(
-        [kv("{n}", r#"{"v":1}"#), gone("{n}"), kv("{n}", r#"{"v":1,"w":1}"#)],
+        [kv("{n}", r#"{"v":1}"#), tombstone("{n}"), kv("{n}", r#"{"v":1,"w":1}"#)],
         "DELETE FROM t WHERE id >= 1000",
     )
 }
@@ -87,15 +87,15 @@ fn null_value_is_a_tombstone_and_empty_value_is_bad() -> Case {
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
     )
-    .records([kv("1", "null"), kv("2", ""), gone("3")])
+    .records([kv("1", "null"), kv("2", ""), tombstone("3")])
     .rows("SELECT id, v FROM t ORDER BY id", ["2|2"])
     .bad([("t", 0, 1, "invalid_json", None)])
-    .books([0, 0, 2, 0])
+    .counts([0, 0, 2, 0])
 }
 
 /// With a self-referencing foreign key, the effect of a delete depends on the earlier records, so their order
 /// must be kept.
-fn a_deleted_parent_takes_only_the_rows_that_are_its_children_then() -> Case {
+fn a_delete_cascades_only_to_the_current_children() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, parent integer, kept integer DEFAULT 7, FOREIGN KEY (parent) REFERENCES t (id) ON DELETE CASCADE);
          INSERT INTO t VALUES (1, NULL, 0), (2, NULL, 0), (3, 1, 3), (4, 1, 4)",
@@ -106,11 +106,11 @@ fn a_deleted_parent_takes_only_the_rows_that_are_its_children_then() -> Case {
         // 4.
         kv("3", r#"{"parent":2}"#),
         kv("5", r#"{"parent":4}"#),
-        gone("1"),
+        tombstone("1"),
         kv("4", r#"{"parent":2}"#),
     ])
     .rows("SELECT id, parent, kept FROM t ORDER BY id", ["2|null|0", "3|2|3", "4|2|7"])
-    .books([3, 0, 1, 0])
+    .counts([3, 0, 1, 0])
 }
 
 fn a_delete_needs_a_whole_key() -> Case {
@@ -119,10 +119,10 @@ fn a_delete_needs_a_whole_key() -> Case {
         r#""mode":"upsert","key":["a","b"],"delete":"tombstone""#,
     )
     .records([
-        gone(r#"{"a":1}"#),
-        gone(r#"{"a":1,"b":2}"#),
-        gone("1"),
-        gone(r#"{"a":1,"b":1,"c":1}"#),
+        tombstone(r#"{"a":1}"#),
+        tombstone(r#"{"a":1,"b":2}"#),
+        tombstone("1"),
+        tombstone(r#"{"a":1,"b":1,"c":1}"#),
         v("{}"),
     ])
     .rows("SELECT a, b FROM t", ["1|1"])
@@ -132,5 +132,5 @@ fn a_delete_needs_a_whole_key() -> Case {
         ("t", 0, 3, "unknown_field", Some("c")),
         ("t", 0, 4, "no_key", Some("a")),
     ])
-    .books([0, 0, 1, 0])
+    .counts([0, 0, 1, 0])
 }

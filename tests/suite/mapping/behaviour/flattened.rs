@@ -1,6 +1,6 @@
 //! Change events that the source connector has flattened.
 
-use super::case::{Case, gone, kv};
+use super::case::{Case, kv, tombstone};
 
 cases!(
     a_column_for_the_deleted_field_keeps_the_marked_row,
@@ -16,7 +16,7 @@ fn a_column_for_the_deleted_field_keeps_the_marked_row() -> Case {
             kv("2", r#"{"id":2,"name":"b","__deleted":"false"}"#),
             kv("1", r#"{"id":1,"name":"last","__deleted":"true"}"#),
             kv("3", r#"{"id":3,"name":"c","__deleted":"true"}"#),
-            gone("3"),
+            tombstone("3"),
         ]
         .map(|record| record.at(topic, 0))
     };
@@ -43,7 +43,7 @@ fn a_soft_delete_marks_a_text_column() -> Case {
             kv("3", r#"{"name":"c","__deleted":"true"}"#).at("plain", 0),
             kv("4", r#"{"name":"d","__deleted":"false"}"#).at("plain", 0),
             kv("5", r#"{"name":"e"}"#).at("plain", 0),
-            gone("5").at("plain", 0),
+            tombstone("5").at("plain", 0),
         ])
         .rows("SELECT * FROM t ORDER BY id", ["1|a|true", "2|b|false", "3|c|true", "4|d|false", "5|e|true"])
 }

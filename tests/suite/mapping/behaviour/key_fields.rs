@@ -1,6 +1,6 @@
 //! Records with different keys never change the same row, unless the configuration says that they may.
 
-use super::case::{Case, Rec, gone, kv};
+use super::case::{Case, Rec, kv, tombstone};
 
 cases!(
     unknown_fields_does_not_drop_a_part_of_the_key,
@@ -17,7 +17,7 @@ fn unknown_fields_does_not_drop_a_part_of_the_key() -> Case {
     .records([
         kv(r#"{"id":1}"#, r#"{"n":1,"tenant":"a"}"#),
         kv(r#"{"id":1,"tenant":"b"}"#, r#"{"n":2}"#),
-        gone(r#"{"id":1,"tenant":"c"}"#),
+        tombstone(r#"{"id":1,"tenant":"c"}"#),
     ])
     .rows("SELECT id, n FROM t", ["1|1"])
     .bad([("t", 0, 1, "unknown_field", Some("tenant")), ("t", 0, 2, "unknown_field", Some("tenant"))])
@@ -34,7 +34,8 @@ fn a_nested_part_of_the_key_is_not_dropped() -> Case {
 }
 
 fn a_key_field_that_identifies_no_row_may_be_dropped() -> Case {
-    let (upsert, ignore) = (r#""table":"t","mode":"upsert","delete":"none""#, r#""unknown_fields":"ignore""#);
+    let upsert = r#""table":"t","mode":"upsert","delete":"none""#;
+    let ignore = r#""unknown_fields":"ignore""#;
     let record = |id: i32, topic| kv(&format!(r#"{{"id":{id},"tenant":"a"}}"#), r#"{"n":1}"#).at(topic, 0);
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, n integer)", "")
         .tables(&format!(

@@ -1,6 +1,6 @@
 //! The sources of keys and their equality. Each key is written once.
 
-use super::case::{Case, Database, gone, kv, v};
+use super::case::{Case, Database, kv, tombstone, v};
 
 cases!(
     last_record_of_a_key_wins,
@@ -29,7 +29,7 @@ fn last_record_of_a_key_wins() -> Case {
     )
     .records([kv("7", r#"{"v":1}"#), kv("8", r#"{"v":1}"#), kv("7", r#"{"v":2}"#)])
     .rows("SELECT id, v FROM t ORDER BY id", ["7|2", "8|1"])
-    .books([2, 1, 0, 0])
+    .counts([2, 1, 0, 0])
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
@@ -51,7 +51,7 @@ fn values_are_bound_by_name() -> Case {
         v(&shape("1", 10)).at("upserted", 0),
         v(&shape("1", 20)).at("upserted", 0),
         kv(r#"{"id":1}"#, &shape("1", 10)).at("updated", 0),
-        gone(r#"{"id":2}"#).at("updated", 0),
+        tombstone(r#"{"id":2}"#).at("updated", 0),
     ])
     .rows("SELECT id, value, other FROM inserted", ["1|10|11"])
     .rows("SELECT id, value, other FROM upserted", ["1|20|21"])
@@ -74,13 +74,13 @@ fn uuid_column_works_as_a_key() -> Case {
         kv(first, r#"{"v":1}"#),
         kv(second, r#"{"v":1}"#),
         kv(&second.to_lowercase(), r#"{"v":2}"#),
-        gone(first),
+        tombstone(first),
         kv(r#"{"id":"not-a-uuid"}"#, r#"{"v":3}"#),
-        gone(r#"{"id":"not-a-uuid"}"#),
+        tombstone(r#"{"id":"not-a-uuid"}"#),
     ])
     .rows("SELECT id, v FROM t", ["9f1c7c5e-0000-4000-8000-000000000002|2"])
     .bad([("t", 0, 4, "wrong_type", Some("id")), ("t", 0, 5, "wrong_type", Some("id"))])
-    .books([1, 2, 1, 0])
+    .counts([1, 2, 1, 0])
     .fillers(
         [kv(r#"{"id":"00000000-0000-4000-8000-00000000{n}"}"#, r#"{"v":7}"#)],
         "DELETE FROM t WHERE v = 7",
@@ -98,7 +98,7 @@ fn null_in_a_composite_key_is_rejected() -> Case {
         kv(key, r#"{"v":2}"#),
         kv(r#"{"a":1,"b":2}"#, r#"{"v":3}"#),
         kv(r#"{"a":1}"#, r#"{"v":4}"#),
-        gone(key),
+        tombstone(key),
     ])
     .rows("SELECT a, b, v FROM t", ["1|2|3"])
     .bad([
@@ -116,7 +116,7 @@ fn table_with_only_key_columns_accepts_a_repeated_key() -> Case {
     )
     .records([kv(r#"{"a":1,"b":2}"#, "{}"), kv(r#"{"a":1,"b":2}"#, r#"{"a":1,"b":2}"#)])
     .rows("SELECT a, b FROM m", ["1|2"])
-    .books([1, 1, 0, 0])
+    .counts([1, 1, 0, 0])
     .fillers([kv(r#"{"a":1,"b":{n}}"#, "{}")], "DELETE FROM m WHERE b >= 1000")
 }
 
@@ -160,13 +160,13 @@ fn equal_keys_are_one_key_however_they_are_written() -> Case {
             kv("\"1\"", r#"{"v":3}"#),
             kv("10e-1", r#"{"v":4}"#),
             kv("2", r#"{"v":1}"#),
-            gone("2.0"),
+            tombstone("2.0"),
         ]
         .map(|rec| rec.at(topic, 0))
     }))
     .rows("SELECT count(*), sum(v), count(DISTINCT id) FROM t", ["1|4|1"])
     .rows("SELECT count(*), sum(v), count(DISTINCT id) FROM d", ["1|4|1"])
-    .books([2, 8, 2, 0])
+    .counts([2, 8, 2, 0])
 }
 
 /// Numbers are compared by value in any storage class, but a string never equals a number.
@@ -174,7 +174,7 @@ fn equal_keys_in_a_column_without_a_type() -> Case {
     Case::new("CREATE TABLE t (id PRIMARY KEY, v integer)", r#""mode":"upsert","key":["id"],"delete":"none""#)
         .records([kv("1", r#"{"v":1}"#), kv("1.0", r#"{"v":2}"#), kv("\"1\"", r#"{"v":3}"#)])
         .rows("SELECT v FROM t ORDER BY v", ["2", "3"])
-        .books([2, 1, 0, 0])
+        .counts([2, 1, 0, 0])
 }
 
 fn keys_are_objects_bare_scalars_or_text() -> Case {
@@ -219,14 +219,14 @@ fn a_composite_key_comes_from_an_object() -> Case {
         kv(r#"{"a":1,"b":"x"}"#, r#"{"v":1}"#),
         kv(r#"{"b":"x","a":1}"#, r#"{"v":2}"#),
         kv(r#"{"a":1,"b":"y"}"#, r#"{"v":3}"#),
-        gone(r#"{"b":"y","a":1}"#),
+        tombstone(r#"{"b":"y","a":1}"#),
         kv("1", r#"{"v":4}"#),
         kv(r#"{"a":11,"b":""}"#, r#"{"v":5}"#),
         kv(r#"{"a":1,"b":"1"}"#, r#"{"v":6}"#),
     ])
     .rows("SELECT a, b, v FROM t ORDER BY v", ["1|x|2", "11||5", "1|1|6"])
     .bad([("t", 0, 4, "no_key", Some("b"))])
-    .books([3, 2, 1, 0])
+    .counts([3, 2, 1, 0])
     .fillers([kv(r#"{"a":{n},"b":"f"}"#, r#"{"v":0}"#)], "DELETE FROM t WHERE b = 'f'")
 }
 
@@ -258,10 +258,10 @@ fn two_topics_write_one_table_by_one_key() -> Case {
             kv("1", r#"{"a":1}"#).at("one", 0),
             kv("1", r#"{"b":2}"#).at("two", 0),
             kv("2", r#"{"a":3}"#).at("one", 0),
-            gone("3").at("two", 0),
+            tombstone("3").at("two", 0),
         ])
         .rows("SELECT id, a, b FROM t ORDER BY id", ["1|1|2", "2|3|null"])
-        .books([2, 1, 1, 0])
+        .counts([2, 1, 1, 0])
         .fillers(
             [kv("{n}", r#"{"a":0}"#).at("one", 0), kv("{n}", r#"{"b":0}"#).at("two", 0)],
             "DELETE FROM t WHERE id >= 1000",
@@ -280,7 +280,7 @@ fn two_modes_write_one_table_in_one_transaction() -> Case {
             kv("4", r#"{"v":1}"#).at("writes", 0),
         ])
         .rows("SELECT id, v FROM t ORDER BY id", ["1|0", "2|1", "3|1", "4|1"])
-        .books([4, 0, 0, 0])
+        .counts([4, 0, 0, 0])
         .fillers(
             [kv("{n}", r#"{"v":0}"#).at("ignores", 0), kv("{n}", r#"{"v":0}"#).at("writes", 0)],
             "DELETE FROM t WHERE id >= 1000",
@@ -296,7 +296,7 @@ fn two_thousand_keys_twice_in_one_batch() -> Case {
     .records(pass(0).chain(pass(7)))
     .whole()
     .rows("SELECT count(*), sum(v - id) FROM t", ["2000|14000"])
-    .books([2000, 2000, 0, 0])
+    .counts([2000, 2000, 0, 0])
 }
 
 /// Each change is valid in record order, but the first would conflict in key order. No record may be rejected
@@ -331,5 +331,5 @@ fn conflict_on_an_accepted_unique_index_updates_that_row() -> Case {
     )
     .records([kv("3", r#"{"place":1,"v":7}"#), kv("2", r#"{"v":8}"#)])
     .rows("SELECT id, place, v FROM t ORDER BY id", ["1|1|7", "2|2|8"])
-    .books([2, 0, 0, 0])
+    .counts([2, 0, 0, 0])
 }

@@ -4,9 +4,9 @@
 use oncesink::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink_test_support::documents::pages;
 
-use super::World;
+use super::CaseDatabase;
+use super::batches::write_case;
 use super::case::{Case, Rec, v};
-use super::cuts::written;
 use super::postgres::Postgres;
 use crate::mapping::payloads::case::from_hex;
 
@@ -49,7 +49,8 @@ async fn every_example_gives_its_rows() {
             let [("sql", ddl), ("toml", file), (topic, records), (table, rows)] = example else {
                 panic!("{name}: {example:?}")
             };
-            let (topic, table) = (topic.trim_start_matches("records "), table.trim_start_matches("rows "));
+            let topic = topic.trim_start_matches("records ");
+            let table = table.trim_start_matches("rows ");
             let records = records.lines().skip(1).map(|line| {
                 let (key, value) = line.split_once("  ").unwrap();
                 Rec { key: bytes(key), value: bytes(value.trim_start()), ..v("") }.at(topic, 0)
@@ -59,10 +60,10 @@ async fn every_example_gives_its_rows() {
                 .tables(&format!("{topic:?}:{}", file["sinks"]["shop"]["table"]))
                 .records(records);
             case.schemas = schemas(blocks[..at].last());
-            let (world, bad, _) = written::<Postgres>("manual", &case, case.records.len(), false).await;
+            let (db, bad, _) = write_case::<Postgres>("manual", &case, case.records.len(), false).await;
             let (header, rows) = rows.split_once('\n').unwrap();
             let columns = cells(header).join(", ");
-            let found = world.rows(&format!("SELECT {columns} FROM {table} AS whole ORDER BY whole")).await;
+            let found = db.rows(&format!("SELECT {columns} FROM {table} AS whole ORDER BY whole")).await;
             let expected: Vec<String> = rows.lines().map(|line| cells(line).join("|")).collect();
             assert_eq!((found, bad), (expected, vec![]), "{name}: {ddl}");
             examples += 1;

@@ -1,6 +1,6 @@
 //! The option `names`: fields whose names are spelled differently from those of their columns.
 
-use super::case::{Case, gone, kv, v};
+use super::case::{Case, kv, tombstone, v};
 
 cases!(
     ignore_case_matches_the_fields_of_key_and_value,
@@ -22,7 +22,7 @@ fn ignore_case_matches_the_fields_of_key_and_value() -> Case {
         kv(r#"{"ID":1}"#, r#"{"ID":1,"BOATNAME":"Alma"}"#),
         kv(r#"{"Id":2}"#, r#"{"boatname":"Bosse"}"#),
         kv(r#"{"ID":1}"#, typed),
-        gone(r#"{"ID":2}"#),
+        tombstone(r#"{"ID":2}"#),
         kv(r#"{"ID":3}"#, r#"{"ID":4}"#),
         kv(r#"{"ID":5,"Id":6}"#, "{}"),
         kv(r#"{"ID":7}"#, r#"{"boat_name":"Cia"}"#),

@@ -4,14 +4,14 @@
 //! into batches, and once more in a batch that is large enough for bulk writing. The rows and the bad records
 //! must always be the same. A case explains any difference between databases.
 
+mod batches;
 mod case;
-mod cuts;
+mod database;
 pub(crate) mod mysql;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
-mod world;
 
-pub(crate) use world::World;
+pub(crate) use database::CaseDatabase;
 
 /// Defines a test for each case and database. `only` and `but` exclude databases, and require a reason.
 macro_rules! cases {
@@ -40,10 +40,10 @@ macro_rules! cases {
             cases!(@test $name sqlite Sqlite);
         }
     };
-    (@test $name:ident $database:ident $world:ident) => {
+    (@test $name:ident $database:ident $db:ident) => {
         #[tokio::test]
         async fn $database() {
-            $crate::mapping::behaviour::cuts::run::<$crate::mapping::behaviour::$database::$world>(stringify!($name), super::$name()).await;
+            $crate::mapping::behaviour::batches::run::<$crate::mapping::behaviour::$database::$db>(stringify!($name), super::$name()).await;
         }
     };
 }

@@ -1,10 +1,10 @@
 //! How each write mode treats existing and missing rows.
 
-use super::case::{Case, Database, gone, kv, v};
+use super::case::{Case, Database, kv, tombstone, v};
 
 cases!(
     affected_row_counts_do_not_change_the_outcome,
-    an_absent_column_a_child_and_a_trigger_see_a_change_in_place,
+    an_upsert_updates_its_row_in_place,
     an_update_needs_its_row,
     update_after_a_delete_has_no_row,
     insert_ignore_keeps_the_first_row_of_each_key,
@@ -46,19 +46,19 @@ fn affected_row_counts_do_not_change_the_outcome() -> Case {
     .rows("SELECT id, v FROM t ORDER BY id", ["12|1", "14|1"])
     .rows("SELECT id, v FROM u", ["1|1"])
     .bad([("u", 0, 1, "missing_row", None)])
-    .books([5, 0, 0, 0])
+    .counts([5, 0, 0, 0])
     .differs(Database::Mysql, "a trigger cannot silently suppress a row, and the server counts an updated row twice", |case| {
         case.no_rows()
             .rows("SELECT id, v FROM t ORDER BY id", ["12|1", "13|1", "14|1"])
             .rows("SELECT id, v FROM u", ["1|1"])
-            .books([4, 1, 0, 0])
+            .counts([4, 1, 0, 0])
     })
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
 /// An upsert never deletes and reinserts its row. An absent column keeps its value, a child row stays, and a
 /// trigger sees one update.
-fn an_absent_column_a_child_and_a_trigger_see_a_change_in_place() -> Case {
+fn an_upsert_updates_its_row_in_place() -> Case {
     let trigger = |op: &str, row: &str| {
         format!(
             "CREATE TRIGGER saw_{op} AFTER {op} ON t FOR EACH ROW WHEN ({row}.id < 1000) BEGIN INSERT INTO seen VALUES ('{op}', {row}.id); END;"
@@ -88,11 +88,11 @@ fn an_absent_column_a_child_and_a_trigger_see_a_change_in_place() -> Case {
     )
     .then_on(Database::Mysql, &on_mysql)
     .then_on(Database::Sqlite, &on_sqlite)
-    .records([kv("1", r#"{"v":10}"#), kv("3", r#"{"v":30}"#), gone("9")])
+    .records([kv("1", r#"{"v":10}"#), kv("3", r#"{"v":30}"#), tombstone("9")])
     .rows("SELECT id, v, kept FROM t ORDER BY id", ["1|10|5", "2|2|6", "3|30|7"])
     .rows("SELECT id FROM child ORDER BY id", ["1", "2"])
     .rows("SELECT op, id FROM seen ORDER BY id", ["UPDATE|1", "INSERT|3"])
-    .books([2, 0, 1, 0])
+    .counts([2, 0, 1, 0])
     .fillers([kv("{n}", r#"{"v":{n}}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
@@ -114,7 +114,7 @@ fn an_update_needs_its_row() -> Case {
     ])
     .rows("SELECT id, a, b FROM t WHERE id < 1000 ORDER BY id", ["1|2|x", "2|0|new"])
     .bad([("t", 0, 1, "missing_row", None), ("t", 0, 4, "missing_row", None)])
-    .books([2, 2, 0, 0])
+    .counts([2, 2, 0, 0])
     .fillers([kv("{n}", r#"{"a":{n}}"#), kv("{n}", r#"{"a":{n},"b":"z"}"#)], "DELETE FROM t WHERE id >= 1000")
 }
 
@@ -125,15 +125,15 @@ fn update_after_a_delete_has_no_row() -> Case {
     )
     .records([
         kv("1", r#"{"a":1}"#),
-        gone("1"),
+        tombstone("1"),
         kv("1", r#"{"a":2}"#),
         kv("2", r#"{"a":3}"#),
         kv("7", r#"{"a":4}"#),
-        gone("7"),
+        tombstone("7"),
     ])
     .rows("SELECT id, a FROM t", ["2|3"])
     .bad([("t", 0, 2, "missing_row", None), ("t", 0, 4, "missing_row", None)])
-    .books([1, 1, 2, 0])
+    .counts([1, 1, 2, 0])
 }
 
 fn insert_ignore_keeps_the_first_row_of_each_key() -> Case {
@@ -150,7 +150,7 @@ fn insert_ignore_keeps_the_first_row_of_each_key() -> Case {
         v(r#"{"id":2}"#),
     ])
     .rows("SELECT id, a, b FROM t ORDER BY id", ["1|0|0", "2|3|7", "9|2|2"])
-    .books([3, 2, 0, 0])
+    .counts([3, 2, 0, 0])
     .fillers(
         [v(r#"{"id":{n},"a":1}"#), v(r#"{"id":{n},"a":1,"b":1}"#)],
         "DELETE FROM t WHERE id >= 1000",
@@ -171,7 +171,7 @@ fn insert_ignore_without_a_key_takes_the_first_of_each_conflict() -> Case {
         v(r#"{"id":4,"u":3}"#),
     ])
     .rows("SELECT id, u, b FROM t ORDER BY id", ["1|1|0", "2|2|2", "3|3|7"])
-    .books([6, 0, 0, 0])
+    .counts([6, 0, 0, 0])
     .fillers(
         [v(r#"{"id":{n},"u":{n}}"#), v(r#"{"id":{n},"u":{n},"b":1}"#)],
         "DELETE FROM t WHERE id >= 1000",
@@ -218,11 +218,11 @@ fn delete_none_skips_tombstones_in_every_mode() -> Case {
                "upd":{"mode":"update","key":["id"],"delete":"none"},
                "bad":{}"#,
         )
-        .records(["ins", "ign", "ups", "upd", "bad"].map(|topic| gone("1").at(topic, 0)))
+        .records(["ins", "ign", "ups", "upd", "bad"].map(|topic| tombstone("1").at(topic, 0)))
         .rows(
             "SELECT (SELECT v FROM ins), (SELECT v FROM ign), (SELECT v FROM ups), (SELECT v FROM upd), (SELECT v FROM bad)",
             ["0|0|0|0|0"],
         )
         .bad([("bad", 0, 0, "tombstone", None)])
-        .books([0, 0, 0, 4])
+        .counts([0, 0, 0, 4])
 }

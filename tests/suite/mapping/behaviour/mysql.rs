@@ -8,7 +8,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database as TestDatabaseServer;
 
 use super::case::Database;
-use super::world::World;
+use super::database::CaseDatabase;
 
 /// Lets the cases use the same SQL as on the other databases: double-quoted names, deep recursion and UTC.
 /// The first conditional comment is for MariaDB, and the second for MySQL.
@@ -19,7 +19,7 @@ pub(crate) struct Mysql {
     store: Store,
 }
 
-impl World for Mysql {
+impl CaseDatabase for Mysql {
     const DATABASE: Database = Database::Mysql;
     type Store = Store;
     type Sink = oncesink_mysql::TableSink<ConfiguredTableMappings>;
@@ -27,11 +27,11 @@ impl World for Mysql {
     async fn new(stem: &str, ddl: &[&str]) -> Self {
         let place = Servers::shared().await.mysql().await.database(stem).await;
         let store = Store::new(MysqlConfig::new(place.url()), "behaviour").unwrap();
-        let world = Self { place, store };
+        let db = Self { place, store };
         for sql in ddl {
-            world.execute(sql).await;
+            db.execute(sql).await;
         }
-        world
+        db
     }
 
     fn store(&self) -> &Store {
@@ -89,7 +89,7 @@ impl Mysql {
     /// Connects as root, because some cases create databases and grant privileges.
     async fn connection(&self) -> MySqlConnection {
         let mut connection = self.place.root().await;
-        connection.execute(SESSION).await.expect("a session of the case's own");
+        connection.execute(SESSION).await.expect("a session for the case");
         connection
     }
 }

@@ -1,6 +1,6 @@
 //! The names of schemas, tables, columns and fields are compared exactly.
 
-use super::case::{Case, Database, gone, kv, v};
+use super::case::{Case, Database, kv, tombstone, v};
 
 cases!(
     qualified_table_is_looked_up_only_in_its_schema but sqlite "SQLite has no schemas",
@@ -21,7 +21,7 @@ fn qualified_table_is_looked_up_only_in_its_schema() -> Case {
     .records([
         kv("1", r#"{"v":1}"#).at("x.orders", 0),
         kv("2", r#"{"v":2}"#).at("x.orders", 0),
-        gone("1").at("x.orders", 0),
+        tombstone("1").at("x.orders", 0),
     ])
     .rows("SELECT id, v FROM {schema}_sales.orders", ["2|2"])
     .rows("SELECT count(*) FROM orders", ["0"])
@@ -38,7 +38,7 @@ fn names_must_match_the_spelling_in_the_catalog() -> Case {
     .records([
         kv(r#"{"OrderId":1}"#, r#"{"qty":5}"#).at("Orders", 0),
         kv(r#"{"OrderId":2}"#, r#"{"OrderId":2,"qty":6}"#).at("Orders", 0),
-        gone(r#"{"OrderId":1}"#).at("Orders", 0),
+        tombstone(r#"{"OrderId":1}"#).at("Orders", 0),
         kv(r#"{"orderid":7}"#, "{}").at("orders", 0),
         kv(r#"{"OrderId":8}"#, "{}").at("orders", 0),
     ])
@@ -57,7 +57,7 @@ fn names_with_special_characters_are_supported() -> Case {
         kv("1", r#"{"select":1,"x y":"a","$1":2}"#).at("a.b; c", 0),
         kv("1", r#"{"select":3}"#).at("a.b; c", 0),
         kv("2", r#"{"select":3}"#).at("a.b; c", 0),
-        gone("2").at("a.b; c", 0),
+        tombstone("2").at("a.b; c", 0),
         kv("3", r#"{"a\"; DROP TABLE t; --":3}"#).at("a.b; c", 0),
     ])
     .rows(r#"SELECT "or""der", "select", "x y", "$1" FROM "a.b; c""#, ["1|3|a|2"])

@@ -17,7 +17,7 @@ fn a_missing_field_and_a_null_are_bad_for_different_reasons() -> Case {
         ])
         .rows("SELECT id, name FROM t ORDER BY id", ["0|a", "3|"])
         .bad([("t", 0, 1, "missing_field", Some("name")), ("t", 0, 2, "null_in_not_null", Some("name"))])
-        .books([2, 0, 0, 0])
+        .counts([2, 0, 0, 0])
 }
 
 fn explicit_null_overrides_a_default_or_a_stored_value() -> Case {
@@ -32,6 +32,6 @@ fn explicit_null_overrides_a_default_or_a_stored_value() -> Case {
         kv("3", r#"{"a":0}"#),
     ])
     .rows("SELECT id, a, s FROM t ORDER BY id", ["1|null|y", "2|null|null", "3|0|null"])
-    .books([3, 1, 0, 0])
+    .counts([3, 1, 0, 0])
     .fillers([kv("{n}", r#"{"a":null}"#)], "DELETE FROM t WHERE id >= 1000")
 }

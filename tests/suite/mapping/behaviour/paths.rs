@@ -1,6 +1,6 @@
 //! Tests the options that select and read values: `columns.x`, `by_name`, `unknown_fields` and `as`.
 
-use super::case::{Case, Database, gone, kv, v};
+use super::case::{Case, Database, kv, tombstone, v};
 
 cases!(
     columns_come_from_anywhere_in_a_record,
@@ -26,7 +26,7 @@ fn columns_come_from_anywhere_in_a_record() -> Case {
         .timestamp(1_700_000_000_123),
         kv(r#"{"id":2}"#, r#"{"customer":{"address":null}}"#).at("t", 1),
         kv(r#"{"id":3}"#, r#"{"customer":7}"#).header("trace", None).at("t", 1),
-        gone(r#"{"id":4,"tenant":{"id":4}}"#),
+        tombstone(r#"{"id":4,"tenant":{"id":4}}"#),
         kv(r#"{"id":5}"#, r#"{"customers":7}"#).at("t", 1),
     ])
     .rows(
@@ -38,7 +38,7 @@ fn columns_come_from_anywhere_in_a_record() -> Case {
         ],
     )
     .bad([("t", 1, 2, "unknown_field", Some("customers"))])
-    .books([3, 0, 1, 0])
+    .counts([3, 0, 1, 0])
 }
 
 fn without_by_name_only_configured_columns_are_mapped() -> Case {

@@ -7,7 +7,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{Postgres as Server, Schema};
 
 use super::case::Database;
-use super::world::World;
+use super::database::CaseDatabase;
 
 pub(crate) struct Postgres {
     pub(crate) schema: Schema,
@@ -15,7 +15,7 @@ pub(crate) struct Postgres {
 }
 
 impl Postgres {
-    /// Like [`World::new`], on this server.
+    /// Like [`CaseDatabase::new`], on this server.
     pub(crate) async fn on(server: &Server, stem: &str, ddl: &[&str]) -> Self {
         let schema = server.schema(stem).await;
         for sql in ddl {
@@ -28,7 +28,7 @@ impl Postgres {
     }
 }
 
-impl World for Postgres {
+impl CaseDatabase for Postgres {
     const DATABASE: Database = Database::Postgres;
     type Store = Store;
     type Sink = oncesink_postgres::TableSink<ConfiguredTableMappings>;

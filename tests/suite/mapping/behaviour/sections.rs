@@ -1,6 +1,6 @@
 //! Records that produce several rows or write to several tables.
 
-use super::case::{Case, gone, kv, v};
+use super::case::{Case, kv, tombstone, v};
 
 cases!(
     lines_are_replaced_with_their_order_or_not_at_all,
@@ -27,12 +27,12 @@ fn lines_are_replaced_with_their_order_or_not_at_all() -> Case {
             kv("1", r#"{"a":3}"#),
             kv("1", r#"{"a":4,"l":[{"q":8},{"q":"x"}]}"#),
             kv("2", r#"{"l":[]}"#),
-            gone("3"),
+            tombstone("3"),
         ])
         .rows("SELECT * FROM t ORDER BY id", ["1|3", "2|1"])
         .rows("SELECT * FROM l ORDER BY nr", ["1|0|2", "1|1|7"])
         .bad([("t", 0, 5, "not_a_number", Some("q"))])
-        .books([6, 0, 1, 0])
+        .counts([6, 0, 1, 0])
         .fillers(
             [kv("{n}", r#"{"a":1,"l":[{}]}"#)],
             "DELETE FROM l WHERE id >= 1000; DELETE FROM t WHERE id >= 1000",
@@ -56,7 +56,7 @@ fn leading_skip_mapping_filters_records() -> Case {
         .records([v("\0no JSON").header("kind", Some("ping")), v(r#"{"test":true,"tags":["a"]}"#), v(r#"{"test":false,"tags":["b","c"]}"#), v(r#"{"tags":["d"],"more":1}"#)])
         .rows("SELECT tag FROM t ORDER BY tag", ["b", "c"])
         .bad([("t", 0, 3, "unknown_field", Some("value.more"))])
-        .books([1, 0, 0, 2])
+        .counts([1, 0, 0, 2])
 }
 
 fn rows_under_a_misspelt_field_are_rejected_instead_of_skipped() -> Case {
@@ -80,7 +80,7 @@ fn event_with_an_unavailable_value_needs_an_existing_row() -> Case {
     let event = |key, a, big: &str| kv(key, &format!(r#"{{"op":"u","after":{{"a":{a},"big":"{big}"}}}}"#));
     let partial = |key, a| event(key, a, "__debezium_unavailable_value");
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, a integer, big varchar(40) NOT NULL); INSERT INTO t VALUES (1, 0, 'old'), (3, 0, 'old')", r#""format":"debezium","columns":{"big":["row.big","row.a"]}"#)
-        .records([partial("1", 1), partial("2", 1), event("2", 2, "new"), partial("2", 3), gone("3"), partial("3", 1)])
+        .records([partial("1", 1), partial("2", 1), event("2", 2, "new"), partial("2", 3), tombstone("3"), partial("3", 1)])
         .rows("SELECT * FROM t ORDER BY id", ["1|1|old", "2|3|new"])
         .bad([("t", 0, 1, "missing_row", None), ("t", 0, 5, "missing_row", None)])
 }

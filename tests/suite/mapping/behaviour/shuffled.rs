@@ -2,10 +2,10 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::case::{Case, gone, kv};
-use super::cuts::written;
+use super::batches::write_case;
+use super::case::{Case, kv, tombstone};
 use super::sections::{ORDERS, SET_OR_ADD, WITH_LINES};
-use super::{World, mysql, postgres, sqlite};
+use super::{CaseDatabase, mysql, postgres, sqlite};
 
 const TABLE: &str = "CREATE TABLE t (id integer PRIMARY KEY, a integer, b varchar(40), v integer, gone boolean); INSERT INTO t (id, v) VALUES (0, 5), (1, 5), (2, 5), (3, 5)";
 /// In these templates, `#` is replaced with the record's number.
@@ -16,7 +16,7 @@ const EVENTS: &[&str] = &[
     r#"{"op":"d","before":{}}"#,
 ];
 
-async fn assert_batch_equals_single_records<W: World>() {
+async fn assert_batch_equals_single_records<W: CaseDatabase>() {
     let mut pipelines = vec![
         (
             ORDERS,
@@ -62,7 +62,7 @@ async fn assert_batch_equals_single_records<W: World>() {
             let key = (nth / 5).to_string();
             let record = values
                 .get(choose("value", values.len() + 1))
-                .map_or(gone(&key), |value| kv(&key, &value.replace('#', &nth.to_string())));
+                .map_or(tombstone(&key), |value| kv(&key, &value.replace('#', &nth.to_string())));
             record.header(
                 "v",
                 Some(choose("version", 10).to_string()).filter(|version| version != "0").as_deref(),
@@ -70,8 +70,8 @@ async fn assert_batch_equals_single_records<W: World>() {
         });
         let case = Case::new(ddl, "").tables(keys).records(records);
         let end = async |size| {
-            let (world, bad, _) = written::<W>("shuffled", &case, size, false).await;
-            (world.rows(query).await, bad.iter().map(|bad| (bad.offset, bad.code())).collect::<Vec<_>>())
+            let (db, bad, _) = write_case::<W>("shuffled", &case, size, false).await;
+            (db.rows(query).await, bad.iter().map(|bad| (bad.offset, bad.code())).collect::<Vec<_>>())
         };
         let one_by_one = end(1).await;
         assert!(one_by_one.1.len() < 35, "{keys}: {one_by_one:?}");

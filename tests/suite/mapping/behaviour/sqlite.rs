@@ -8,14 +8,14 @@ use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use oncesink::sqlx::{ConnectOptions, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
 
 use super::case::Database;
-use super::world::World;
+use super::database::CaseDatabase;
 
 pub(crate) struct Sqlite {
     file: PathBuf,
     store: Store,
 }
 
-impl World for Sqlite {
+impl CaseDatabase for Sqlite {
     const DATABASE: Database = Database::Sqlite;
     type Store = Store;
     type Sink = oncesink_sqlite::TableSink<ConfiguredTableMappings>;
@@ -25,11 +25,11 @@ impl World for Sqlite {
         let file = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
         let store =
             Store::new(SqliteConfig::new(format!("sqlite://{}", file.display())), "behaviour").unwrap();
-        let world = Self { file, store };
+        let db = Self { file, store };
         for sql in ddl {
-            world.execute(sql).await;
+            db.execute(sql).await;
         }
-        world
+        db
     }
 
     fn store(&self) -> &Store {

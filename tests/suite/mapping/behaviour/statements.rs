@@ -34,7 +34,7 @@ fn a_statement_runs_for_each_record_in_order() -> Case {
         ("t", 0, 4, "missing_field", Some("digit")),
         ("t", 0, 6, "missing_field", Some("digit")),
     ])
-    .books([4, 0, 0, 0])
+    .counts([4, 0, 0, 0])
     .fillers([v(r#"{"id":9,"digit":0}"#)], "DELETE FROM a WHERE id = 9")
 }
 
@@ -50,7 +50,8 @@ fn text_of_records_is_only_ever_a_parameter() -> Case {
 }
 
 fn statements_and_tables_keep_the_order_of_the_records() -> Case {
-    let (set, double) = (|n| kv("1", &format!(r#"{{"is":"set","n":{n}}}"#)), v(r#"{"is":"double"}"#));
+    let set = |n| kv("1", &format!(r#"{{"is":"set","n":{n}}}"#));
+    let double = v(r#"{"is":"double"}"#);
     Case::new("CREATE TABLE t (id integer PRIMARY KEY, n integer)", "")
         .tables(r#""t":[{"when":{"value.is":"set"},"mode":"upsert","delete":"none"},{"when":{"value.is":"double"},"sql":"UPDATE t SET n = n * 2","missing_row":"ignore"}]"#)
         .records([double.clone(), set(1), double.clone(), set(5), double.clone(), double])

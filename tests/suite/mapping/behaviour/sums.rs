@@ -1,6 +1,6 @@
 //! With `add` and `newer`, the effect of a record depends on the stored row, but not on batch boundaries.
 
-use super::case::{Case, Database, gone, kv};
+use super::case::{Case, Database, kv, tombstone};
 
 cases!(
     each_amount_is_added_once_and_exactly,
@@ -20,10 +20,10 @@ fn each_amount_is_added_once_and_exactly() -> Case {
         r#""delete":"tombstone","columns":{"total":{"from":"value.amount","add":true},"n":{"constant":1,"add":true}}"#,
     )
     .records([amount("1", "0.1"), amount("1", "\"0.20\""), amount("2", "-1e1"), amount("2", "null"), amount("2", "0.001"), amount("2", "0.01")])
-    .records([amount("3", "1"), gone("3"), amount("3", "2.25"), kv("3", "{}")])
+    .records([amount("3", "1"), tombstone("3"), amount("3", "2.25"), kv("3", "{}")])
     .rows("SELECT id, total, n FROM t WHERE total IN (0.41, -9.99, 2.25) ORDER BY id", ["1|0.41|2", "2|-9.99|3", "3|2.25|2"])
     .bad([("t", 0, 4, "inexact", Some("total"))])
-    .books([3, 5, 1, 0])
+    .counts([3, 5, 1, 0])
     .fillers([amount("{n}", "1")], "DELETE FROM t WHERE id >= 1000")
 }
 
@@ -90,8 +90,8 @@ fn an_older_delete_deletes_nothing() -> Case {
         "CREATE TABLE t (v bigint, id integer PRIMARY KEY); INSERT INTO t VALUES (5, 1), (5, 2), (5, 3)",
         r#""newer":"header.v","delete":"tombstone","columns":{"v":"header.v"}"#,
     )
-    .records([gone("1").header("v", Some("4")), gone("2").header("v", Some("5")), gone("3")])
-    .records([kv("4", "{}").header("v", Some("7")), gone("4").header("v", Some("6"))])
+    .records([tombstone("1").header("v", Some("4")), tombstone("2").header("v", Some("5")), tombstone("3")])
+    .records([kv("4", "{}").header("v", Some("7")), tombstone("4").header("v", Some("6"))])
     .rows("SELECT id, v FROM t ORDER BY id", ["1|5", "4|7"])
 }
 
@@ -102,12 +102,12 @@ fn soft_delete_stores_its_version() -> Case {
         r#""newer":"timestamp","delete":"soft:gone","columns":{"v":"timestamp"}"#,
     )
     .records([
-        gone("1").timestamp(5000),
+        tombstone("1").timestamp(5000),
         put("1", 4000),
         put("2", 1000),
-        gone("2").timestamp(3000),
+        tombstone("2").timestamp(3000),
         put("2", 2000),
-        gone("3").timestamp(1000),
+        tombstone("3").timestamp(1000),
         put("3", 2000),
     ])
     .rows("SELECT id, a, v FROM t WHERE gone IS NOT NULL ORDER BY id", ["1|null|5000", "2|1000|3000"])

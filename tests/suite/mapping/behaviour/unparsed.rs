@@ -1,6 +1,6 @@
 //! Keys and values that are stored whole, and change events of a table without a primary key.
 
-use super::case::{Case, Rec, gone, kv, v};
+use super::case::{Case, Rec, kv, tombstone, v};
 
 cases!(
     a_number_can_be_the_whole_value,
@@ -13,7 +13,7 @@ fn a_number_can_be_the_whole_value() -> Case {
         "CREATE TABLE t (word varchar(9) PRIMARY KEY, n bigint)",
         r#""mode":"upsert","delete":"tombstone","columns":{"n":"value"}"#,
     )
-    .records([kv("rope", "1"), kv("rope", "2"), kv("oar", "1"), gone("oar"), kv("map", "1x")])
+    .records([kv("rope", "1"), kv("rope", "2"), kv("oar", "1"), tombstone("oar"), kv("map", "1x")])
     .rows("SELECT * FROM t", ["rope|2"])
     .bad([("t", 0, 4, "invalid_json", None)])
 }

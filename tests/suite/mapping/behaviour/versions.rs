@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::case::{Case, gone, kv};
+use super::case::{Case, kv, tombstone};
 
 cases!(
     text_versions_compare_by_meaning,
@@ -59,7 +59,7 @@ fn updates_and_deletes_compare_text_versions_by_meaning() -> Case {
         r#""mode":"update","newer":"v","delete":"tombstone","columns":{"v":"header.v"}"#,
     )
     .records([put("1", "10"), put("2", "9"), put("5", "9")])
-    .records([gone("3").header("v", Some("10")), gone("4").header("v", Some("9")), gone("6")])
+    .records([tombstone("3").header("v", Some("10")), tombstone("4").header("v", Some("9")), tombstone("6")])
     .rows("SELECT * FROM t ORDER BY id", ["1|1|10", "2|0|10", "4|0|10", "5|1|9"])
 }
 

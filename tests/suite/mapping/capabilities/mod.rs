@@ -8,34 +8,34 @@ mod types;
 
 /// Defines a module for each database, which tests every part of the capability table.
 macro_rules! on {
-    ($($(#[$attribute:meta])? $module:ident $world:ident $target:ident),+ $(,)?) => { $(
+    ($($(#[$attribute:meta])? $module:ident $db:ident $target:ident),+ $(,)?) => { $(
         mod $module {
             use oncesink::plan::capability::Target;
 
-            use crate::mapping::behaviour::$module::$world as World;
+            use crate::mapping::behaviour::$module::$db as CaseDatabase;
 
             #[tokio::test]
             $(#[$attribute])?
             async fn modes_are_supported_as_listed() {
-                super::keys::modes::<World>(Target::$target).await;
+                super::keys::modes::<CaseDatabase>(Target::$target).await;
             }
 
             #[tokio::test]
             $(#[$attribute])?
             async fn options_are_supported_as_listed() {
-                super::keys::choices::<World>(Target::$target).await;
+                super::keys::choices::<CaseDatabase>(Target::$target).await;
             }
 
             #[tokio::test]
             #[ignore = "slow"]
             async fn column_types_are_supported_as_listed() {
-                super::types::written::<World>(Target::$target).await;
+                super::types::written::<CaseDatabase>(Target::$target).await;
             }
 
             #[tokio::test]
             #[ignore = "slow"]
             async fn key_types_are_supported_as_listed() {
-                super::types::as_key::<World>(Target::$target).await;
+                super::types::as_key::<CaseDatabase>(Target::$target).await;
             }
         }
     )+ };

@@ -6,17 +6,17 @@ use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 
-use crate::mapping::behaviour::World;
+use crate::mapping::behaviour::CaseDatabase;
 
 /// Success, or the error message.
 pub(super) type Outcome = Result<(), String>;
 
 /// Opens a sink for the topic `t` with these options of `[sinks.x.table]`, and writes the record if one is
 /// given.
-pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&str, &str)>) -> Outcome {
+pub(super) async fn attempt<W: CaseDatabase>(db: &W, keys: &str, record: Option<(&str, &str)>) -> Outcome {
     let config: ConfiguredTableMappings =
         serde_json::from_str(&format!(r#"{{"table":{{{keys}}}}}"#)).map_err(|error| error.to_string())?;
-    let store = world.store();
+    let store = db.store();
     let session = store.connect().await.expect("a session");
     let mut tx = store.begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.expect("a transaction");
     let sink = match W::Sink::open(config, &["t".to_owned()], &mut tx).await {

@@ -4,7 +4,7 @@ use oncesink::plan::capability::{self, Class, Support, Target};
 
 use super::sample::Sample;
 use super::trial::attempt;
-use crate::mapping::behaviour::World;
+use crate::mapping::behaviour::CaseDatabase;
 
 /// Returns every type of a database, with its class.
 fn each(target: Target) -> impl Iterator<Item = (Class, &'static str)> {
@@ -16,7 +16,7 @@ fn columns(sample: &Sample) -> String {
     reading.unwrap_or_default()
 }
 
-async fn table<W: World>(target: Target, sample: &Sample, constraint: &str) -> W {
+async fn table<W: CaseDatabase>(target: Target, sample: &Sample, constraint: &str) -> W {
     let create =
         format!("CREATE TABLE t (id integer, c {}{constraint}) {}", sample.column, sample.table_options);
     let statements: Vec<&str> =
@@ -24,31 +24,31 @@ async fn table<W: World>(target: Target, sample: &Sample, constraint: &str) -> W
     W::new(&format!("cell_{}", target.kind()), &statements).await
 }
 
-pub(super) async fn written<W: World>(target: Target) {
+pub(super) async fn written<W: CaseDatabase>(target: Target) {
     for (class, name) in each(target) {
         if !W::has_type(name).await {
             continue;
         }
         let sample = Sample::of(target, class, name);
-        let world: W = table(target, &sample, "").await;
+        let db: W = table(target, &sample, "").await;
         let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
-        let outcome = attempt(&world, &columns(&sample), Some(("k", &record))).await;
+        let outcome = attempt(&db, &columns(&sample), Some(("k", &record))).await;
         match capability::written(class).on(target) {
             Support::Yes | Support::With(_) => {
                 assert_eq!(outcome, Ok(()), "{name}");
-                assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
+                assert_eq!(db.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
             Support::No(why) | Support::Absent(why) => {
                 let message = outcome.expect_err(name);
                 assert!(message.contains("bad record") && message.contains(why), "{name}: {message}");
                 // An unsupported column is harmless as long as no record has a value for it.
-                assert_eq!(attempt(&world, "", Some(("k", r#"{"id":2,"c":null}"#))).await, Ok(()), "{name}");
+                assert_eq!(attempt(&db, "", Some(("k", r#"{"id":2,"c":null}"#))).await, Ok(()), "{name}");
             }
         }
     }
 }
 
-pub(super) async fn as_key<W: World>(target: Target) {
+pub(super) async fn as_key<W: CaseDatabase>(target: Target) {
     for (class, name) in each(target) {
         if !W::has_type(name).await {
             continue;
@@ -61,15 +61,15 @@ pub(super) async fn as_key<W: World>(target: Target) {
         let sample = Sample::of(target, class, name);
         // An unsupported key is refused for its type before its index is checked. Some such types cannot be
         // indexed.
-        let world: W = table(target, &sample, if holds.holds() { ", UNIQUE (c)" } else { "" }).await;
+        let db: W = table(target, &sample, if holds.holds() { ", UNIQUE (c)" } else { "" }).await;
         let keys =
             format!(r#""mode":"upsert","key":["c"],"key_from":"value","delete":"none",{}"#, columns(&sample));
         let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
-        let outcome = attempt(&world, keys.trim_end_matches(','), Some(("k", &record))).await;
+        let outcome = attempt(&db, keys.trim_end_matches(','), Some(("k", &record))).await;
         match holds {
             Support::Yes | Support::With(_) => {
                 assert_eq!(outcome, Ok(()), "{name}");
-                assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
+                assert_eq!(db.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
             Support::No(why) | Support::Absent(why) => {
                 let message = outcome.expect_err(name);

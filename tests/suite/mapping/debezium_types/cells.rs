@@ -16,7 +16,7 @@ use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
 
 use super::table::{MYSQL, Source, Table};
-use crate::mapping::behaviour::World;
+use crate::mapping::behaviour::CaseDatabase;
 
 struct Cell {
     id: usize,
@@ -33,21 +33,22 @@ struct Cell {
 }
 
 /// Runs the cells of one database. `has_extensions` selects those that need pgvector or PostGIS.
-pub(super) async fn run<W: World>(world: &W, database: usize, has_extensions: bool) {
+pub(super) async fn run<W: CaseDatabase>(db: &W, database: usize, has_extensions: bool) {
     let (types, mut pending) = cells(database, has_extensions);
     let count = pending.len();
     assert!(count > 10, "{count} cells");
     let columns: String = types.iter().enumerate().map(|(nth, name)| format!(", c{nth} {name}")).collect();
-    world.execute(&format!("CREATE TABLE t (id integer PRIMARY KEY{columns})")).await;
+    db.execute(&format!("CREATE TABLE t (id integer PRIMARY KEY{columns})")).await;
 
-    let (mut written, mut failures) = (Vec::new(), Vec::new());
+    let mut written = Vec::new();
+    let mut failures = Vec::new();
     while !pending.is_empty() {
         let mut groups = BTreeMap::<_, Vec<Cell>>::new();
         for cell in std::mem::take(&mut pending) {
             groups.entry(cell.options.clone()).or_default().push(cell);
         }
         for (options, cells) in groups {
-            let sink = open(world, &mapping(&options, &cells)).await.expect("a sink");
+            let sink = open(db, &mapping(&options, &cells)).await.expect("a sink");
             let mut accepted = Vec::new();
             for mut cell in cells {
                 let messages = complaints::<W>(&sink, &cell);
@@ -65,18 +66,17 @@ pub(super) async fn run<W: World>(world: &W, database: usize, has_extensions: bo
             for nth in 0..2 {
                 let events =
                     accepted.iter().filter_map(|cell| Some((cell.id, cell.events.get(nth)?.as_str())));
-                write(world, &sink, batch(events))
-                    .await
-                    .unwrap_or_else(|error| panic!("{options:?}: {error}"));
+                write(db, &sink, batch(events)).await.unwrap_or_else(|error| panic!("{options:?}: {error}"));
             }
             written.extend(accepted);
         }
     }
 
-    let rows = stored(world, database, &types).await;
+    let rows = stored(db, database, &types).await;
     assert_eq!(rows.len(), written.len());
     for Cell { id, name, column, expected, .. } in written {
-        let (found, expected) = (&rows[&id][column], expected.unwrap());
+        let found = &rows[&id][column];
+        let expected = expected.unwrap();
         let document = |text: &str| serde_json::from_str::<Value>(text).ok();
         let is_document = types[column].to_lowercase().starts_with("json");
         if *found != expected
@@ -90,7 +90,9 @@ pub(super) async fn run<W: World>(world: &W, database: usize, has_extensions: bo
 
 /// Returns the types of the target columns, and the cells.
 fn cells(database: usize, has_extensions: bool) -> (Vec<String>, Vec<Cell>) {
-    let (table, mut types, mut cells) = (Table::read(), Vec::new(), Vec::new());
+    let table = Table::read();
+    let mut types = Vec::new();
+    let mut cells = Vec::new();
     for case in &table.cases {
         let target = &case.targets()[database];
         if target.extension.is_some() != has_extensions {
@@ -169,7 +171,7 @@ fn names(message: &str, option: &str) -> bool {
 }
 
 /// Returns the errors for the events of a cell, or else the warnings for a sample that consists of them.
-fn complaints<W: World>(sink: &W::Sink, cell: &Cell) -> String {
+fn complaints<W: CaseDatabase>(sink: &W::Sink, cell: &Cell) -> String {
     let batch = batch(cell.events.iter().map(|event| (cell.id, event.as_str())));
     if let Err(error) = sink.encode(&batch) {
         return message(error);
@@ -179,13 +181,13 @@ fn complaints<W: World>(sink: &W::Sink, cell: &Cell) -> String {
 }
 
 /// Returns each row's values by its id.
-async fn stored<W: World>(world: &W, database: usize, types: &[String]) -> BTreeMap<usize, Vec<String>> {
+async fn stored<W: CaseDatabase>(db: &W, database: usize, types: &[String]) -> BTreeMap<usize, Vec<String>> {
     let printed =
         types.iter().enumerate().map(|(nth, name)| match database == MYSQL && name.starts_with("bit") {
             true => format!(", BIN(c{nth}) AS c{nth}"),
             false => format!(", c{nth}"),
         });
-    let rows = world.rows(&format!("SELECT id{} FROM t", printed.collect::<String>())).await;
+    let rows = db.rows(&format!("SELECT id{} FROM t", printed.collect::<String>())).await;
     let row = |line: &String| {
         let mut values = line.split('|');
         (values.next().unwrap().parse().unwrap(), values.map(str::to_owned).collect())
@@ -207,11 +209,11 @@ pub(super) fn batch<'v>(records: impl IntoIterator<Item = (usize, &'v str)>) -> 
 }
 
 /// Opens a sink for the topic `t` with a table mapping in TOML.
-pub(super) async fn open<W: World>(world: &W, mapping: &str) -> Result<W::Sink, String> {
+pub(super) async fn open<W: CaseDatabase>(db: &W, mapping: &str) -> Result<W::Sink, String> {
     let table: Value = toml::from_str(mapping).expect(mapping);
     let keys: ConfiguredTableMappings =
         serde_json::from_str(&json!({ "table": table }).to_string()).expect(mapping);
-    let store = world.store();
+    let store = db.store();
     let session = store.connect().await.expect("a session");
     let mut tx = store.begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.expect("a transaction");
     let sink = W::Sink::open(keys, &["t".to_owned()], &mut tx).await;
@@ -219,12 +221,12 @@ pub(super) async fn open<W: World>(world: &W, mapping: &str) -> Result<W::Sink, 
     sink.map_err(message)
 }
 
-pub(super) async fn write<W: World>(world: &W, sink: &W::Sink, mut batch: Batch) -> Result<(), String> {
+pub(super) async fn write<W: CaseDatabase>(db: &W, sink: &W::Sink, mut batch: Batch) -> Result<(), String> {
     if batch.parts().is_empty() {
         return Ok(());
     }
     batch.set_encoded(sink.encode(&batch).map_err(message)?);
-    let store = world.store();
+    let store = db.store();
     let session = store.connect().await.expect("a session");
     let mut tx = store.begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.expect("a transaction");
     if let Err(error) = sink.write(&mut tx, &batch).await {

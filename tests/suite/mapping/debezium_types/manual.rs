@@ -216,7 +216,7 @@ fn special_values(text: &mut String, table: &Table) {
 }
 
 #[test]
-fn the_reference_page_is_what_the_table_says() {
+fn the_reference_page_matches_the_table() {
     let table = Table::read();
     let mut text = INTRODUCTION.to_owned();
     for part in [required_options, special_values] {

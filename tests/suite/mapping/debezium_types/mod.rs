@@ -8,7 +8,7 @@ mod warnings;
 
 use oncesink_test_support::postgres::{PostgresServer, extension};
 
-use crate::mapping::behaviour::World;
+use crate::mapping::behaviour::CaseDatabase;
 use crate::mapping::behaviour::mysql::Mysql;
 use crate::mapping::behaviour::postgres::Postgres;
 use crate::mapping::behaviour::sqlite::Sqlite;

@@ -56,8 +56,8 @@ async fn encrypted_fields_are_only_stored_when_their_rule_is_ignored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registry_has_it() {
-    let is_there = Arc::new(AtomicBool::new(false));
-    let has_it = Arc::clone(&is_there);
+    let is_available = Arc::new(AtomicBool::new(false));
+    let has_it = Arc::clone(&is_available);
     let pipeline = pipeline(&[1, 2, 1], move |request| match &*request.route {
         "GET /subjects" => Some((200, "[\"a\"]".to_owned())),
         "GET /schemas/ids/1" => right_schema(),
@@ -69,7 +69,7 @@ async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registr
     let state = || pipeline.schema.texts("SELECT coalesce(state, '') FROM kafka_offsets");
     eventually_within(TIMEOUT, state, |states| *states == ["stopped"]).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1, "the record before it is written");
-    is_there.store(true, Ordering::Relaxed);
+    is_available.store(true, Ordering::Relaxed);
     pipeline.wait_for_all_rows().await;
     eventually_within(TIMEOUT, state, |states| *states == ["running"]).await;
     assert_eq!(process.text().matches("stopped: unknown_schema").count(), 1, "{}", process.text());
@@ -77,7 +77,7 @@ async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registr
 
 /// A sink with `on_bad_record = "skip"`. Its registry answers with this status for the schema of the second
 /// record, until the returned flag is set.
-async fn skipping_rig(status: u16, login: &str) -> (TestPipeline, Arc<AtomicBool>) {
+async fn skipping_pipeline(status: u16, login: &str) -> (TestPipeline, Arc<AtomicBool>) {
     let is_granted = Arc::new(AtomicBool::new(false));
     let may_read = Arc::clone(&is_granted);
     let mut pipeline = pipeline(&[1, 2, 1], move |request| match &*request.route {
@@ -96,7 +96,7 @@ async fn skipping_rig(status: u16, login: &str) -> (TestPipeline, Arc<AtomicBool
 #[tokio::test(flavor = "multi_thread")]
 async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
     let stops_and_resumes = async |status, login| {
-        let (pipeline, is_granted) = skipping_rig(status, login).await;
+        let (pipeline, is_granted) = skipping_pipeline(status, login).await;
         let process = pipeline.run();
         process.wait_for_line(|line| line.text.contains("The record is not skipped"), TIMEOUT).await;
         assert_eq!(pipeline.stored_offset(0).await, 1);
@@ -112,7 +112,7 @@ async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
-    let (pipeline, _) = skipping_rig(403, "").await;
+    let (pipeline, _) = skipping_pipeline(403, "").await;
     assert_eq!(pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await.0, 4);
     let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains("cannot continue")), "{lines:#?}");
@@ -126,7 +126,7 @@ async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skip_drops_a_record_whose_schema_is_unknown_to_a_registry_without_logins() {
-    let (pipeline, _) = skipping_rig(404, "").await;
+    let (pipeline, _) = skipping_pipeline(404, "").await;
     pipeline.run_until_end().await;
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(0).await), (2, 3));
 }

@@ -3,7 +3,7 @@
 mod contexts;
 mod glue;
 mod outages;
-mod verbs;
+mod subcommands;
 
 use std::ops::Range;
 
@@ -42,7 +42,7 @@ impl RegistryPipeline {
         self.pipeline.add_produced(3);
     }
 
-    async fn letters(&self) -> i64 {
+    async fn dead_letters(&self) -> i64 {
         self.pipeline.schema.count("oncesink_dead_letters").await
     }
 
@@ -60,7 +60,7 @@ impl RegistryPipeline {
     }
 }
 
-/// With a short wait for unknown schemas.
+/// Returns the registry's section, with a short wait for unknown schemas.
 fn section(url: &str) -> String {
     format!("{}unknown_schema_wait = \"2 s\"\n", section_with_defaults(url))
 }

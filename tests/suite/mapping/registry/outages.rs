@@ -11,9 +11,9 @@ use super::{PASSWORD, RegistryPipeline, new_schema, records, schema_named, secti
 use crate::harness::{TIMEOUT, TestDatabase};
 
 impl RegistryPipeline {
-    async fn logged(&self, process: &Process, words: &str) {
+    async fn wait_for_log(&self, process: &Process, words: &str) {
         eventually(TIMEOUT, || async {
-            assert_eq!(self.letters().await, 0, "{}", process.text());
+            assert_eq!(self.dead_letters().await, 0, "{}", process.text());
             process.text().contains(words).then_some(())
         })
         .await;
@@ -32,8 +32,8 @@ impl RegistryPipeline {
         .await;
     }
 
-    async fn all_are_rows(&self) {
-        assert_eq!(self.letters().await, 0);
+    async fn assert_all_records_are_rows(&self) {
+        assert_eq!(self.dead_letters().await, 0);
         self.pipeline.wait_for_all_rows().await;
     }
 }
@@ -46,10 +46,10 @@ async fn records_wait_for_an_unavailable_registry() {
     fixture.send(new_schema(registry).await).await;
 
     let process = fixture.pipeline.run();
-    fixture.logged(&process, "HTTP 503").await;
+    fixture.wait_for_log(&process, "HTTP 503").await;
 
     fixture.front.set_mode(RegistryMode::RequiresLogin("sink:first-4711"));
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -60,7 +60,7 @@ async fn registry_stall_is_shown_in_log_readiness_metrics_and_status() {
     let process = fixture.pipeline.run();
     let http = Http::of(&process).await;
     // An outage during the start is also logged by the check of the first records.
-    fixture.logged(&process, "2 partitions claimed").await;
+    fixture.wait_for_log(&process, "2 partitions claimed").await;
 
     for (mode, words) in [
         (RegistryMode::Unavailable, "is not available"),
@@ -72,7 +72,7 @@ async fn registry_stall_is_shown_in_log_readiness_metrics_and_status() {
         fixture.send(new_schema(registry).await).await;
         fixture.shown(&http, words, true).await;
         fixture.front.set_mode(RegistryMode::Healthy);
-        fixture.all_are_rows().await;
+        fixture.assert_all_records_are_rows().await;
         fixture.shown(&http, words, false).await;
         assert_eq!(process.text().matches(words).count(), before + 1, "{}", process.text());
     }
@@ -81,22 +81,22 @@ async fn registry_stall_is_shown_in_log_readiness_metrics_and_status() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() {
+async fn a_follower_that_lacks_a_schema_for_eight_seconds_causes_no_bad_record() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 1).await;
     fixture.pipeline.kafka_lines = section_with_defaults(fixture.front.url());
     fixture.send(new_schema(registry).await).await;
     let process = fixture.pipeline.run();
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
     let schema = new_schema(registry).await;
     fixture.front.set_mode(RegistryMode::MissingSchema(schema));
     fixture.send(schema).await;
     tokio::join!(
         tokio::time::sleep(Duration::from_secs(8)),
-        fixture.logged(&process, "up to 1 min for it to catch up")
+        fixture.wait_for_log(&process, "up to 1 min for it to catch up")
     );
     fixture.front.set_mode(RegistryMode::Healthy);
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -112,21 +112,21 @@ async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
     let [old, new] = both(&registry).await;
     fixture.send(old).await;
     let process = fixture.pipeline.run();
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 
     registry.kill();
     fixture.send(old).await;
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
     fixture.send(new).await;
-    fixture.logged(&process, "does not answer").await;
+    fixture.wait_for_log(&process, "does not answer").await;
     tokio::time::sleep(Duration::from_secs(120)).await;
 
     registry.restart().await;
-    fixture.logged(&process, "has lost schemas").await;
+    fixture.wait_for_log(&process, "has lost schemas").await;
     // The registry stays empty for longer than the sink waits for a lagging one.
     tokio::time::sleep(Duration::from_secs(12)).await;
     assert_eq!(both(&registry).await, [old, new]);
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -136,18 +136,18 @@ async fn unresponsive_registry_delays_neither_a_rebalance_nor_a_shutdown() {
     let mut fixture = RegistryPipeline::new(registry, 2).await;
     fixture.send(new_schema(registry).await).await;
     let waiting = fixture.pipeline.run();
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 
     fixture.front.set_mode(RegistryMode::Unresponsive);
     fixture.send(new_schema(registry).await).await;
-    fixture.logged(&waiting, "is slow to answer").await;
+    fixture.wait_for_log(&waiting, "is slow to answer").await;
 
     fixture.pipeline.kafka_lines = section(registry.url());
     let _other = fixture.pipeline.run();
     fixture.pipeline.wait_for_rows(fixture.pipeline.expected_rows() - 3).await;
     waiting.terminate();
     assert_eq!(waiting.wait_exit(Duration::from_secs(5)).await, 0);
-    fixture.all_are_rows().await;
+    fixture.assert_all_records_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

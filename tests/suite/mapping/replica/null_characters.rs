@@ -7,7 +7,7 @@ use super::event;
 use crate::harness::{TestDatabase, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn they_are_removed_from_everything_but_keys_and_bytes_on_postgres() {
+async fn null_characters_are_removed_except_from_keys_and_bytes_on_postgres() {
     let mut pipeline = TestPipeline::new("nul", 1).await;
     let ddl = "CREATE TABLE t (id text PRIMARY KEY, name varchar(2), tags text[], doc jsonb, data bytea,
                                origin text, rest jsonb)";
@@ -36,7 +36,7 @@ async fn they_are_removed_from_everything_but_keys_and_bytes_on_postgres() {
 
 /// The key has a single source here, so no comparison of the record's key with its value can reject it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_with_one_does_not_overwrite_another_row_on_postgres() {
+async fn a_key_with_a_null_character_does_not_overwrite_another_row_on_postgres() {
     let mut pipeline = TestPipeline::new("nul_key", 1).await;
     pipeline.schema.execute("CREATE TABLE t (id text PRIMARY KEY, name text)").await;
     pipeline.sink_lines = "on_bad_record = 'dead-letter'

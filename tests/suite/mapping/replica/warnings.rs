@@ -123,7 +123,7 @@ async fn partitions_with_their_own_topics_are_named_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_account_that_cannot_see_triggers_is_told_so_on_mysql() {
+async fn an_account_that_cannot_see_triggers_gets_a_warning_on_mysql() {
     let mut pipeline = pipeline::<Mysql>().await;
     let database = &pipeline.schema.database;
     let (url, account) = database.unprivileged_account().await;

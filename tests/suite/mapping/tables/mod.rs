@@ -1,6 +1,6 @@
 //! Automatic DDL: `create`, `unknown_fields = "add"`, and the commands that show the statements.
 
-mod crowd;
+mod concurrent;
 mod dropped;
 mod limits;
 mod names;
@@ -8,7 +8,7 @@ mod refusals;
 mod registered;
 mod required_keys;
 mod shapes;
-mod verbs;
+mod subcommands;
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;

@@ -21,7 +21,7 @@ fn text(name: &str) -> String {
     std::fs::read_to_string(path(name)).expect("a file of deploy/")
 }
 
-/// What stands behind this key, wherever a line begins with it.
+/// Returns the rest of each line that begins with this key.
 fn values<'t>(text: &'t str, key: &str) -> Vec<&'t str> {
     let values = Vec::from_iter(text.lines().filter_map(|line| line.trim().strip_prefix(key)));
     assert!(!values.is_empty(), "no {key}");

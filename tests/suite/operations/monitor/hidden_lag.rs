@@ -17,10 +17,11 @@ async fn an_open_transaction_has_an_age_and_is_named() {
     let sink = Http::of(&process).await;
     pipeline.wait_for_all_rows().await;
     let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
-    open.produce(&pipeline.topic, [Record::to(0).value(row(0, 99)).timestamp(ago(1000))]).await;
+    open.produce(&pipeline.topic, [Record::to(0).value(row(0, 99)).timestamp(timestamp_seconds_ago(1000))])
+        .await;
     pipeline.produce(3).await;
     let (_monitor, http) = monitor(&pipeline, &[]).await;
-    scraped(&http, |scrape| scrape.value(LAG_SECONDS, &[]) >= Some(1000.0)).await;
+    scrape_until(&http, |scrape| scrape.value(LAG_SECONDS, &[]) >= Some(1000.0)).await;
     let reason = "a producer's transaction at offset 2 is still open";
     pipeline.cli("status --check").await.assert_failure(1, reason);
     status(&http, |status| {
@@ -31,7 +32,7 @@ async fn an_open_transaction_has_an_age_and_is_named() {
     open.abort().await;
     pipeline.wait_for_all_rows().await;
     sink.scrape_until(TIMEOUT, |scrape| scrape.value("oncesink_lag_seconds", &[]) == Some(0.0)).await;
-    scraped(&http, |scrape| {
+    scrape_until(&http, |scrape| {
         scrape.value(LAG_SECONDS, &[]) == Some(0.0) && scrape.sum(STATE, &[("state", "running")]) == 1.0
     })
     .await;
@@ -70,8 +71,8 @@ async fn several_rows_for_one_partition_give_a_warning_and_no_lag<P: TestDatabas
     let (_plain, plain) = monitor(&pipeline, &["--offsets", "plain", "--group", topic]).await;
     let (_named, named) = monitor(&pipeline, &["--offsets", "named", "--group", topic]).await;
     status(&plain, |status| status["problems"][0]["reason"].to_string().contains("CREATE VIEW")).await;
-    assert_eq!(scraped(&plain, |_| true).await.of(LAG, &[]).count(), 0);
-    scraped(&named, |scrape| scrape.value(LAG, &[]) == Some(1.0)).await;
+    assert_eq!(scrape_until(&plain, |_| true).await.of(LAG, &[]).count(), 0);
+    scrape_until(&named, |scrape| scrape.value(LAG, &[]) == Some(1.0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,7 +21,7 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
     pipeline.wait_for_all_rows().await;
     let topic = pipeline.topic.clone();
     let first = [("group", &*topic), ("topic", &*topic), ("partition", "0")];
-    let scrape = scraped(&http, |scrape| {
+    let scrape = scrape_until(&http, |scrape| {
         scrape.sum(STATE, &[("state", "running")]) == 2.0 && scrape.value(LAG, &first) == Some(0.0)
     })
     .await;
@@ -29,10 +29,10 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
     assert_eq!(scrape.value(LAG_SECONDS, &first), Some(0.0));
 
     sink.kill9();
-    pipeline.kafka.produce(&topic, [Record::to(0).value("{}").timestamp(ago(3600))]).await;
-    scraped(&http, |scrape| scrape.value(LAG, &first) == Some(1.0)).await;
+    pipeline.kafka.produce(&topic, [Record::to(0).value("{}").timestamp(timestamp_seconds_ago(3600))]).await;
+    scrape_until(&http, |scrape| scrape.value(LAG, &first) == Some(1.0)).await;
     pipeline.produce(5).await;
-    let scrape = scraped(&http, |scrape| {
+    let scrape = scrape_until(&http, |scrape| {
         scrape.sum(LAG, &[]) == 11.0
             && scrape.of(LAG_SECONDS, &[]).count() == 2
             && scrape.sum(STATE, &[("state", "no process")]) == 2.0
@@ -42,7 +42,7 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
     let seconds = scrape.value(LAG_SECONDS, &first).unwrap();
     assert!((3600.0..4000.0).contains(&seconds), "{seconds}");
     assert!(scrape.value(LAG_SECONDS, &[("partition", "1")]).unwrap() < 400.0);
-    scraped(&http, |later| later.value(LAG_SECONDS, &first) > Some(seconds)).await;
+    scrape_until(&http, |later| later.value(LAG_SECONDS, &first) > Some(seconds)).await;
 
     let found = status(&http, |status| status["summary"] == "2 partitions have no process").await;
     assert_eq!(found["sinks"][0]["name"], "ledger");
@@ -69,9 +69,9 @@ async fn a_plain_table_is_read_and_left_unchanged<P: TestDatabase>() {
     let lags = |scrape: &Scrape, group: &str| {
         ["0", "1", "2"].map(|partition| scrape.value(LAG, &[("group", group), ("partition", partition)]))
     };
-    let scrape = scraped(&next, |scrape| scrape.of(LAG, &[]).count() == 3).await;
+    let scrape = scrape_until(&next, |scrape| scrape.of(LAG, &[]).count() == 3).await;
     assert_eq!((lags(&scrape, "plain"), scrape.value(MEMBERS, &[])), ([6.0, 1.0, 10.0].map(Some), None));
-    let scrape = scraped(&processed, |scrape| scrape.value(MEMBERS, &[]) == Some(0.0)).await;
+    let scrape = scrape_until(&processed, |scrape| scrape.value(MEMBERS, &[]) == Some(0.0)).await;
     assert_eq!(lags(&scrape, topic), [5.0, 0.0, 10.0].map(Some));
     let page = processed.get("/").await.1;
     assert!(page.contains("3 partitions have no process") && !page.contains("oncesink run"), "{page}");
@@ -93,7 +93,7 @@ async fn the_sqlite_file_of_another_consumer_keeps_every_byte() {
     let before = std::fs::read(other.file.path()).unwrap();
     pipeline.url = other.url().to_owned();
     let (_process, http) = monitor(&pipeline, &[]).await;
-    let scrape = scraped(&http, |scrape| scrape.of(LAG_SECONDS, &[]).count() == 2).await;
+    let scrape = scrape_until(&http, |scrape| scrape.of(LAG_SECONDS, &[]).count() == 2).await;
     assert_eq!(scrape.value(LAG, &[("group", &format!("a-{}", pipeline.topic))]), Some(2.0));
     assert!(std::fs::read(other.file.path()).unwrap() == before, "the file was changed");
 }
@@ -104,7 +104,7 @@ async fn with_a_configuration_file_it_watches_relays_and_sinks_to_kafka() {
     all.send().await;
     let monitor = all.command("monitor").args(["--interval", "1"]).start();
     let http = Http::of(&monitor).await;
-    let scrape = scraped(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 3.0).await;
+    let scrape = scrape_until(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 3.0).await;
     assert_eq!((scrape.sum(LAG, &[]), scrape.value("oncesink_group_outbox_events", &[])), (2.0, Some(1.0)));
 
     let process = all.command("run").start();

@@ -45,13 +45,13 @@ async fn status(http: &Http, condition: impl Fn(&Value) -> bool) -> Value {
 }
 
 /// Waits for metrics of which the condition holds.
-async fn scraped(http: &Http, condition: impl Fn(&Scrape) -> bool) -> Scrape {
+async fn scrape_until(http: &Http, condition: impl Fn(&Scrape) -> bool) -> Scrape {
     status(http, |status| status["summary"].is_string()).await;
     http.scrape_until(TIMEOUT, condition).await
 }
 
 /// Returns the time that many seconds ago, in milliseconds since the epoch.
-fn ago(seconds: i64) -> i64 {
+fn timestamp_seconds_ago(seconds: i64) -> i64 {
     let now = std::time::UNIX_EPOCH.elapsed().expect("a time after 1970");
     now.as_millis() as i64 - seconds * 1000
 }

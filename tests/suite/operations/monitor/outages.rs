@@ -13,14 +13,15 @@ async fn no_lag_is_served_while_a_side_does_not_answer() {
     pipeline.produce(1).await;
     pipeline.run_until_end().await;
     pipeline.produce(2).await;
-    let (proxy, network) = (Proxy::start(&pipeline.url), Network::in_front_of(pipeline.kafka.bootstrap()));
+    let proxy = Proxy::start(&pipeline.url);
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
     (pipeline.url, pipeline.brokers) = (proxy.url().to_owned(), network.bootstrap());
 
     // It also starts during an outage.
     proxy.refuse();
     let (process, http) = monitor(&pipeline, &[]).await;
     let is_down = async |side: &str, summary: &str| {
-        let scrape = scraped(&http, |scrape| {
+        let scrape = scrape_until(&http, |scrape| {
             scrape.value(UP, &[("side", side)]) == Some(0.0) && scrape.sum(UP, &[]) == 1.0
         })
         .await;
@@ -33,7 +34,7 @@ async fn no_lag_is_served_while_a_side_does_not_answer() {
         assert_eq!((http.get("/readyz").await.0, http.get("/healthz").await.0), (503, 200));
     };
     let has_recovered = async || {
-        scraped(&http, |scrape| scrape.value(LAG, &[]) == Some(2.0) && scrape.sum(UP, &[]) == 2.0).await;
+        scrape_until(&http, |scrape| scrape.value(LAG, &[]) == Some(2.0) && scrape.sum(UP, &[]) == 2.0).await;
     };
     is_down("database", "The database is unavailable").await;
     proxy.pass();
@@ -84,5 +85,5 @@ async fn forty_groups_are_described_by_a_slow_broker() {
 
     let (_process, http) = monitor(&pipeline, &[]).await;
 
-    scraped(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 40.0).await;
+    scrape_until(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 40.0).await;
 }

@@ -4,7 +4,7 @@ use super::*;
 use crate::harness::{AllClientsPipeline, Mysql, TestDatabaseServer};
 
 const PASSWORD: &str = "never-on-the-page";
-const LETTER_COLUMNS: &str = "consumer_group, topic, partition_id, status, reason";
+const DEAD_LETTER_COLUMNS: &str = "consumer_group, topic, partition_id, status, reason";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn select_and_describe_are_enough_on_postgres() {
@@ -14,19 +14,21 @@ async fn select_and_describe_are_enough_on_postgres() {
     all.send().await;
     let pipeline = &mut all.pipeline;
     pipeline.url = pipeline.schema.account(PASSWORD).await;
-    let (schema, role) = (pipeline.schema.name(), format!("s_{}", pipeline.schema.name()));
+    let schema = pipeline.schema.name();
+    let role = format!("s_{}", pipeline.schema.name());
     pipeline
         .schema
         .execute(&format!(
             "REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role};
              GRANT SELECT ON kafka_offsets, oncesink_topics, oncesink_events TO {role};
              GRANT SELECT ON oncesink_outbox, oncesink_dead_events TO {role};
-             GRANT SELECT ({LETTER_COLUMNS}) ON oncesink_dead_letters TO {role};
+             GRANT SELECT ({DEAD_LETTER_COLUMNS}) ON oncesink_dead_letters TO {role};
              ALTER ROLE {role} SET default_transaction_read_only = on"
         ))
         .await;
     // Once a resource has an ACL, only what ACLs grant is allowed.
-    let (kafka, topic) = (pipeline.kafka, pipeline.topic.clone());
+    let kafka = pipeline.kafka;
+    let topic = pipeline.topic.clone();
     let grant = async |operation, resource| {
         kafka
             .acls(&["--allow-principal", "User:ANONYMOUS", "--operation", operation, resource, &topic])
@@ -39,7 +41,7 @@ async fn select_and_describe_are_enough_on_postgres() {
     let process = all.command("monitor").args(flags).env("RUST_LOG", "info").start();
     let http = Http::of(&process).await;
     process.wait_for_line(|line| line.text.contains("it needs the Read permission"), TIMEOUT).await;
-    let scrape = scraped(&http, |scrape| scrape.value(LAG, &[]) == Some(1.0)).await;
+    let scrape = scrape_until(&http, |scrape| scrape.value(LAG, &[]) == Some(1.0)).await;
     assert_eq!((scrape.value(MEMBERS, &[]), scrape.value(LAG_SECONDS, &[])), (Some(0.0), None));
     for path in ["/", "/status", "/metrics"] {
         assert!(!http.get(path).await.1.contains(PASSWORD), "{path}");
@@ -48,7 +50,8 @@ async fn select_and_describe_are_enough_on_postgres() {
     grant("Read", "--topic").await;
     let process = all.command("monitor").args(["--interval", "1"]).start();
     let http = Http::of(&process).await;
-    let scrape = scraped(&http, |scrape| scrape.value(LAG_SECONDS, &[("group", &topic)]).is_some()).await;
+    let scrape =
+        scrape_until(&http, |scrape| scrape.value(LAG_SECONDS, &[("group", &topic)]).is_some()).await;
     assert_eq!(scrape.value("oncesink_group_outbox_events", &[]), Some(1.0));
 }
 
@@ -65,7 +68,7 @@ async fn select_is_enough_on_mysql() {
             "GRANT SELECT ON {name}.kafka_offsets TO {account};
              GRANT SELECT ON {name}.oncesink_topics TO {account};
              GRANT SELECT ON {name}.oncesink_events TO {account};
-             GRANT SELECT ({LETTER_COLUMNS}) ON {name}.oncesink_dead_letters TO {account}"
+             GRANT SELECT ({DEAD_LETTER_COLUMNS}) ON {name}.oncesink_dead_letters TO {account}"
         ))
         .await;
     pipeline.url = url;

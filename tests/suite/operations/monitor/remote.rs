@@ -30,7 +30,7 @@ fn diagnoses(status: CommandOutput) -> Vec<Value> {
 }
 
 /// Waits until the page has this headline and agrees with `status`. Returns the JSON of the page.
-async fn agrees(pipeline: &TestPipeline, http: &Http, summary: &str) -> Value {
+async fn wait_for_matching_page(pipeline: &TestPipeline, http: &Http, summary: &str) -> Value {
     let found = status(http, |status| status["summary"] == summary).await;
     let both = async || {
         let local = command_output(pipeline.command(&["status", "--json"]).run(TIMEOUT).await);
@@ -53,7 +53,7 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     let http = Http::of(&monitor).await;
 
     succeeds(&["pause", &topic, "--reason", "migration"]).await;
-    let found = agrees(&pipeline, &http, "2 partitions are paused").await;
+    let found = wait_for_matching_page(&pipeline, &http, "2 partitions are paused").await;
     let resume = format!("oncesink resume {topic}");
     assert_eq!(found["problems"][0]["fixes"], json!([{ "purpose": "To continue", "command": resume }]));
     let paused =
@@ -64,12 +64,12 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     succeeds(&["resume", &topic]).await;
     pipeline.kafka.produce(&topic, [0, 1].map(|partition| Record::to(partition).value("no JSON"))).await;
     let process = pipeline.run();
-    let found = agrees(&pipeline, &http, "2 partitions are stopped").await;
+    let found = wait_for_matching_page(&pipeline, &http, "2 partitions are stopped").await;
     let fix = found["problems"][0]["fixes"][1]["command"].as_str().unwrap();
     assert_eq!(fix, format!("oncesink resume ledger {topic} --dead-letter"));
     succeeds(&Vec::from_iter(fix.split(' ').skip(1))).await;
     status(&http, |status| status["dead_letters"][0]["count"] == 2).await;
-    agrees(&pipeline, &http, "Everything is flowing").await;
+    wait_for_matching_page(&pipeline, &http, "Everything is flowing").await;
     assert!(http.get("/").await.1.contains("dead letter range"));
     remote(&Http::of(&process).await.url(), &["--check"]).await.assert_success();
 
@@ -95,7 +95,7 @@ async fn a_pause_and_the_lag_are_shown_before_the_first_run() {
     pipeline.produce(3).await;
     command_output(pipeline.command(&["pause", "--reason", "not yet"]).run(TIMEOUT).await).assert_success();
     let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0"]).env("RUST_LOG", "info").start();
-    let found = agrees(&pipeline, &Http::of(&monitor).await, "1 partition is paused").await;
+    let found = wait_for_matching_page(&pipeline, &Http::of(&monitor).await, "1 partition is paused").await;
     assert_eq!(found["flow"]["lag_records"], 3);
     assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink resume");
 }

@@ -37,7 +37,7 @@ impl<P: TestDatabase> History<P> {
         let has = |constraint| {
             self.topic().tables[MAIN].columns.iter().any(|column| column.constraint == Some(constraint))
         };
-        self.has_any(&[OtherWriter, SkipsBadRecords, ReplayedLetters, DeletedLetters, ResetBack])
+        self.has_any(&[OtherWriter, SkipsBadRecords, ReplayedDeadLetters, DeletedDeadLetters, ResetBack])
             || has(Constraint::References(OnDelete::Cascade))
             || has(Constraint::References(OnDelete::SetNull))
             || self.topic().mappings.iter().any(|mapping| match mapping.mode {

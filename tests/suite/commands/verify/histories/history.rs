@@ -31,8 +31,8 @@ pub(super) enum Feature {
     Takeover,
     OtherWriter,
     SkipsBadRecords,
-    ReplayedLetters,
-    DeletedLetters,
+    ReplayedDeadLetters,
+    DeletedDeadLetters,
     ResetBack,
     ResetForward,
     RowsDeleted,
@@ -126,7 +126,8 @@ impl<P: TestDatabase> History<P> {
         }
         let mut features =
             BTreeSet::from_iter((!topic.earlier_rows.is_empty()).then_some(Feature::EarlierRows));
-        let (mut setup, mut mappings) = (scenario.setup(database), scenario.mappings());
+        let mut setup = scenario.setup(database);
+        let mut mappings = scenario.mappings();
         let stores_offsets = only_inserts && dice.chance(70);
         if stores_offsets {
             setup += "ALTER TABLE t0 ADD COLUMN p integer; ALTER TABLE t0 ADD COLUMN o bigint";
@@ -186,7 +187,8 @@ impl<P: TestDatabase> History<P> {
 
     pub(super) async fn happen(&mut self) {
         // Each event leaves fewer rows determined, so many histories have few of them.
-        let (batches, events) = (self.scenario.batches.clone(), self.dice.choose(&[30, 100]));
+        let batches = self.scenario.batches.clone();
+        let events = self.dice.choose(&[30, 100]);
         for (nth, batch) in batches.iter().enumerate() {
             if nth > 0 && self.dice.chance(5) {
                 self.write_from_another_sink(batch).await;
@@ -258,7 +260,8 @@ impl<P: TestDatabase> History<P> {
     /// Writes the records so far, and leaves only the traces that Kafka Connect would leave.
     async fn take_over(&mut self) {
         self.cli("run --until-end").await.assert_success();
-        let (offsets, pipeline) = (self.stored().await, &mut self.pipeline);
+        let offsets = self.stored().await;
+        let pipeline = &mut self.pipeline;
         let group = format!("connect-{}", pipeline.topic);
         pipeline.kafka.commit_offsets(&group, &pipeline.topic, &offsets).await;
         for table in ["kafka_offsets", "oncesink_topics", "oncesink_events", "oncesink_dead_letters"] {
@@ -272,7 +275,8 @@ impl<P: TestDatabase> History<P> {
 
     async fn write_from_another_sink(&mut self, batch: &[Record]) {
         self.note(Feature::OtherWriter);
-        let (messages, pipeline) = (self.messages(batch), &mut self.pipeline);
+        let messages = self.messages(batch);
+        let pipeline = &mut self.pipeline;
         let other = pipeline.kafka.topic("history_other", pipeline.partitions).await;
         pipeline.kafka.produce(&other, messages).await;
         let lines = pipeline.sink_lines.lines().filter(|line| !line.starts_with("start ="));
@@ -301,7 +305,9 @@ impl<P: TestDatabase> History<P> {
 
     /// Does what Kafka or an operator might do between two batches.
     async fn operate(&mut self, events: Range<u64>) {
-        let (stored, kafka, topic) = (self.stored().await, self.pipeline.kafka, self.pipeline.topic.clone());
+        let stored = self.stored().await;
+        let kafka = self.pipeline.kafka;
+        let topic = self.pipeline.topic.clone();
         let (partition, stored) = self.dice.choose(&stored);
         let start = kafka.watermarks(&topic, partition).await.start;
         let earlier = self.dice.within(start as u64..stored as u64 + 1) as i64;
@@ -320,17 +326,17 @@ impl<P: TestDatabase> History<P> {
                 self.note(Feature::AddedPartition);
             }
             5 | 6 => {
-                self.correct_letters().await;
+                self.correct_dead_letters().await;
                 let force = self.dice.choose(&["", " --force"]);
                 self.cli(&format!("dead-letters replay{force}")).await;
                 if self.pipeline.schema.count("oncesink_events WHERE kind = 'replayed'").await > 0 {
-                    self.note(Feature::ReplayedLetters);
+                    self.note(Feature::ReplayedDeadLetters);
                 }
             }
             7 if self.pipeline.schema.count("oncesink_dead_letters").await > 0 => {
                 self.cli("dead-letters discard --reason test").await;
                 self.cli("dead-letters delete --reason test").await;
-                self.note(Feature::DeletedLetters);
+                self.note(Feature::DeletedDeadLetters);
             }
             8 | 9 if is_repeatable && earlier < stored => {
                 self.cli(&format!("reset @/{partition} --to {earlier} --write-again --reason test"))
@@ -344,16 +350,18 @@ impl<P: TestDatabase> History<P> {
     }
 
     /// Gives some dead letters the value of a good record with the same key.
-    async fn correct_letters(&mut self) {
+    async fn correct_dead_letters(&mut self) {
         let letters = self.offsets("record_offset FROM oncesink_dead_letters").await;
-        let is_letter = |one: &&Produced| letters.contains(&(one.record.partition, one.offset));
-        for bad in self.produced.iter().filter(is_letter).filter(|_| self.dice.chance(50)) {
-            let good = self.produced.iter().find(|one| one.record.key == bad.record.key && !is_letter(one));
+        let is_dead_letter = |one: &&Produced| letters.contains(&(one.record.partition, one.offset));
+        for bad in self.produced.iter().filter(is_dead_letter).filter(|_| self.dice.chance(50)) {
+            let good =
+                self.produced.iter().find(|one| one.record.key == bad.record.key && !is_dead_letter(one));
             let Some(value) = good.and_then(|good| self.scenario.message(&good.record).value) else {
                 continue;
             };
             let digits = String::from_iter(value.bytes().map(|byte| format!("{byte:02x}")));
-            let (value_sql, topic) = (Type::Bytes.literal(&digits, self.database), &self.pipeline.topic);
+            let value_sql = Type::Bytes.literal(&digits, self.database);
+            let topic = &self.pipeline.topic;
             let letter =
                 format!("partition_id = {} AND record_offset = {}", bad.record.partition, bad.offset);
             let update = format!(

@@ -10,8 +10,8 @@ use oncesink::{
     BadRecord, Batch, Class, Failure, Part, Sink, SinkError, SliceBuilder, TopicPartition, Written,
 };
 
-use super::case::{Books, Case, Rec};
-use super::world::World;
+use super::case::{Case, Rec, RecordCounts};
+use super::database::CaseDatabase;
 
 /// With this many rows, every connector uses its statements for large batches.
 const LARGE: usize = 1001;
@@ -23,7 +23,7 @@ type Placed = (Rec, i64);
 /// Topic, partition and offset.
 type Place = (String, i32, i64);
 
-pub(crate) async fn run<W: World>(name: &str, case: Case) {
+pub(crate) async fn run<W: CaseDatabase>(name: &str, case: Case) {
     if let Some(needed) = case.needs
         && !W::has_type(needed).await
     {
@@ -32,62 +32,62 @@ pub(crate) async fn run<W: World>(name: &str, case: Case) {
     let all = case.records.len().max(1);
     let sizes: BTreeSet<usize> = if case.whole { [all.div_ceil(2), all].into() } else { [1, 2, all].into() };
     for size in sizes {
-        cut::<W>(name, &case, size, false).await;
+        write_and_check::<W>(name, &case, size, false).await;
     }
     if !case.fillers.is_empty() {
-        cut::<W>(name, &case, all, true).await;
+        write_and_check::<W>(name, &case, all, true).await;
     }
 }
 
 /// Writes a case in batches of `size` records. With `large`, each batch gets fillers, so that it takes the
 /// path for large batches.
-pub(super) async fn written<W: World>(
+pub(super) async fn write_case<W: CaseDatabase>(
     name: &str,
     case: &Case,
     size: usize,
     large: bool,
-) -> (W, Vec<BadRecord>, Books) {
+) -> (W, Vec<BadRecord>, RecordCounts) {
     let ddl: Vec<String> = case.ddl_on(W::DATABASE).map(W::dialect).collect();
     let ddl: Vec<&str> = ddl.iter().map(String::as_str).collect();
     // Schema names are truncated to 63 bytes, so leave room for the unique suffix.
-    let world = W::new(name.get(..32).unwrap_or(name), &ddl).await;
-    let placed = placed(&case.records);
-    let mut written = Books::default();
+    let db = W::new(name.get(..32).unwrap_or(name), &ddl).await;
+    let placed = with_offsets(&case.records);
+    let mut written = RecordCounts::default();
     let mut bad: Vec<BadRecord> = Vec::new();
-    let (sink, mut session) = open(&world, case, &placed).await;
+    let (sink, mut session) = open(&db, case, &placed).await;
     for batch in placed.chunks(size) {
         let mut records = batch.to_vec();
         if large {
             records.extend(fillers(case));
         }
         let mut writer = Writer {
-            world: &world,
+            db: &db,
             sink: &sink,
             case,
             session,
             bad: BTreeMap::new(),
-            books: Books::default(),
+            counts: RecordCounts::default(),
         };
         writer.write(&records).await;
-        let Writer { books, bad: found, session: kept, .. } = writer;
+        let Writer { counts, bad: found, session: kept, .. } = writer;
         session = kept;
         bad.extend(found.into_values());
         written.read += batch.len();
-        written.written += books.written;
-        written.collapsed += books.collapsed;
-        written.deleted += books.deleted;
-        written.skipped += books.skipped;
+        written.written += counts.written;
+        written.collapsed += counts.collapsed;
+        written.deleted += counts.deleted;
+        written.skipped += counts.skipped;
     }
     written.bad = bad.len();
     if large {
-        world.execute(&case.unfill).await;
+        db.execute(&case.delete_fillers).await;
     }
-    (world, bad, written)
+    (db, bad, written)
 }
 
-/// Writes a case like [`written`], and checks the result.
-async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
-    let (world, bad, written) = written::<W>(name, case, size, large).await;
+/// Writes a case like [`write_case`], and checks the result.
+async fn write_and_check<W: CaseDatabase>(name: &str, case: &Case, size: usize, large: bool) {
+    let (db, bad, written) = write_case::<W>(name, case, size, large).await;
     let context =
         format!("{name} on {:?}, batches of {size}{}", W::DATABASE, if large { ", large" } else { "" });
     let expected = case.expected_on(W::DATABASE);
@@ -99,14 +99,14 @@ async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
     found.sort_unstable();
     assert_eq!(found, expected.bad, "{context}: bad records: {messages:#?}");
     for (query, rows) in &expected.rows {
-        assert_eq!(&world.rows(query).await, rows, "{context}: {query}");
+        assert_eq!(&db.rows(query).await, rows, "{context}: {query}");
     }
-    if let Some(books) = expected.books.filter(|_| size >= case.records.len() && !large) {
-        assert_eq!(written, books, "{context}: the books");
+    if let Some(counts) = expected.counts.filter(|_| size >= case.records.len() && !large) {
+        assert_eq!(written, counts, "{context}: the record counts");
     }
 }
 
-fn placed(records: &[Rec]) -> Vec<Placed> {
+fn with_offsets(records: &[Rec]) -> Vec<Placed> {
     let mut next: BTreeMap<(&str, i32), i64> = BTreeMap::new();
     records
         .iter()
@@ -126,36 +126,37 @@ fn fillers(case: &Case) -> impl Iterator<Item = Placed> + '_ {
     case.fillers.iter().enumerate().flat_map(move |(nth, template)| {
         (0..LARGE).map(move |row| {
             let n = 1000 + nth * LARGE + row;
-            let (key, value) = (filled(&template.key, n), filled(&template.value, n));
+            let key = filled(&template.key, n);
+            let value = filled(&template.value, n);
             (Rec { key, value, partition: FILLERS_PARTITION, ..template.clone() }, n as i64)
         })
     })
 }
 
-async fn open<W: World>(
-    world: &W,
+async fn open<W: CaseDatabase>(
+    db: &W,
     case: &Case,
     records: &[Placed],
 ) -> (W::Sink, Option<<W::Store as Store>::Session>) {
-    let config: ConfiguredTableMappings = serde_json::from_str(&world.named(&case.keys)).unwrap();
+    let config: ConfiguredTableMappings = serde_json::from_str(&db.named(&case.keys)).unwrap();
     let topics: BTreeSet<String> = records.iter().map(|(rec, _)| rec.topic.clone()).collect();
-    let session = world.store().connect().await.unwrap();
-    let mut tx = world.store().begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.unwrap();
+    let session = db.store().connect().await.unwrap();
+    let mut tx = db.store().begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.unwrap();
     let sink = W::Sink::open(config, &Vec::from_iter(topics), &mut tx).await;
-    (sink.unwrap_or_else(|error| panic!("{error}")), world.store().rollback(tx).await)
+    (sink.unwrap_or_else(|error| panic!("{error}")), db.store().rollback(tx).await)
 }
 
 /// Writes one batch, and collects its bad records.
-struct Writer<'w, W: World> {
-    world: &'w W,
+struct Writer<'w, W: CaseDatabase> {
+    db: &'w W,
     sink: &'w W::Sink,
     case: &'w Case,
     session: Option<<W::Store as Store>::Session>,
     bad: BTreeMap<Place, BadRecord>,
-    books: Books,
+    counts: RecordCounts,
 }
 
-impl<W: World> Writer<'_, W> {
+impl<W: CaseDatabase> Writer<'_, W> {
     /// Writes the records in one transaction, without the bad ones. If the server rejects a record without
     /// identifying it, the two halves are written in order.
     async fn write(&mut self, records: &[Placed]) {
@@ -168,13 +169,13 @@ impl<W: World> Writer<'_, W> {
                     assert!(!bad.is_empty());
                     for bad in bad {
                         let place = (bad.place.topic.to_string(), bad.place.partition, bad.offset);
-                        assert!(self.bad.insert(place, bad).is_none(), "found bad twice");
+                        assert!(self.bad.insert(place, bad).is_none(), "a record was rejected twice");
                     }
                 }
                 Err(SinkError::Failed(failure)) if failure.class == Class::BadRecord => match rest.as_slice()
                 {
                     [one] => {
-                        let bad = refused(one, failure);
+                        let bad = to_bad_record(one, failure);
                         self.bad.insert(place(one), bad);
                     }
                     _ => {
@@ -192,7 +193,7 @@ impl<W: World> Writer<'_, W> {
         let mut batch = batch(records);
         self.case.schemas.serve(batch.parts());
         batch.set_encoded(self.sink.encode(&batch)?);
-        let store = self.world.store();
+        let store = self.db.store();
         let session = match self.session.take() {
             Some(session) => session,
             None => store.connect().await?,
@@ -217,11 +218,11 @@ impl<W: World> Writer<'_, W> {
 
     fn count(&mut self, records: &[&Placed], written: &Written) {
         let total = written.total();
-        assert_eq!(total.total(), records.len(), "the books do not balance");
-        self.books.written += total.records;
-        self.books.collapsed += total.collapsed;
-        self.books.deleted += total.deleted;
-        self.books.skipped += total.skipped;
+        assert_eq!(total.total(), records.len(), "the record counts do not add up");
+        self.counts.written += total.records;
+        self.counts.collapsed += total.collapsed;
+        self.counts.deleted += total.deleted;
+        self.counts.skipped += total.skipped;
     }
 }
 
@@ -230,8 +231,8 @@ fn place((rec, offset): &Placed) -> Place {
 }
 
 /// Converts the server's error for a single record into a bad record, as the engine does.
-fn refused((rec, offset): &Placed, failure: Failure) -> BadRecord {
-    let data = failure.data.expect("what the server refused");
+fn to_bad_record((rec, offset): &Placed, failure: Failure) -> BadRecord {
+    let data = failure.data.expect("the details of the rejected data");
     BadRecord {
         place: TopicPartition::new(rec.topic.as_str(), rec.partition),
         offset: *offset,

@@ -7,7 +7,7 @@ use oncesink::store::Store;
 use super::case::Database;
 
 /// One database with a case's tables.
-pub(crate) trait World: Sized {
+pub(crate) trait CaseDatabase: Sized {
     const DATABASE: Database;
     type Store: Store;
     type Sink: Sink<Self::Store, Config = ConfiguredTableMappings>;

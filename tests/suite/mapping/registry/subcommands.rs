@@ -10,7 +10,8 @@ use crate::harness::Folder;
 #[ignore = "slow"]
 async fn check_and_preview_use_the_registry_and_report_its_failures() {
     let registry = Registry::shared().await;
-    let (mut fixture, schema) = (RegistryPipeline::new(registry, 1).await, new_schema(registry).await);
+    let mut fixture = RegistryPipeline::new(registry, 1).await;
+    let schema = new_schema(registry).await;
     fixture.send(schema).await;
     fixture
         .assert_command_output(
@@ -64,7 +65,7 @@ async fn replay_decodes_dead_letters_and_newer_records_with_their_schemas() {
     let registry_section = std::mem::take(&mut fixture.pipeline.kafka_lines);
     fixture.send(new_schema(registry).await).await;
     fixture.pipeline.run_until_end().await;
-    assert_eq!(fixture.letters().await, 3);
+    assert_eq!(fixture.dead_letters().await, 3);
 
     fixture.pipeline.kafka_lines = registry_section;
     fixture
@@ -87,7 +88,8 @@ async fn replay_decodes_dead_letters_and_newer_records_with_their_schemas() {
 #[ignore = "slow"]
 async fn init_contacts_the_registry_and_test_does_not() {
     let registry = Registry::shared().await;
-    let (mut fixture, folder) = (RegistryPipeline::new(registry, 1).await, Folder::new());
+    let mut fixture = RegistryPipeline::new(registry, 1).await;
+    let folder = Folder::new();
     fixture.send(new_schema(registry).await).await;
 
     let init =
@@ -110,7 +112,8 @@ async fn init_contacts_the_registry_and_test_does_not() {
 #[ignore = "slow"]
 async fn init_uses_the_schemas_of_key_and_value() {
     let registry = Registry::shared().await;
-    let (pipeline, folder) = (RegistryPipeline::new(registry, 1).await.pipeline, Folder::new());
+    let pipeline = RegistryPipeline::new(registry, 1).await.pipeline;
+    let folder = Folder::new();
     let note = r#"{"type":"record","name":"Note","fields":[{"name":"note","type":"string"}]}"#;
     let key = framed(registry.register("note-key", "AVRO", "\"long\"", &[]).await, &[0xa0, 0x9c, 0x01]);
     let value = framed(registry.register("note-value", "AVRO", note, &[]).await, b"\x142026-01-01");
