@@ -214,6 +214,16 @@ impl DriverSession for PoolSession {
             ));
         }
 
+        let try_xa = format!("{ROLLBACK}; XA START '{0}'; XA END '{0}'; XA ROLLBACK '{0}'", self.name);
+        db.execute(&try_xa).await.map_err(|failure| {
+            if !(failure.session_alive && is_recoverable(&failure)) {
+                return failure;
+            }
+            Failure::configuration(format!(
+                "the server refuses XA transactions: {failure}. {NEEDS_OWN_DRIVER}"
+            ))
+        })?;
+
         let mut warnings = Vec::new();
         let account = row.text(2)?;
         if account != self.server.account {
@@ -260,15 +270,7 @@ impl DriverSession for PoolSession {
             self.store.names.offsets,
             name = self.name
         );
-        db.execute(&script).await.map_err(|failure| {
-            if error_number(&failure).is_some_and(tx::refuses_xa) {
-                Failure::configuration(format!(
-                    "the server refuses XA transactions: {failure}. {NEEDS_OWN_DRIVER}"
-                ))
-            } else {
-                failure
-            }
-        })?;
+        db.execute(&script).await?;
 
         self.counts_at_begin = self.counts(db).await?;
         Ok(())

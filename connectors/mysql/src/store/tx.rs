@@ -178,7 +178,7 @@ pub(super) fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sq
 
 /// Returns whether an error means that XA is unavailable: it is unknown, unsupported, disabled or not
 /// permitted.
-pub(super) fn refuses_xa(number: u16) -> bool {
+fn refuses_xa(number: u16) -> bool {
     matches!(
         number,
         ER_PARSE_ERROR

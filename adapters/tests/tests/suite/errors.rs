@@ -1,0 +1,191 @@
+//! The errors of a handler mean the same as on oncesink's own driver, also if the handler hides them.
+
+use oncesink::testing::HandlerOutcome::{Applied, Rejected};
+use oncesink_test_support::eventually_within;
+
+use crate::adapter::{Adapter, on};
+use crate::fixture::{DUPLICATE, Fixture, TIMEOUT, apply, in_time, wait_for_problem};
+
+on!(errors_of_the_driver_are_classified: all);
+async fn errors_of_the_driver_are_classified<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    let mut test = fixture.consumer().await.test().await.unwrap();
+    let mut send = async |steps: &[&str]| {
+        let record = serde_json::to_string(steps).unwrap();
+        test.send(&fixture.topic, record).await.map_err(|error| error.to_string())
+    };
+
+    assert_eq!(send(&[&apply(1), DUPLICATE]).await, Ok(Rejected("unique")));
+    assert_eq!(send(&[&apply(2), &format!("nested: {DUPLICATE}")]).await, Ok(Rejected("unique")));
+    assert_eq!(send(&[&apply(3), "fail: no row"]).await, Ok(Rejected("foreign_key")));
+    assert_eq!(send(&[&apply(4), "fail: reject"]).await, Ok(Rejected("rejected:refused")));
+    assert_eq!(send(&[&format!("ignore nested: {DUPLICATE}"), &apply(5)]).await, Ok(Applied));
+    assert!(send(&[&apply(6), "SELEC 1"]).await.unwrap_err().contains("invalid statement"));
+
+    assert_eq!(fixture.applied().await, [5]);
+}
+
+on!(an_ignored_error_stops_the_partition_at_its_record: all, uncoded_mysql);
+async fn an_ignored_error_stops_the_partition_at_its_record<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    fixture.send_numbers(0, 0..3).await;
+    fixture.send(0, &[&apply(3), &format!("ignore: {DUPLICATE}")]).await;
+    fixture.send_numbers(0, 4..6).await;
+
+    in_time(fixture.consumer().await.dead_letters().run_to_end()).await.unwrap_err();
+
+    let stored = fixture.lines("SELECT last_offset, state, state_reason FROM kafka_offsets").await.concat();
+    assert!(stored.starts_with("3 stopped") && stored.contains("nested transaction"), "{stored}");
+    assert_eq!(fixture.applied().await, [0, 1, 2]);
+    assert!(fixture.dead_letters().await.is_empty());
+}
+
+on!(an_error_without_a_code_makes_its_record_wait: uncoded_postgres, uncoded_mysql);
+async fn an_error_without_a_code_makes_its_record_wait<A: Adapter>() {
+    let fixture = Fixture::<A>::new(2).await;
+    fixture.send(0, &[&apply(0), DUPLICATE]).await;
+    fixture.send(1, &[&apply(1), &format!("ignore: {DUPLICATE}")]).await;
+    let consumer = fixture.consumer().await.dead_letters();
+
+    let steps = async {
+        let problems = wait_for_problem(&consumer.health(), "reported no code").await;
+        assert!(!problems.to_lowercase().contains("duplicate"), "{problems}");
+        wait_for_problem(&consumer.health(), if A::IS_MYSQL { "not returned" } else { "continued" }).await;
+        assert!(fixture.applied().await.is_empty());
+
+        fixture.send(0, &[&apply(2)]).await;
+        fixture.database.execute("DELETE FROM accounts").await;
+        eventually_within(TIMEOUT, || fixture.applied(), |applied| !applied.is_empty()).await;
+    };
+    consumer.run_until(steps).await.unwrap();
+
+    assert!(fixture.dead_letters().await.is_empty());
+}
+
+on!(a_commit_of_the_handler_ends_the_consumer: sqlx_postgres, sea_orm_postgres, uncoded_postgres);
+async fn a_commit_of_the_handler_ends_the_consumer<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    fixture.send(0, &[&apply(0), "COMMIT; BEGIN"]).await;
+
+    let ended = in_time(fixture.consumer().await.run_until(std::future::pending())).await;
+
+    let error = ended.unwrap_err().to_string();
+    assert!(error.contains("ended the transaction by itself"), "{error}");
+}
+
+on!(a_handler_cannot_commit_on_mysql: sqlx_mysql, sea_orm_mysql);
+async fn a_handler_cannot_commit_on_mysql<A: Adapter>() {
+    let fixture = Fixture::<A>::new(2).await;
+    fixture.send(0, &[&apply(0), "COMMIT"]).await;
+    fixture.send(1, &[&apply(1), "CREATE TABLE other (id int)"]).await;
+
+    in_time(fixture.consumer().await.run_to_end()).await.unwrap_err();
+
+    assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 stopped"; 2]);
+    assert!(fixture.applied().await.is_empty());
+}
+
+on!(a_write_that_cannot_be_rolled_back_is_not_repeated: sqlx_mysql, sea_orm_mysql);
+async fn a_write_that_cannot_be_rolled_back_is_not_repeated<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    fixture.database.execute("CREATE TABLE log (id int) ENGINE = MyISAM").await;
+    fixture.send(0, &["INSERT INTO log VALUES (1)", DUPLICATE]).await;
+
+    let consumer = fixture.consumer().await.dead_letters();
+
+    let reported = async { drop(wait_for_problem(&consumer.health(), "table without transactions").await) };
+    consumer.run_until(reported).await.unwrap();
+
+    assert_eq!(fixture.database.integers("SELECT count(*) FROM log").await, [1]);
+}
+
+const CREDIT_0: &str = "UPDATE accounts SET cents = cents + 1 WHERE id = 0";
+const CREDIT_1: &str = "UPDATE accounts SET cents = cents + 1 WHERE id = 1";
+
+on!(a_hidden_deadlock_is_retried: sqlx_mysql, sea_orm_mysql, uncoded_mysql);
+async fn a_hidden_deadlock_is_retried<A: Adapter>() {
+    for (how, continues) in
+        [("ignore", false), ("ignore", true), ("ignore nested", true), ("or reject", false)]
+    {
+        let fixture = Fixture::<A>::new(1).await;
+
+        // The handler locks account 0 and waits at a named lock, which has no short timeout. The other
+        // transaction has changed more rows, so the server chooses the handler as the victim.
+        let mut gate = fixture.session().await;
+        gate.execute(&format!("DO GET_LOCK('{}', 0)", fixture.topic)).await.unwrap();
+        let pass_gate = format!("DO GET_LOCK('{0}', 60), RELEASE_LOCK('{0}')", fixture.topic);
+        let hidden = format!("{how}: {CREDIT_1}");
+        let last = if continues { apply(1) } else { "ignore: DO 1".to_owned() };
+        fixture.send(0, &[&apply(0), CREDIT_0, &pass_gate, &hidden, &last]).await;
+
+        let mut other = fixture.session().await;
+        let rows = Vec::from_iter((100..200).map(|id| format!("({id}, 0)"))).join(", ");
+        other.execute(&format!("BEGIN; INSERT INTO accounts VALUES {rows}; {CREDIT_1}")).await.unwrap();
+
+        let consumer = fixture.consumer().await.dead_letters();
+        let deadlock = async {
+            wait_for_statement(&fixture, "DO GET_LOCK").await;
+            let open_gate = async {
+                wait_for_statement(&fixture, CREDIT_0).await;
+                gate.close().await.unwrap();
+            };
+            let (locked, ()) = tokio::join!(other.execute(CREDIT_0), open_gate);
+            locked.unwrap();
+            other.execute("ROLLBACK").await.unwrap();
+        };
+        let (ended, ()) = in_time(async { tokio::join!(consumer.run_to_end(), deadlock) }).await;
+        ended.unwrap();
+
+        assert!(fixture.calls() > 1, "{how}");
+        assert_eq!(fixture.applied().await, if continues { &[0, 1][..] } else { &[0] }, "{how}");
+        assert_eq!(fixture.database.integers("SELECT cents FROM accounts").await, [1, 1], "{how}");
+        assert!(fixture.dead_letters().await.is_empty(), "{how}");
+    }
+}
+
+async fn wait_for_statement<A: Adapter>(fixture: &Fixture<A>, beginning: &str) {
+    let query = format!(
+        "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE '{beginning}%'"
+    );
+    eventually_within(TIMEOUT, || fixture.database.integers(&query), |count| count[0] > 0).await;
+}
+
+on!(a_rejection_because_of_a_lock_is_retried: all, uncoded_mysql);
+async fn a_rejection_because_of_a_lock_is_retried<A: Adapter>() {
+    hide_a_lock_timeout::<A>("or reject").await;
+}
+
+on!(an_ignored_lock_timeout_is_retried: sqlx_mysql, sea_orm_mysql, uncoded_mysql);
+async fn an_ignored_lock_timeout_is_retried<A: Adapter>() {
+    hide_a_lock_timeout::<A>("ignore").await;
+    hide_a_lock_timeout::<A>("ignore nested").await;
+}
+
+async fn hide_a_lock_timeout<A: Adapter>(how: &str) {
+    let fixture = Fixture::<A>::new(1).await;
+    fixture.send(0, &[&apply(0), &format!("{how}: {CREDIT_0}")]).await;
+    let mut other = fixture.session().await;
+    other.execute(&format!("BEGIN; {CREDIT_0}")).await.unwrap();
+
+    let consumer = fixture.consumer().await.dead_letters();
+    let steps = async {
+        eventually_within(TIMEOUT, || async { fixture.calls() }, |calls| *calls > 1).await;
+        other.execute("ROLLBACK").await.unwrap();
+        fixture.wait_for_applied([0]).await;
+    };
+    consumer.run_until(steps).await.unwrap();
+
+    assert_eq!(fixture.database.integers("SELECT cents FROM accounts WHERE id = 0").await, [1], "{how}");
+    assert!(fixture.dead_letters().await.is_empty(), "{how}");
+}
+
+on!(a_slow_call_can_recover_from_an_expected_error: sqlx_mysql);
+async fn a_slow_call_can_recover_from_an_expected_error<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    fixture.send(0, &[&format!("ignore nested: {DUPLICATE}"), "DO SLEEP(1.2)", &apply(0)]).await;
+
+    in_time(fixture.consumer().await.run_to_end()).await.unwrap();
+
+    assert_eq!(fixture.applied().await, [0]);
+    assert_eq!(fixture.calls(), 2);
+}

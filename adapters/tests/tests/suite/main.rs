@@ -1,0 +1,10 @@
+//! Tests every adapter on real servers. scripts/adapters runs them.
+
+mod adapter;
+mod commands;
+mod errors;
+mod examples;
+mod faults;
+mod fixture;
+mod kit;
+mod pool;
