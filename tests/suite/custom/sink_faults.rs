@@ -28,6 +28,7 @@ enum Fault {
     Bugs,
     Hang,
     Slow,
+    MissingTable,
 }
 
 #[derive(Default)]
@@ -102,6 +103,9 @@ impl<D: HandlerDatabase<Connection: Sql>> Sink<D> for FaultySink {
             let is_broken = !self.seen.is_fixed.load(Ordering::Relaxed);
             match (self.fault, payment.account, payment.cents) {
                 (Fault::Bugs, 4, 5) => return Err(record.retry("the rate is missing")),
+                (Fault::MissingTable, 0, 5) => {
+                    db.run("DELETE FROM absent").await.map_err(|_| record.reject("unknown tenant"))?;
+                }
                 (Fault::Bugs, ..) => self.run_bug(db, &payment).await?,
                 (Fault::Hang | Fault::Slow, 0, 5) if is_broken => {
                     let _timer = HangTimer(&self.seen, Instant::now());
@@ -186,6 +190,18 @@ async fn hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record<P: 
     let hangs = sink.seen.hangs.lock().unwrap();
     let full_timeouts = hangs.iter().filter(|hang| hang.as_secs() >= 3).count();
     assert!(hangs.len() > 2 && full_timeouts == 2, "{hangs:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mysql_sink_can_reject_a_record_after_a_failed_statement() {
+    let bank = Bank::<crate::harness::Mysql>::new(1, 0).await;
+    send_ten_each(&bank).await;
+    let sink = FaultySink { fault: Fault::MissingTable, ..FaultySink::default() };
+
+    run_during(vec![task(&bank, &sink, "", "")], reaches(&bank, 0, 10, "", "")).await;
+
+    assert_eq!(bank.payments().await, 9);
+    assert_eq!(bank.dead_letters().await, ["5 rejected"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

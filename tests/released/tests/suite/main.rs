@@ -10,5 +10,6 @@ mod operations;
 mod place;
 mod programs;
 mod session;
+mod sinks;
 mod stored;
 mod target;
