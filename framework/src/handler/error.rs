@@ -142,7 +142,7 @@ fn of_driver(error: &sqlx::Error) -> Failure {
 
 impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        standard::display(&self.0, f)
+        standard::display(standard::ErrorType::Handler, &self.0, f)
     }
 }
 

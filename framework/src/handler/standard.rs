@@ -46,7 +46,14 @@ pub fn retry(reason: impl fmt::Display) -> Error {
 
 thread_local! {
     /// The errors that have been formatted during a call of [`displayed_by`].
-    static DISPLAYED: RefCell<Option<Vec<SinkError>>> = const { RefCell::new(None) };
+    static DISPLAYED: RefCell<Option<Vec<(ErrorType, SinkError)>>> = const { RefCell::new(None) };
+}
+
+/// Which of our two error types was formatted.
+#[derive(PartialEq, Eq)]
+pub(super) enum ErrorType {
+    Standard,
+    Handler,
 }
 
 /// Returns the first of our errors that is formatted as a part of `cause`. This finds a value that was given
@@ -54,14 +61,17 @@ thread_local! {
 pub(super) fn displayed_by(cause: &dyn std::error::Error) -> Option<SinkError> {
     DISPLAYED.set(Some(Vec::new()));
     drop(cause.to_string());
-    DISPLAYED.take()?.into_iter().next()
+
+    // Released programs use a `HandlerError` as the context of another error, whose meaning must prevail.
+    let counts = |kind: &ErrorType| *kind == ErrorType::Standard || cause.source().is_none();
+    DISPLAYED.take()?.into_iter().find(|(kind, _)| counts(kind)).map(|(_, error)| error)
 }
 
 /// Formats one of our errors, and lets [`displayed_by`] see it.
-pub(super) fn display(error: &SinkError, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+pub(super) fn display(kind: ErrorType, error: &SinkError, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     DISPLAYED.with_borrow_mut(|displayed| {
         if let Some(displayed) = displayed {
-            displayed.push(copy_error(error));
+            displayed.push((kind, copy_error(error)));
         }
     });
     fmt::Display::fmt(error, f)
@@ -87,7 +97,7 @@ impl From<anyhow::Error> for Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        display(&self.0, f)
+        display(ErrorType::Standard, &self.0, f)
     }
 }
 

@@ -98,6 +98,7 @@ async fn a_wrapped_database_error_keeps_its_meaning() {
         let duplicate = "INSERT INTO accounts VALUES (0, 0)";
         match &*how {
             "context" => Ok(db.run(duplicate).await.context("opening")?),
+            "retry as context" => Ok(db.run(duplicate).await.context(retry("later"))?),
             "source" => Ok(db.run(duplicate).await.map_err(Wrapper::Source)?),
             "transparent" => Ok(db.run(duplicate).await.map_err(Wrapper::Transparent)?),
             "no row" => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(anyhow::Error::from)?),
@@ -117,6 +118,7 @@ async fn a_wrapped_database_error_keeps_its_meaning() {
     assert_eq!(send("retry").await, Ok(HandlerOutcome::Retry));
     assert!(send("no table").await.unwrap_err().starts_with("t/0@5: relation \"absent\""));
     assert!(send("code").await.unwrap_err().contains("not a valid rejection code"));
+    assert_eq!(send("retry as context").await, Ok(HandlerOutcome::Rejected("unique")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

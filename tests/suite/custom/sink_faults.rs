@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 use oncesink::handler::HandlerDatabase;
 use oncesink::{Batch, OperableStore, Sink, SinkError, SinkTask, Written, async_trait};
+use oncesink_test_support::database::Session;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 
@@ -29,12 +30,14 @@ enum Fault {
     Hang,
     Slow,
     MissingTable,
+    LockedRow,
 }
 
 #[derive(Default)]
 struct Observations {
     is_fixed: AtomicBool,
     opens: AtomicUsize,
+    lock_attempts: AtomicUsize,
     /// How long each call has hung before it was cancelled.
     hangs: Mutex<Vec<Duration>>,
 }
@@ -105,6 +108,11 @@ impl<D: HandlerDatabase<Connection: Sql>> Sink<D> for FaultySink {
                 (Fault::Bugs, 4, 5) => return Err(record.retry("the rate is missing")),
                 (Fault::MissingTable, 0, 5) => {
                     db.run("DELETE FROM absent").await.map_err(|_| record.reject("unknown tenant"))?;
+                }
+                (Fault::LockedRow, 0, 5) => {
+                    let locked = db.run("SELECT id FROM accounts WHERE id = 0 FOR UPDATE NOWAIT").await;
+                    self.seen.lock_attempts.fetch_add(1, Ordering::Relaxed);
+                    locked.map_err(|_| record.reject("unknown account"))?;
                 }
                 (Fault::Bugs, ..) => self.run_bug(db, &payment).await?,
                 (Fault::Hang | Fault::Slow, 0, 5) if is_broken => {
@@ -202,6 +210,25 @@ async fn mysql_sink_can_reject_a_record_after_a_failed_statement() {
 
     assert_eq!(bank.payments().await, 9);
     assert_eq!(bank.dead_letters().await, ["5 rejected"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mysql_sink_cannot_reject_a_record_because_of_a_lock() {
+    let bank = Bank::<crate::harness::Mysql>::new(1, 0).await;
+    send_ten_each(&bank).await;
+    let sink = FaultySink { fault: Fault::LockedRow, ..FaultySink::default() };
+    let mut other = Session::open(&bank.pipeline.url).await.unwrap();
+    other.execute("BEGIN; UPDATE accounts SET cents = 1 WHERE id = 0").await.unwrap();
+
+    let steps = async {
+        let attempts = async || sink.seen.lock_attempts.load(Ordering::Relaxed);
+        eventually_within(TIMEOUT, attempts, |count| *count > 2).await;
+        other.execute("ROLLBACK").await.unwrap();
+        reaches(&bank, 0, 10, "", "").await;
+    };
+    run_during(vec![task(&bank, &sink, "", "")], steps).await;
+
+    assert_eq!(bank.payments().await, 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -28,8 +28,9 @@ use super::session::{Session, SessionId};
 use super::sql::{SqlExecutor, is_recoverable};
 use super::{Timeouts, classify, session_settings};
 use crate::error_numbers::{
-    ER_CHECK_NOT_IMPLEMENTED, ER_FEATURE_DISABLED, ER_LOCK_DEADLOCK, ER_NOT_SUPPORTED_YET, ER_PARSE_ERROR,
-    ER_SP_DOES_NOT_EXIST, ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_UNKNOWN_COM_ERROR, ER_UNKNOWN_ERROR,
+    ER_CHECK_NOT_IMPLEMENTED, ER_COLUMNACCESS_DENIED_ERROR, ER_DBACCESS_DENIED_ERROR, ER_FEATURE_DISABLED,
+    ER_LOCK_DEADLOCK, ER_NOT_SUPPORTED_YET, ER_PARSE_ERROR, ER_PROCACCESS_DENIED_ERROR, ER_SP_DOES_NOT_EXIST,
+    ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR, ER_UNKNOWN_COM_ERROR, ER_UNKNOWN_ERROR,
     ER_WARNING_NOT_COMPLETE_ROLLBACK, ER_XA_RBDEADLOCK, ER_XA_RBROLLBACK, ER_XA_RBTIMEOUT, ER_XAER_INVAL,
     ER_XAER_NOTA, ER_XAER_OUTSIDE, ER_XAER_RMFAIL,
 };
@@ -207,7 +208,16 @@ impl TransactionProbe for Tx {
     }
 
     fn is_of_statement(&self, recorded: &Failure) -> bool {
-        is_recoverable(recorded)
+        // An account sees a table in an unknown database as one for which it has no privilege.
+        let is_denied = [
+            ER_DBACCESS_DENIED_ERROR,
+            ER_TABLEACCESS_DENIED_ERROR,
+            ER_COLUMNACCESS_DENIED_ERROR,
+            ER_PROCACCESS_DENIED_ERROR,
+        ]
+        .into_iter()
+        .any(|number| recorded.has_cause(FailureCause::ErrorNumber(number)));
+        is_denied || matches!(recorded.class, Class::BadRecord | Class::StaleCatalog)
     }
 
     async fn is_disconnected(&mut self) -> bool {
