@@ -24,12 +24,12 @@ mod outbox;
 use std::error::Error;
 use std::marker::PhantomData;
 
-use oncesink::async_trait;
 use oncesink::handler::driver::{BoxError, Driver, DriverDatabase, DriverError};
+use oncesink::{Failure, async_trait};
 use oncesink_sqlx::internal::{self, ServerErrorReader};
 use sea_orm::{
-    ConnectionTrait, DatabaseConnection, DatabaseTransaction, DbErr, QueryResult, RuntimeErr, Statement,
-    TransactionError, TransactionTrait,
+    ConnectionTrait, DatabaseConnection, DatabaseTransaction, DbBackend, DbErr, QueryResult, RuntimeErr,
+    Statement, TransactionError, TransactionTrait,
 };
 
 pub use self::outbox::{emit, emit_with_headers};
@@ -60,6 +60,10 @@ impl SeaOrm<oncesink::mysql::Mysql> {
 
 /// A database that both SeaORM and oncesink support, for code that is generic over it.
 pub trait SeaOrmDatabase: DriverDatabase {
+    /// The name of this database in SeaORM.
+    #[doc(hidden)]
+    const BACKEND: DbBackend;
+
     /// Reads the errors of this database.
     #[doc(hidden)]
     const READ_ERROR: ServerErrorReader;
@@ -67,11 +71,13 @@ pub trait SeaOrmDatabase: DriverDatabase {
 
 #[cfg(feature = "postgres")]
 impl SeaOrmDatabase for oncesink::postgres::Postgres {
+    const BACKEND: DbBackend = DbBackend::Postgres;
     const READ_ERROR: ServerErrorReader = internal::postgres_error;
 }
 
 #[cfg(feature = "mysql")]
 impl SeaOrmDatabase for oncesink::mysql::Mysql {
+    const BACKEND: DbBackend = DbBackend::MySql;
     const READ_ERROR: ServerErrorReader = internal::mysql_error;
 }
 
@@ -81,6 +87,16 @@ impl<D: SeaOrmDatabase> Driver for SeaOrm<D> {
     type Transaction = DatabaseTransaction;
 
     async fn begin(&self) -> Result<DatabaseTransaction, BoxError> {
+        let backend = self.db.get_database_backend();
+        if backend != D::BACKEND {
+            let message = format!(
+                "the application's pool is for {backend:?}, and its driver for {:?}. Choose SeaOrm::postgres \
+                 or SeaOrm::mysql to match the pool",
+                D::BACKEND
+            );
+            return Err(Failure::configuration(message).into());
+        }
+
         Ok(self.db.begin().await?)
     }
 
@@ -95,7 +111,7 @@ impl<D: SeaOrmDatabase> Driver for SeaOrm<D> {
         parameters: &[Option<&str>],
     ) -> Result<Vec<String>, BoxError> {
         let values = parameters.iter().map(|parameter| parameter.map(str::to_owned).into());
-        let statement = Statement::from_sql_and_values(tx.get_database_backend(), statement, values);
+        let statement = Statement::from_sql_and_values(D::BACKEND, statement, values);
         tx.query_all_raw(statement).await?.iter().map(first_text).collect()
     }
 

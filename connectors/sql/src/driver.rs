@@ -149,8 +149,8 @@ pub trait DriverSession: Send + Sync + 'static {
         Ok(false)
     }
 
-    /// Fails if a call that has just ended may have hidden a conflict.
-    async fn check_for_hidden_conflict(
+    /// Fails if a call that has just ended may have hidden a conflict, or has lost its transaction.
+    async fn check_after_call(
         &self,
         _db: &mut dyn DriverConnection,
         _error: Option<&SinkError>,

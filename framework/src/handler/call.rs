@@ -34,9 +34,9 @@ impl<D: HandlerDatabase> TopicHandler<D> {
         let began = Instant::now();
         let ended = self.calls.run(records, call).await;
         let result = self.calls.examine(ended, records, D::probe(tx)).await;
-        D::check_for_hidden_conflict(tx, result.as_ref().err(), began.elapsed()).await?;
+        let hidden = D::check_after_call(tx, result.as_ref().err(), began.elapsed()).await;
 
-        let error = match result {
+        let error = match hidden.map_err(SinkError::from).and(result) {
             Ok(()) => return Ok(()),
             Err(SinkError::Failed(failure)) if is_of_call::<D>(tx, &failure).await => {
                 custom_sink::unavailable(failure.to_string()).into()
@@ -68,7 +68,5 @@ async fn is_of_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Failure) -> bo
 /// missing table.
 async fn failure_behind_rejection<D: HandlerDatabase>(tx: &mut D::Tx) -> Option<Failure> {
     let recorded = D::probe(tx)?.unrecovered_error().await?;
-    let message =
-        format!("the handler rejected the record after an error that is not about its data: {recorded}");
-    (recorded.class != Class::BadRecord).then(|| custom_sink::unavailable(message))
+    (recorded.class != Class::BadRecord).then(|| custom_sink::rejected_after(&recorded))
 }

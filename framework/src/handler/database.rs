@@ -28,9 +28,10 @@ pub trait HandlerDatabase: OperableStore {
         Ok(false)
     }
 
-    /// Fails if a call that has just ended may have hidden a conflict that the connection has not recorded.
+    /// Fails if a call that has just ended may have hidden a conflict, or has lost its transaction, and the
+    /// connection cannot have recorded that.
     #[doc(hidden)]
-    async fn check_for_hidden_conflict(
+    async fn check_after_call(
         _tx: &mut Self::Tx,
         _error: Option<&SinkError>,
         _took: Duration,

@@ -62,15 +62,27 @@ async fn an_error_without_a_code_makes_its_record_wait<A: Adapter>() {
     assert!(fixture.dead_letters().await.is_empty());
 }
 
-on!(a_commit_of_the_handler_ends_the_consumer: sqlx_postgres, sea_orm_postgres, uncoded_postgres);
-async fn a_commit_of_the_handler_ends_the_consumer<A: Adapter>() {
-    let fixture = Fixture::<A>::new(1).await;
-    fixture.send(0, &[&apply(0), "COMMIT; BEGIN"]).await;
+on!(a_handler_that_ends_its_transaction_skips_no_record: sqlx_postgres, sea_orm_postgres, uncoded_postgres);
+async fn a_handler_that_ends_its_transaction_skips_no_record<A: Adapter>() {
+    for (end, last) in [
+        ("COMMIT", "SELECT 1"),
+        ("ignore: COMMIT", "SELECT 1"),
+        ("ignore: BEGIN; COMMIT", DUPLICATE),
+        ("ignore: COMMIT", "fail: reject"),
+        ("ROLLBACK; BEGIN", "SELECT 1"),
+        ("ROLLBACK", DUPLICATE),
+    ] {
+        let fixture = Fixture::<A>::new(1).await;
+        fixture.send(0, &[&apply(0), end, last]).await;
+        fixture.send(0, &["SELECT 1"]).await;
 
-    let ended = in_time(fixture.consumer().await.run_until(std::future::pending())).await;
+        let ended = in_time(fixture.consumer().await.dead_letters().run_until(std::future::pending())).await;
 
-    let error = ended.unwrap_err().to_string();
-    assert!(error.contains("ended the transaction by itself"), "{error}");
+        let error = ended.unwrap_err().to_string();
+        assert!(error.contains("ended the transaction by itself"), "{end}, {last}: {error}");
+        assert_eq!(fixture.database.integers("SELECT last_offset FROM kafka_offsets").await, [0], "{end}");
+        assert!(fixture.applied().await.is_empty(), "{end}, {last}");
+    }
 }
 
 on!(a_handler_cannot_commit_on_mysql: sqlx_mysql, sea_orm_mysql);
@@ -177,6 +189,27 @@ async fn hide_a_lock_timeout<A: Adapter>(how: &str) {
 
     assert_eq!(fixture.database.integers("SELECT cents FROM accounts WHERE id = 0").await, [1], "{how}");
     assert!(fixture.dead_letters().await.is_empty(), "{how}");
+}
+
+on!(a_rejection_after_an_error_that_is_not_about_data_does_not_count: sqlx_mysql, sea_orm_mysql, uncoded_mysql);
+async fn a_rejection_after_an_error_that_is_not_about_data_does_not_count<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    let mut other = fixture.session().await;
+    other.execute("BEGIN; UPDATE accounts SET cents = 1 WHERE id = 1").await.unwrap();
+    let mut test = fixture.consumer().await.test().await.unwrap();
+    let mut send = async |steps: &[&str]| {
+        let record = serde_json::to_string(steps).unwrap();
+        test.send(&fixture.topic, record).await.map_err(|error| error.to_string())
+    };
+
+    for sql in ["DELETE FROM absent", "SELECT id FROM accounts WHERE id = 1 FOR UPDATE NOWAIT"] {
+        let error = send(&[&format!("or reject: {sql}")]).await.unwrap_err();
+        assert!(error.contains("not about its data"), "{error}");
+    }
+
+    let warning = "SELECT CAST('x' AS SIGNED), INET_ATON('x') FROM accounts WHERE id = 0";
+    assert_eq!(send(&[&format!("or reject: {DUPLICATE}")]).await, Ok(Rejected("rejected:refused")));
+    assert_eq!(send(&[warning, "fail: reject"]).await, Ok(Rejected("rejected:refused")));
 }
 
 on!(a_slow_call_can_recover_from_an_expected_error: sqlx_mysql);

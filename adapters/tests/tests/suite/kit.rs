@@ -41,6 +41,6 @@ async fn run<A: Adapter>(kit: Kit<impl SqlTarget<Store = DriverStore<A>>>) {
     let (driver, _) = A::connect(&url, 1).await;
     let consumer = Consumer::with_driver("kit", "unused:9092", &url, driver).on("numbers", insert::<A>);
 
-    let kit = kit.schema("CREATE TABLE numbers (n bigint)").rows("SELECT n FROM numbers");
-    kit.run_consumer(&consumer).await.assert_all_passed();
+    let kit = kit.schema("CREATE TABLE numbers (n bigint CHECK (n <> -7))").bad(|_| r#"{"n": -7}"#);
+    kit.rows("SELECT n FROM numbers").run_consumer(&consumer).await.assert_all_passed();
 }

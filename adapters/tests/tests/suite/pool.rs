@@ -136,6 +136,14 @@ async fn a_pool_of_another_mysql_server_is_refused<A: Adapter>() {
     assert!(refusal.contains("different servers"), "{refusal}");
 }
 
+on!(a_pool_of_another_kind_of_database_is_refused: sea_orm_postgres);
+async fn a_pool_of_another_kind_of_database_is_refused<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+
+    let refusal = refusal(&fixture, &new_database(true).await).await;
+    assert!(refusal.contains("pool is for MySql"), "{refusal}");
+}
+
 on!(a_mysql_server_without_xa_is_refused: sqlx_mysql);
 async fn a_mysql_server_without_xa_is_refused<A: Adapter>() {
     let fixture = Fixture::<A>::new(1).await;

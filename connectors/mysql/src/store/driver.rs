@@ -15,38 +15,36 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_engine::internal::FailureCause;
+use oncesink_engine::internal::{FailureCause, custom_sink};
 use oncesink_engine::store::{DeadLetterLimit, Step};
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Isolation, SinkError, TopicPartition};
 use oncesink_sql::internal::bookkeeping;
 use oncesink_sql::internal::driver::{self, DriverConnection, DriverDatabase, DriverSession, ServerError};
 use oncesink_sql::internal::offsets::{QueryParameter, ResultRow};
+use sqlx::Executor;
 use uuid::Uuid;
 
-use super::partition_lists::by_topic;
+use super::partition_lists::{by_topic, maybe_text};
 use super::session::{Session, SessionId, new_lock_name};
 use super::session_settings::seconds;
 use super::sql::is_recoverable;
 use super::tables::filled;
 use super::tx::{self, GUARD_SAVEPOINT};
-use super::{Mysql, ServerInfo, advance, classify, dead_letters, frozen_sessions, inbox, url};
-use crate::error_numbers::{ER_LOCK_DEADLOCK, ER_WARNING_NOT_COMPLETE_ROLLBACK};
-
-/// The session variables that a transaction may change. Each is saved in a user variable.
-const SAVED_VARIABLES: [&str; 6] = [
-    "autocommit",
-    "wait_timeout",
-    "net_write_timeout",
-    "innodb_lock_wait_timeout",
-    "lock_wait_timeout",
-    "time_zone",
-];
+use super::{Mysql, ServerInfo, advance, classify, dead_letters, frozen_sessions, inbox};
+use crate::error_numbers::{
+    ER_DATA_TOO_LONG, ER_DIVISION_BY_ZERO, ER_LOCK_DEADLOCK, ER_SIGNAL_EXCEPTION, ER_TRUNCATED_WRONG_VALUE,
+    ER_WARN_DATA_OUT_OF_RANGE, ER_WARNING_NOT_COMPLETE_ROLLBACK, ER_XAER_RMFAIL,
+};
 
 /// Ends a plain transaction, whatever `completion_type` is.
 const ROLLBACK: &str = "ROLLBACK AND NO CHAIN NO RELEASE";
 
 /// Reads the number that a script has left behind.
 const RESULT: &str = "SELECT CAST(@oncesink_result AS CHAR) AS value";
+
+/// These expressions read the server's counters from the table of status variables.
+const STATEMENT_ROLLBACKS: &str = "SUM(IF(VARIABLE_NAME = 'Handler_rollback', VARIABLE_VALUE, 0))";
+const SAVEPOINT_ROLLBACKS: &str = "SUM(IF(VARIABLE_NAME = 'Handler_savepoint_rollback', VARIABLE_VALUE, 0))";
 
 /// How long transactions have no lock timeout after a handler may have hidden one.
 const WITHOUT_LOCK_TIMEOUT_FOR: Duration = Duration::from_secs(300);
@@ -62,23 +60,23 @@ impl SuspectedLockTimeout {
     }
 }
 
-/// The server's counts for one session.
-#[derive(Clone, Copy, Default)]
+/// What the server has rolled back since the transaction began.
 struct RollbackCounts {
-    statements: u64,
-    savepoints: u64,
+    statements: i64,
+    savepoints: i64,
 }
 
 /// The state of a writer that uses the application's driver.
 pub struct PoolSession {
     store: Arc<Mysql>,
     server: Arc<ServerInfo>,
+    /// The default database of our own sessions.
+    database: String,
     /// A session of our own, whose named lock the pool must see. It is kept only until the check.
     own: Option<Session>,
     /// The name of the lock that each transaction holds. It also names the XA transaction.
     name: Arc<str>,
     // The other fields describe the current transaction.
-    counts_at_begin: RollbackCounts,
     has_lock_timeout: bool,
     places: Vec<TopicPartition>,
 }
@@ -91,17 +89,21 @@ impl DriverDatabase for Mysql {
 
     fn classify_reported(error: &ServerError) -> Option<Failure> {
         let state = error.sql_state.as_deref().unwrap_or_default();
-        Some(classify::classify_statement_error(error.number?, state, &error.message))
+        let number = error.number.or_else(|| usual_number(state))?;
+        Some(classify::classify_statement_error(number, state, &error.message))
     }
 
     async fn driver_session(self: Arc<Self>) -> Result<PoolSession, Failure> {
-        let own = self.begin_query().await?.rollback().await?;
+        let mut control = self.begin_query().await?;
+        let database = control.sql().fetch_one("SELECT DATABASE()").await?;
+        let own = control.rollback().await?;
+
         Ok(PoolSession {
             server: Arc::clone(&own.server),
+            database: maybe_text(&database, 0)?.unwrap_or_default(),
             own: Some(own),
             name: new_lock_name(&self.group).into(),
             store: self,
-            counts_at_begin: RollbackCounts::default(),
             has_lock_timeout: true,
             places: Vec::new(),
         })
@@ -109,19 +111,52 @@ impl DriverDatabase for Mysql {
 }
 
 impl PoolSession {
-    /// Reads status variables of the session, in the order of their names.
-    async fn status(&self, db: &mut dyn DriverConnection, names: &str) -> Result<Vec<String>, Failure> {
-        let schema = if self.server.is_mariadb { "information_schema" } else { "performance_schema" };
-        let query = format!(
-            "SELECT CAST(VARIABLE_VALUE AS CHAR) AS value FROM {schema}.session_status
-             WHERE VARIABLE_NAME IN ({names}) ORDER BY VARIABLE_NAME LIMIT 2"
-        );
-        db.query(&query, &[]).await
+    /// Returns the session variables that a transaction may change. Each is saved in a user variable.
+    fn saved_variables(&self) -> [&'static str; 7] {
+        [
+            "autocommit",
+            "wait_timeout",
+            "net_write_timeout",
+            "innodb_lock_wait_timeout",
+            "lock_wait_timeout",
+            "time_zone",
+            self.statement_timeout_variable(),
+        ]
+    }
+
+    fn statement_timeout_variable(&self) -> &'static str {
+        if self.server.is_mariadb { "max_statement_time" } else { "max_execution_time" }
+    }
+
+    /// Returns the error of the last statement, if that is certain not to be about its data.
+    async fn last_error(&self, db: &mut dyn DriverConnection) -> Result<Option<Failure>, Failure> {
+        const READ: &str = "GET DIAGNOSTICS @oncesink_result = NUMBER; \
+                            GET DIAGNOSTICS CONDITION @oncesink_result @oncesink_result = MYSQL_ERRNO";
+        db.execute(READ).await?;
+        let number = u16::try_from(driver::number(&db.query(RESULT, &[]).await?)?).unwrap_or_default();
+
+        // An unknown number may belong to a mere warning.
+        let failure = classify::classify_error(number, "", "");
+        Ok((failure.class != Class::BadRecord && !custom_sink::needs_search(&failure)).then_some(failure))
+    }
+
+    /// Returns the table of the session's status variables.
+    fn status_table(&self) -> &'static str {
+        if self.server.is_mariadb {
+            "information_schema.session_status"
+        } else {
+            "performance_schema.session_status"
+        }
     }
 
     async fn counts(&self, db: &mut dyn DriverConnection) -> Result<RollbackCounts, Failure> {
-        let rows = self.status(db, "'Handler_rollback', 'Handler_savepoint_rollback'").await?;
-        Ok(RollbackCounts { statements: driver::number(&rows)?, savepoints: driver::number(&rows[1..])? })
+        let query = format!(
+            "SELECT {STATEMENT_ROLLBACKS} - @oncesink_statements, {SAVEPOINT_ROLLBACKS} - @oncesink_savepoints \
+             FROM {}",
+            self.status_table()
+        );
+        let row = single_row(db, &query, &[]).await?;
+        Ok(RollbackCounts { statements: row.int(0)?, savepoints: row.int(1)? })
     }
 
     /// Runs our statements in UTC, and returns the number of rows that they have changed.
@@ -148,10 +183,11 @@ impl PoolSession {
 
     /// Returns the statements that give the session back as we received it.
     fn restore(&self) -> String {
-        let restored = SAVED_VARIABLES.map(|name| format!("{name} = @oncesink_{name}")).join(", ");
-        let cleared = SAVED_VARIABLES.map(|name| format!("@oncesink_{name} = NULL")).join(", ");
+        let restored = self.saved_variables().map(|name| format!("{name} = @oncesink_{name}")).join(", ");
+        let cleared = self.saved_variables().map(|name| format!("@oncesink_{name} = NULL")).join(", ");
         format!(
-            "SET SESSION {restored}; SET {cleared}, @oncesink_result = NULL; DO RELEASE_LOCK('{}')",
+            "SET SESSION {restored}; SET {cleared}, @oncesink_result = NULL, @oncesink_statements = NULL, \
+             @oncesink_savepoints = NULL; DO RELEASE_LOCK('{}')",
             self.name
         )
     }
@@ -166,6 +202,20 @@ impl PoolSession {
             other => other,
         }
     }
+}
+
+/// Returns the usual error number of a SQLSTATE that has one meaning. Diesel reports no numbers.
+fn usual_number(state: &str) -> Option<u16> {
+    Some(match state {
+        "22001" => ER_DATA_TOO_LONG,
+        "22003" => ER_WARN_DATA_OUT_OF_RANGE,
+        "22007" => ER_TRUNCATED_WRONG_VALUE,
+        "22012" => ER_DIVISION_BY_ZERO,
+        "40001" => ER_LOCK_DEADLOCK,
+        "45000" => ER_SIGNAL_EXCEPTION,
+        "XAE07" => ER_XAER_RMFAIL,
+        _ => return None,
+    })
 }
 
 /// Returns a failure that is retried like a deadlock.
@@ -192,20 +242,16 @@ impl DriverSession for PoolSession {
         let Some((lock, own)) = self.own.take().and_then(|own| Some((own.id.name.clone()?, own))) else {
             return Err(Failure::configuration(format!("the server has no named locks. {NEEDS_OWN_DRIVER}")));
         };
-        let query = "SELECT CAST(JSON_ARRAY(IF(IS_USED_LOCK(?) IS NULL, NULL, ''), DATABASE(), \
-                     CAST(CURRENT_USER() AS CHAR), CAST(@@sql_mode AS CHAR)) AS CHAR) AS value";
-        let rows = driver::unpack(&db.query(query, &[Some(&lock)]).await?)?;
+        let query = "SELECT IS_USED_LOCK(?), DATABASE(), CURRENT_USER(), @@sql_mode FROM DUAL";
+        let row = single_row(db, query, &[Some(&lock)]).await?;
         own.connection.release();
 
-        let row = rows.first().ok_or_else(driver::unexpected_result)?;
         if row.maybe_text(0)?.is_none() {
             return Err(driver::other_database("they are on different servers"));
         }
         let of_pool = row.maybe_text(1)?.unwrap_or_default();
-        let servers = url::servers(&self.store.config)?;
-        let of_url = servers.first().and_then(|server| server.get_database()).unwrap_or_default();
-        if !of_pool.eq_ignore_ascii_case(of_url) {
-            return Err(driver::other_database(&format!("{of_pool:?} and {of_url:?}")));
+        if of_pool != self.database {
+            return Err(driver::other_database(&format!("{of_pool:?} and {:?}", self.database)));
         }
 
         if db.execute("DO 1; SIGNAL SQLSTATE '45000'").await.is_ok() {
@@ -226,7 +272,9 @@ impl DriverSession for PoolSession {
 
         let mut warnings = Vec::new();
         let account = row.text(2)?;
-        if account != self.server.account {
+        // KILL compares only the user names, and not the hosts.
+        let user = |account: &str| account.rsplit_once('@').map(|(user, _)| user.to_owned());
+        if user(&account) != user(&self.server.account) {
             warnings.push(format!(
                 "the application's pool logs in as {account} and the consumer's URL as {}, so a frozen session \
                  of the pool ends only by its timeouts. Use one account for both",
@@ -251,29 +299,31 @@ impl DriverSession for PoolSession {
         self.has_lock_timeout = suspected.is_none_or(|time| time.elapsed() > WITHOUT_LOCK_TIMEOUT_FOR);
         self.places.clear();
 
-        // A handler is cancelled before a wait of this length can end. The counters do not show the timeout
-        // of a metadata lock, so such a wait never has a shorter limit.
+        // A handler is cancelled before a wait of this length can end. We could not detect the hidden
+        // timeout of a statement or of a metadata lock, so those never have a shorter limit.
         let timeouts = self.store.timeouts();
         let unlimited = seconds(timeouts.statement * 2);
         let row_lock = if self.has_lock_timeout { seconds(timeouts.lock) } else { unlimited };
         let idle = seconds(timeouts.idle);
-        let saved = SAVED_VARIABLES.map(|name| format!("@oncesink_{name} = @@session.{name}")).join(", ");
+        let saved =
+            self.saved_variables().map(|name| format!("@oncesink_{name} = @@session.{name}")).join(", ");
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
 
         // The query makes InnoDB join the transaction. Only then are rollbacks to savepoints counted.
         let script = format!(
             "{ROLLBACK}; SET {saved}; SET SESSION autocommit = 0, wait_timeout = {idle}, \
-             net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, lock_wait_timeout = {unlimited}; \
-             {}; DO GET_LOCK('{name}', 0); SET TRANSACTION ISOLATION LEVEL {level}; XA START '{name}'; \
-             DO (SELECT 1 FROM {} WHERE false); SAVEPOINT {GUARD_SAVEPOINT}",
+             net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, lock_wait_timeout = {unlimited}, \
+             {} = 0; {}; DO GET_LOCK('{name}', 0); SET TRANSACTION ISOLATION LEVEL {level}; XA START '{name}'; \
+             DO (SELECT 1 FROM {} WHERE false); SAVEPOINT {GUARD_SAVEPOINT}; \
+             SELECT {STATEMENT_ROLLBACKS}, {SAVEPOINT_ROLLBACKS} INTO @oncesink_statements, @oncesink_savepoints \
+             FROM {} LIMIT 1",
+            self.statement_timeout_variable(),
             self.set_time_zone(),
             self.store.names.offsets,
+            self.status_table(),
             name = self.name
         );
-        db.execute(&script).await?;
-
-        self.counts_at_begin = self.counts(db).await?;
-        Ok(())
+        db.execute(&script).await
     }
 
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -374,12 +424,12 @@ impl DriverSession for PoolSession {
     /// A rollback to a savepoint forgives the failed statements, as the counters do not say which it undid.
     async fn guard(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
         let counts = self.counts(db).await;
-        if counts.as_ref().is_ok_and(|counts| counts.statements == self.counts_at_begin.statements) {
+        if counts.as_ref().is_ok_and(|counts| counts.statements == 0) {
             return Ok(());
         }
 
         self.require_transaction(db).await?;
-        if counts?.savepoints != self.counts_at_begin.savepoints {
+        if counts?.savepoints != 0 {
             return Ok(());
         }
 
@@ -418,8 +468,12 @@ impl DriverSession for PoolSession {
         db.execute(&rollback).await?;
 
         // MariaDB gives the same warning for a temporary table.
+        let temporary_tables = format!(
+            "SELECT SUM(VARIABLE_VALUE) FROM {} WHERE VARIABLE_NAME = 'Com_create_temporary_table'",
+            self.status_table()
+        );
         if driver::number(&db.query(RESULT, &[]).await?)? == u64::from(ER_WARNING_NOT_COMPLETE_ROLLBACK)
-            && self.status(db, "'Com_create_temporary_table'").await?.iter().all(|count| count == "0")
+            && single_row(db, &temporary_tables, &[]).await?.maybe_int(0)?.unwrap_or(0) == 0
         {
             self.store.incomplete_rollback.store(true, Ordering::Relaxed);
         }
@@ -427,7 +481,7 @@ impl DriverSession for PoolSession {
         db.execute(&format!("{ROLLBACK}; {}", self.restore())).await
     }
 
-    async fn check_for_hidden_conflict(
+    async fn check_after_call(
         &self,
         db: &mut dyn DriverConnection,
         error: Option<&SinkError>,
@@ -440,25 +494,61 @@ impl DriverSession for PoolSession {
             return Ok(());
         }
 
+        // This must come first, because any other statement clears the error.
+        let is_rejection = error.is_some_and(custom_sink::is_rejection);
+        let last_error = if is_rejection { self.last_error(db).await } else { Ok(None) };
+
         let may_have_timed_out =
             self.has_lock_timeout && took.as_secs() >= seconds(self.store.timeouts().lock);
         if error.is_some() || may_have_timed_out {
             self.require_transaction(db).await?;
         }
 
-        if may_have_timed_out && self.counts(db).await?.statements != self.counts_at_begin.statements {
+        if may_have_timed_out && self.counts(db).await?.statements != 0 {
             *self.store.suspected_lock_timeout.time() = Some(Instant::now());
             return Err(conflict("a statement of the handler may have run into a lock timeout"));
         }
-        Ok(())
+
+        last_error?.map_or(Ok(()), |failure| Err(custom_sink::rejected_after(&failure)))
     }
 }
 
 const NEEDS_OWN_DRIVER: &str = "Another driver cannot be made safe without them, so use Consumer::mysql";
+
+/// Runs a query that returns exactly one row.
+async fn single_row(
+    db: &mut dyn DriverConnection,
+    query: &str,
+    parameters: &[Option<&str>],
+) -> Result<ResultRow, Failure> {
+    // The limit overrides the pool's `sql_select_limit`.
+    let rows = db.query(&format!("{} LIMIT 1", packed(query)), parameters).await?;
+    driver::unpack(&rows)?.pop().ok_or_else(driver::unexpected_result)
+}
 
 fn packed(query: &str) -> String {
     driver::with_packed_columns(query, |columns| {
         let texts = columns.join(" USING utf8mb4), CONVERT(");
         format!("CAST(JSON_ARRAY(CONVERT({texts} USING utf8mb4)) AS CHAR)")
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use oncesink_engine::Reason;
+
+    use super::*;
+
+    #[test]
+    fn a_sql_state_without_a_number_is_classified_only_if_it_has_one_meaning() {
+        let classify = |state: &str| {
+            let mut error = ServerError::default();
+            error.sql_state = Some(state.to_owned());
+            Mysql::classify_reported(&error)
+        };
+
+        assert_eq!(classify("22001").unwrap().data.unwrap().reason, Reason::TooLong);
+        assert_eq!(classify("40001").unwrap().class, Class::Transient);
+        assert!(classify("HY000").is_none() && classify("23000").is_none());
+    }
 }

@@ -4,16 +4,17 @@
 //! advisory lock identifies it. The role, the search path and the time zone stay as the application set them.
 //!
 //! Invariant: we send COMMIT ourselves, so that the connection can still be closed if no reply arrives. We
-//! then begin an empty transaction for the driver to end.
+//! then begin an empty transaction for the driver to end. A handler's own COMMIT fails, because it would
+//! store the offsets of records that have not been handled yet.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_engine::internal::custom_sink;
+use oncesink_engine::internal::{FailureCause, custom_sink};
 use oncesink_engine::store::{DeadLetterLimit, Step};
-use oncesink_engine::{CommitFailure, DeadLetter, Failure, Isolation};
+use oncesink_engine::{CommitFailure, DeadLetter, Failure, Isolation, SinkError};
 use oncesink_sql::internal::bookkeeping;
 use oncesink_sql::internal::driver::{self, DriverConnection, DriverDatabase, DriverSession, ServerError};
 use oncesink_sql::internal::offsets::{self, OwnTableNames, QueryParameter, ResultRow, SqlStore};
@@ -28,6 +29,9 @@ use super::{Postgres, classify, dead_letters, handlers, inbox, serializable, unn
 const IDENTITY: &str =
     "SELECT unnest(ARRAY[(EXTRACT(EPOCH FROM pg_postmaster_start_time()) * 1000000)::bigint::text,
                                             current_database()::text, session_user::text]) AS value";
+
+/// The name of the cursor that prevents a COMMIT until we close it.
+const GUARD_CURSOR: &str = "oncesink_guard";
 
 /// The state of a writer that uses the application's driver.
 pub struct PoolSession {
@@ -62,8 +66,15 @@ impl DriverDatabase for Postgres {
 }
 
 impl PoolSession {
-    fn settings(&self, level: &str) -> String {
-        format!("{}{}", self.store.settings.for_driver(level), self.id.mark())
+    /// Returns the statements that follow BEGIN. COMMIT evaluates a cursor that is declared WITH HOLD, and
+    /// this one then fails.
+    fn start(&self, level: &str, cursor: &str) -> String {
+        format!(
+            "{}{}; DECLARE {cursor} NO SCROLL CURSOR WITH HOLD FOR \
+             SELECT current_setting('a handler must not send COMMIT'); SAVEPOINT {GUARD_SAVEPOINT}",
+            self.store.settings.for_driver(level),
+            self.id.mark()
+        )
     }
 
     /// Runs a statement whose parameters are text, or are cast to their type.
@@ -93,6 +104,23 @@ impl PoolSession {
         let placeholder = |number: usize| format!("${number}::text{}", typed[number - 1].0);
         let statement = offsets::fill(statement, &self.names, &DIALECT, placeholder);
         db.query(&statement, &Vec::from_iter(typed.iter().map(|(_, text)| text.as_deref()))).await
+    }
+}
+
+/// Undoes the work of a transaction that cannot commit. The failure is fatal if it is no longer ours.
+async fn roll_back_to_start(db: &mut dyn DriverConnection) -> Result<(), Failure> {
+    const ENDED: &str = "a handler ended the transaction by itself, with COMMIT or ROLLBACK. Use a savepoint \
+                         instead. Any later statements were committed without their offsets, so check the rows \
+                         of the next records before you start the consumer again";
+
+    match db.execute(&format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await {
+        Err(failure)
+            if failure.session_alive
+                && matches!(failure.sql_state.as_deref(), None | Some("25P01" | "3B001")) =>
+        {
+            Err(Failure::fatal(ENDED).with_source(FailureCause::UnsafeToRestart))
+        }
+        other => other,
     }
 }
 
@@ -147,7 +175,7 @@ impl DriverSession for PoolSession {
     async fn begin(&mut self, db: &mut dyn DriverConnection, isolation: Isolation) -> Result<(), Failure> {
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
         self.isolation = isolation;
-        db.execute(&format!("{}; SAVEPOINT {GUARD_SAVEPOINT}", self.settings(level))).await
+        db.execute(&self.start(level, GUARD_CURSOR)).await
     }
 
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -257,20 +285,30 @@ impl DriverSession for PoolSession {
             other => return other,
         };
 
-        Err(match db.execute(&format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await {
-            Err(ended) if ended.session_alive && ended.sql_state.is_none() => {
-                Failure::fatal(format!("{}: {ended}", tx::ENDED_BY_CONNECTOR))
-            }
-            Err(ended) => blame_connector(ended),
-            Ok(()) if failure.sql_state.is_none() => custom_sink::unavailable(
+        roll_back_to_start(db).await?;
+        Err(match failure.sql_state {
+            Some(_) => blame_connector(failure),
+            None => custom_sink::unavailable(
                 "the handler continued after a statement had failed, or violated a deferred constraint",
             ),
-            Ok(()) => blame_connector(failure),
         })
     }
 
+    /// A failed call never reaches the guard, so a handler that has ended the transaction is found here.
+    async fn check_after_call(
+        &self,
+        db: &mut dyn DriverConnection,
+        error: Option<&SinkError>,
+        _: Duration,
+    ) -> Result<(), Failure> {
+        match error {
+            None | Some(SinkError::Failed(Failure { session_alive: false, .. })) => Ok(()),
+            Some(_) => roll_back_to_start(db).await,
+        }
+    }
+
     async fn commit(&self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure> {
-        db.execute("COMMIT; BEGIN").await.map_err(tx::commit_failure)
+        db.execute(&format!("CLOSE {GUARD_CURSOR}; COMMIT; BEGIN")).await.map_err(tx::commit_failure)
     }
 
     async fn rollback(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
@@ -289,7 +327,8 @@ impl DriverSession for PoolSession {
         db: &mut dyn DriverConnection,
         patience: Duration,
     ) -> Result<bool, Failure> {
-        let begin = format!("BEGIN; {}", self.settings("READ COMMITTED"));
+        // This transaction has not advanced the offsets. Nothing closes its cursor, so it cannot commit.
+        let begin = format!("BEGIN; {}", self.start("READ COMMITTED", "oncesink_confirmation"));
         db.execute(&handlers::restart_statement(&begin, patience)).await?;
         Ok(true)
     }

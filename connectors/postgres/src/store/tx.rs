@@ -196,14 +196,11 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     Err(blame_connector(failure).context("guard"))
 }
 
-pub(super) const ENDED_BY_CONNECTOR: &str =
-    "the connector ended the transaction by itself (COMMIT or ROLLBACK)";
-
 /// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
 pub(super) fn blame_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
         Some(IN_FAILED_TRANSACTION) => Some("the connector swallowed an error of a statement and continued"),
-        Some("25P01" | "3B001") => Some(ENDED_BY_CONNECTOR),
+        Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
         _ => None,
     };
     if let Some(broken) = broken {

@@ -242,7 +242,8 @@ pub enum ResultValue {
 pub struct ResultRow(pub Vec<ResultValue>);
 
 impl ResultRow {
-    pub(crate) fn maybe_int(&self, column: usize) -> Result<Option<i64>, Failure> {
+    /// Returns a column that holds an integer or is null.
+    pub fn maybe_int(&self, column: usize) -> Result<Option<i64>, Failure> {
         match self.0.get(column) {
             Some(ResultValue::Int(number)) => Ok(Some(*number)),
             Some(ResultValue::Null) => Ok(None),
@@ -253,7 +254,8 @@ impl ResultRow {
         }
     }
 
-    pub(crate) fn int(&self, column: usize) -> Result<i64, Failure> {
+    /// Returns a column that holds an integer and is not null.
+    pub fn int(&self, column: usize) -> Result<i64, Failure> {
         self.maybe_int(column)?.ok_or_else(|| unexpected(column, "a number", None))
     }
 

@@ -62,6 +62,12 @@ pub fn unavailable(message: impl Into<String>) -> Failure {
     caused_by_a_record(SuspectedCause::SinkUnavailable, "sink_unavailable", message.into())
 }
 
+/// Does the same as [`unavailable`] for a handler that has rejected its record after an error such as a
+/// missing table.
+pub fn rejected_after(error: &Failure) -> Failure {
+    unavailable(format!("the handler rejected the record after an error that is not about its data: {error}"))
+}
+
 /// Does the same as [`unavailable`] for a call that was cancelled, and whose statement may still be running.
 pub fn cancelled(message: impl Into<String>) -> Failure {
     Failure { session_alive: false, ..unavailable(message) }

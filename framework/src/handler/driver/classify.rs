@@ -9,7 +9,7 @@ use anyhow::Chain;
 use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
 use oncesink_engine::{Class, Failure};
 
-use super::{BoxError, Driver, DriverDatabase, DriverError};
+use super::{BoxError, Driver, DriverDatabase, DriverError, ServerError};
 use crate::handler::error::describe;
 
 type Classifier = fn(&(dyn Error + 'static)) -> Option<Failure>;
@@ -32,17 +32,23 @@ pub(in crate::handler) fn classify_for_handler(cause: &(dyn Error + 'static)) ->
 }
 
 fn of_handler<D: Driver>(cause: &(dyn Error + 'static)) -> Option<Failure> {
-    const NO_CODE: &str = "the server rejected a statement of the handler, and the driver reported no code. The \
-                           message is not shown, because it may quote the record";
-
     Some(match D::classify(cause)? {
         DriverError::Server(error) => {
-            D::Database::classify_reported(&error).unwrap_or_else(|| custom_sink::unavailable(NO_CODE))
+            D::Database::classify_reported(&error).unwrap_or_else(|| without_code(&error))
         }
         DriverError::Connection => Failure::new(Class::Transient, describe(cause)),
         DriverError::NoRow => classify_missing_row(sqlx::Error::RowNotFound.into()),
         DriverError::InvalidValue => sqlx::Error::InvalidArgument(String::new()).into(),
     })
+}
+
+fn without_code(error: &ServerError) -> Failure {
+    let state = error.sql_state.as_ref().map(|state| format!(" besides SQLSTATE {state}"));
+    custom_sink::unavailable(format!(
+        "the server rejected a statement of the handler, and the driver reported no code{}. The message is \
+         not shown, because it may quote the record",
+        state.unwrap_or_default()
+    ))
 }
 
 /// Classifies the error of one of our own calls. Unless the server has sent it, the connection is lost.

@@ -18,7 +18,7 @@ use super::{BoxError, Driver};
 
 /// How long a writer waits for the pool before it reports that, and tries again.
 const POOL_WAIT: Duration = Duration::from_secs(5);
-/// How long the driver's `begin` or `release` may run after the writer has stopped waiting for it.
+/// How long the driver's `begin` or `release` may run.
 const TASK_MAX: Duration = Duration::from_secs(60);
 
 pub(super) struct PoolConnection<D: Driver> {
@@ -35,13 +35,16 @@ impl<D: Driver> PoolConnection<D> {
         tokio::spawn(timeout(TASK_MAX, async move {
             let begun = driver.begin().await.map(|tx| Self { tx: Mutex::new(Some(tx)), is_read_only: false });
             if let Err(Ok(unwanted)) = sender.send(begun) {
-                unwanted.release().await;
+                unwanted.release();
             }
         }));
 
         let failure = match timeout(POOL_WAIT, receiver).await {
             Ok(Ok(Ok(connection))) => return Ok(connection),
-            Ok(Ok(Err(error))) => of_own_call::<D>(&error),
+            Ok(Ok(Err(error))) => match error.downcast::<Failure>() {
+                Ok(refusal) => return Err(*refusal),
+                Err(error) => of_own_call::<D>(&error),
+            },
             Ok(Err(_)) => Failure::new(Class::Transient, "Driver::begin panicked"),
             Err(_) => Failure::new(
                 Class::Transient,
@@ -59,18 +62,18 @@ impl<D: Driver> PoolConnection<D> {
         self.slot().as_mut().unwrap_or_else(|| unreachable!("only the end of a connection takes it"))
     }
 
-    /// Returns the connection to its pool. Our transaction must have ended.
-    pub(super) async fn release(mut self) {
+    /// Returns the connection to its pool, in the background. Our transaction must have ended.
+    pub(super) fn release(mut self) {
         if self.is_read_only {
             return;
         }
         let Some(tx) = self.slot().take() else { return };
 
-        // Nothing depends on the result, and a connection that does not reply must not hold up the writer.
-        let released = tokio::spawn(timeout(TASK_MAX, D::release(tx)));
-        if let Ok(Ok(Ok(Err(error)))) = timeout(POOL_WAIT, released).await {
-            tracing::debug!(%error, "cannot return a connection to the application's pool");
-        }
+        tokio::spawn(timeout(TASK_MAX, async {
+            if let Err(error) = D::release(tx).await {
+                tracing::debug!(%error, "cannot return a connection to the application's pool");
+            }
+        }));
     }
 
     fn slot(&mut self) -> &mut Option<D::Transaction> {

@@ -41,7 +41,8 @@ pub trait Driver: Send + Sync + 'static {
     /// An open transaction that owns its connection. Handlers receive a mutable reference to it.
     type Transaction: Send + 'static;
 
-    /// Takes a connection from the pool, and begins a transaction with a plain BEGIN.
+    /// Takes a connection from the pool, and begins a transaction with a plain BEGIN. The consumer waits
+    /// after an error, unless that is a [`Failure::configuration`](crate::Failure::configuration).
     async fn begin(&self) -> Result<Self::Transaction, BoxError>;
 
     /// Runs statements that are separated by semicolons, without preparing them. It waits for all of them,

@@ -74,7 +74,7 @@ oncesink_sql::with_shared_methods! {
             let mut session = Arc::clone(&self.database).driver_session().await?;
             let mut db = PoolConnection::begin(&self.driver).await?;
             let warnings = session.check(&mut db).await?;
-            db.release().await;
+            db.release();
 
             self.warned.call_once(|| warnings.iter().for_each(|warning| tracing::warn!("{warning}")));
             Ok(session)
@@ -119,7 +119,7 @@ oncesink_sql::with_shared_methods! {
         async fn commit(&self, mut tx: DriverTx<D>) -> Result<Session<D>, CommitFailure> {
             match tx.session.commit(&mut tx.db).await {
                 Ok(()) => {
-                    tx.db.release().await;
+                    tx.db.release();
                     Ok(tx.session)
                 }
                 // A conflict must not cost the application a connection.
@@ -133,7 +133,7 @@ oncesink_sql::with_shared_methods! {
 
         async fn rollback(&self, mut tx: DriverTx<D>) -> Option<Session<D>> {
             tx.session.rollback(&mut tx.db).await.ok()?;
-            tx.db.release().await;
+            tx.db.release();
             Some(tx.session)
         }
 
@@ -306,12 +306,12 @@ impl<D: Driver> HandlerDatabase for DriverStore<D> {
         tx.session.restart_without_conflicts(&mut tx.db, patience).await
     }
 
-    async fn check_for_hidden_conflict(
+    async fn check_after_call(
         tx: &mut DriverTx<D>,
         error: Option<&SinkError>,
         took: Duration,
     ) -> Result<(), Failure> {
-        tx.session.check_for_hidden_conflict(&mut tx.db, error, took).await
+        tx.session.check_after_call(&mut tx.db, error, took).await
     }
 }
 
