@@ -154,9 +154,13 @@ impl<'b> RowBuilder<'b> {
             return Ok(());
         };
         let follows_schema = mapping.section.convert_like.is_some() && step.action == RowAction::Write;
+        let is_whole_row = mapping.section.is_debezium && step.action == RowAction::Write && !follows_schema;
         let mut fill = |row: &Object<'b>, schema: Option<&'b Schema>| {
             self.schema = schema;
             self.fields.fill(row, mapping, self.arena)?;
+            if is_whole_row && let Some(schema) = schema.filter(|of| declared_fields::may_omit(row, of)) {
+                self.fields.fill_omitted_with_null(row, schema, mapping)?;
+            }
             Ok::<_, RecordError>(
                 follows_schema
                     && schema.is_some_and(|of| declared_fields::is_incomplete(row, of, &mapping.section)),

@@ -12,7 +12,8 @@ const SETTINGS: [(Option<SourceDatabase>, &str); 6] = [
     (
         None,
         "value.converter.replace.null.with.default=false, or the JSON converter turns NULL into the column's \
-         default. Confluent's converters need ignore.default.for.nullables=true instead",
+         default. Confluent's converters need ignore.default.for.nullables=true instead. Those of AWS Glue \
+         have no such setting, so drop the defaults of nullable columns",
     ),
     (
         Some(SourceDatabase::Postgres),

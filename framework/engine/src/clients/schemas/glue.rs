@@ -60,7 +60,8 @@ pub(super) fn schema(
     match (status, name) {
         (400, "EntityNotFoundException") => Ok(None),
         (_, "AccessDeniedException") => {
-            Err("denies access. Allow the action glue:GetSchemaVersion for the AWS credentials".to_owned())
+            Err("denies access. Allow glue:GetSchemaVersion on the resource \"*\" for the AWS credentials"
+                .to_owned())
         }
         (408 | 429 | 500.., _) | (_, "ThrottlingException") => {
             Err(format!("is not available (HTTP {status})"))
