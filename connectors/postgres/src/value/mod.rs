@@ -77,7 +77,7 @@ fn scalar(
         ScalarType::Label => out.extend_from_slice(storable(&value::text(raw)?)?.as_bytes()),
 
         ScalarType::Bytea => out.extend_from_slice(&value::bytes(raw, form)?),
-        ScalarType::Boolean => out.push(u8::from(value::boolean(raw)?)),
+        ScalarType::Boolean => out.push(u8::from(value::boolean_or_digit(raw)?)),
         ScalarType::Uuid => out.extend_from_slice(&value::uuid(raw)?),
 
         ScalarType::TimestampTz(digits) => {

@@ -234,7 +234,9 @@ fn boolean_and_uuid() {
     for (kind, raw, expected) in [
         (ScalarType::Boolean, "true", Ok(vec![1])),
         (ScalarType::Boolean, "false", Ok(vec![0])),
-        (ScalarType::Boolean, "1", Err(WrongType)),
+        (ScalarType::Boolean, "1", Ok(vec![1])),
+        (ScalarType::Boolean, r#""0""#, Ok(vec![0])),
+        (ScalarType::Boolean, "2", Err(WrongType)),
         (ScalarType::Boolean, r#""true""#, Err(WrongType)),
         (ScalarType::Uuid, r#""a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11""#, Ok(id.clone())),
         (ScalarType::Uuid, r#""A0EEBC999C0B4EF8BB6D6BB9BD380A11""#, Ok(id.clone())),

@@ -160,7 +160,14 @@ fn times_are_normalized() {
 fn booleans_uuids_json_and_untyped_values_are_encoded() {
     check(
         ColumnType::Boolean,
-        &[("true", "1"), ("false", "0"), ("1", "wrong_type"), ("\"true\"", "wrong_type")],
+        &[
+            ("true", "1"),
+            ("false", "0"),
+            ("1", "1"),
+            ("\"0\"", "0"),
+            ("2", "wrong_type"),
+            ("\"true\"", "wrong_type"),
+        ],
     );
     check(
         ColumnType::Uuid,

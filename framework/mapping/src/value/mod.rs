@@ -177,6 +177,16 @@ pub fn boolean(raw: &str) -> Result<bool, ConversionError> {
     }
 }
 
+/// Does the same as [`boolean`], and also accepts 0 and 1 as a number or a string, as MySQL's tools send them.
+#[doc(hidden)]
+pub fn boolean_or_digit(raw: &str) -> Result<bool, ConversionError> {
+    match raw {
+        "1" | "\"1\"" => Ok(true),
+        "0" | "\"0\"" => Ok(false),
+        _ => boolean(raw),
+    }
+}
+
 /// Parses a JSON string as a UUID. It may be plain, hyphenated or in braces, and in upper or lower case.
 ///
 /// # Errors
