@@ -220,6 +220,10 @@ impl VerifiableDatabase for Postgres {
         format!("{}::text COLLATE \"C\"", quote::list(table.names(&[column])))
     }
 
+    fn decimal_sort_key(text: &str) -> String {
+        format!("CASE WHEN strpos({text}, '.') > 0 THEN rtrim(rtrim({text}, '0'), '.') ELSE {text} END")
+    }
+
     fn text_literal(text: &[u8]) -> String {
         // An escape string means the same whatever standard_conforming_strings is.
         let mut literal = "E'".to_owned();

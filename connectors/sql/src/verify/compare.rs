@@ -15,7 +15,7 @@ use super::report::MismatchKind;
 use super::scratch::read_notes;
 use super::sources::{SourcePartition, Sources};
 use super::tally::{Finding, Tally};
-use super::values::{RowValues, may_be_newer, number};
+use super::values::{ColumnMatchRule, RowValues, may_be_newer, number};
 use crate::plan::Table;
 
 /// The expected rows that have the same values and doubts.
@@ -118,7 +118,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
             |cells: &[Option<&[u8]>]| -> RowValues { cells.iter().map(|cell| cell.map(Vec::from)).collect() };
         let (values, labels) = row[LEADING_COLUMNS..].split_at(self.layout.columns.len());
         let identity = if row[0].is_some() { &row[..1] } else { &values[..self.layout.identity_columns] };
-        if !self.identity.iter().map(Option::as_deref).eq(identity.iter().copied()) {
+        if !self.is_current_identity(identity) {
             self.end_group();
             self.identity = owned(identity);
         }
@@ -148,6 +148,16 @@ impl<'c, T: Table> TableComparison<'c, T> {
         let copies = ExpectedCopies { unmatched: 0, record: notes.record };
         self.group.expected.entry((notes.doubts, owned(values))).or_insert(copies).unmatched += 1;
         Ok(())
+    }
+
+    fn is_current_identity(&self, identity: &[Option<&[u8]>]) -> bool {
+        let rule = |nth: usize| match self.layout.columns.get(nth).map(|column| column.rule) {
+            Some(ColumnMatchRule::Decimal) => ColumnMatchRule::Decimal,
+            _ => ColumnMatchRule::Exact,
+        };
+        let is_same = |nth: usize| rule(nth).matches(self.identity[nth].as_deref(), identity[nth]);
+
+        self.identity.len() == identity.len() && (0..identity.len()).all(is_same)
     }
 
     /// Judges the rows since the last change of identity.

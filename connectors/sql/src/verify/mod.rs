@@ -125,6 +125,12 @@ pub trait VerifiableDatabase: Database {
     /// the collation is and even if the type has no equality operator. NULL stays NULL.
     fn text(table: &Self::Table, column: usize) -> String;
 
+    /// Returns an expression by which equal decimals sort together, given their [`Self::text`]. The default
+    /// suits a database that prints them alike.
+    fn decimal_sort_key(text: &str) -> String {
+        text.to_owned()
+    }
+
     /// Returns a literal that can be compared with [`Self::text`].
     fn text_literal(text: &[u8]) -> String;
 

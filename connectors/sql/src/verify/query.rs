@@ -166,11 +166,12 @@ fn match_rule<T: Table>(model: &TableModel<T>, column: usize) -> ColumnMatchRule
             ColumnMatchRule::CollectedFields { is_merged: destination.collecting[&column].is_merged }
         }
         Some(Class::Json) if !destination.collecting.is_empty() => ColumnMatchRule::Json,
+        Some(Class::Decimal) => ColumnMatchRule::Decimal,
         _ if !destination.sums.contains(&column) => ColumnMatchRule::Exact,
         Some(Class::Float) => {
             ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
         }
-        _ => ColumnMatchRule::ExactSum,
+        _ => ColumnMatchRule::Decimal,
     }
 }
 
@@ -241,7 +242,12 @@ pub(super) fn sorted_rows<D: VerifiableDatabase>(
     } else if identity.is_empty() {
         ("NULL".to_owned(), String::new())
     } else if native.is_empty() {
-        ("NULL".to_owned(), format!("ORDER BY {}", D::order(&names('c', identity.len()))))
+        let sort_key = |(name, column): (String, &ComparedColumn)| match column.rule {
+            ColumnMatchRule::Decimal => D::decimal_sort_key(&name),
+            _ => name,
+        };
+        let sort_keys = Vec::from_iter(names('c', identity.len()).into_iter().zip(identity).map(sort_key));
+        ("NULL".to_owned(), format!("ORDER BY {}", D::order(&sort_keys)))
     } else {
         ("NULL".to_owned(), format!("ORDER BY {keys}"))
     };

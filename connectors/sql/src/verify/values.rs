@@ -13,8 +13,9 @@ pub(super) type RowValues = Vec<Option<Vec<u8>>>;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum ColumnMatchRule {
     Exact,
-    /// The number of trailing zeros depends on how the records were batched.
-    ExactSum,
+    /// The number of trailing zeros depends on the type that the column had when the row was written. For a
+    /// sum, it also depends on how the records were batched.
+    Decimal,
     /// The rounding depends on how the records were batched.
     FloatSum {
         tolerance: f64,
@@ -39,7 +40,7 @@ impl ColumnMatchRule {
                 Self::CollectedFields { is_merged } => {
                     is_same_json(expected.unwrap_or(b"{}"), found.unwrap_or(b"{}"), is_merged)
                 }
-                Self::ExactSum => expected.map(without_trailing_zeros) == found.map(without_trailing_zeros),
+                Self::Decimal => expected.map(without_trailing_zeros) == found.map(without_trailing_zeros),
                 Self::FloatSum { tolerance } => {
                     number::<f64>(expected).zip(number::<f64>(found)).is_some_and(|(expected, found)| {
                         (expected - found).abs() <= tolerance * expected.abs().max(1.0)
@@ -104,8 +105,8 @@ mod tests {
             rule.matches(Some(one.as_bytes()), Some(other.as_bytes()))
         };
         assert!(
-            matches(ColumnMatchRule::ExactSum, "10.00", "10")
-                && !matches(ColumnMatchRule::ExactSum, "10", "100")
+            matches(ColumnMatchRule::Decimal, "10.00", "10")
+                && !matches(ColumnMatchRule::Decimal, "10", "100")
         );
         let float = ColumnMatchRule::FloatSum { tolerance: 1e-9 };
         assert!(matches(float, "0.30000000000000004", "0.3") && !matches(float, "0.3", "0.31"));

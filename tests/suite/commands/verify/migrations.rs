@@ -115,3 +115,23 @@ async fn the_other_columns_are_compared_after_one_was_dropped() {
     repair(&pipeline, &[], "exit 1, repaired 1, incomplete_row 1").await;
     assert_eq!(pairs(&pipeline).await, ["2=2"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn decimals_are_equal_after_their_column_is_widened() {
+    for (key, mapping, after_change) in
+        [("PRIMARY KEY", UPSERT, "exit 1, different 1"), ("", INSERT, "exit 1, missing 1, extra 1")]
+    {
+        let table = format!("CREATE TABLE t (n numeric(10,2), id integer {key})");
+        let pipeline = pipeline::<Schema>(1, &table, mapping).await;
+        let price =
+            |id: i64, n: &str| Record::to(0).key(id.to_string()).value(format!(r#"{{"id":{id},"n":{n}}}"#));
+        load(&pipeline, [price(1, "19.9"), price(2, "100"), price(3, "19.9")]).await;
+
+        pipeline.schema.execute("ALTER TABLE t ALTER n TYPE numeric").await;
+        load(&pipeline, [price(4, "0.125"), price(5, "19.9"), price(6, "10")]).await;
+        verify(&pipeline, EQUAL).await;
+
+        pipeline.schema.execute("UPDATE t SET n = 10 WHERE id = 2").await;
+        verify(&pipeline, after_change).await;
+    }
+}
