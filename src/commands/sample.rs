@@ -30,8 +30,8 @@ pub(crate) struct TopicSample {
     newest: Vec<Part>,
     /// The offsets between the next and the newest records.
     gaps: Vec<(TopicPartition, PartitionBounds)>,
-    /// The partitions that have a stored offset.
-    started: BTreeSet<TopicPartition>,
+    /// The partitions whose next record is certain: they have a stored offset, or start at their beginning.
+    positioned: BTreeSet<TopicPartition>,
 }
 
 impl TopicSample {
@@ -86,7 +86,11 @@ impl TopicSample {
             }
         }
 
-        Ok(Some(Self { next, newest, gaps, started: stored.into_keys().collect() }))
+        let starts_at_beginning =
+            stored.is_empty() && sink.start_group.is_none() && matches!(sink.start, StartPolicy::Earliest);
+        let places = logs.into_iter().map(|(place, _)| place);
+        let positioned = places.filter(|place| starts_at_beginning || stored.contains_key(place)).collect();
+        Ok(Some(Self { next, newest, gaps, positioned }))
     }
 
     /// Returns the waiting records of the sample, or the newest ones if none are waiting.
@@ -138,10 +142,10 @@ impl TopicSample {
         alternate(self.newest.iter().map(|part| Vec::from_iter(part.records()).into_iter().rev()), limit)
     }
 
-    /// Returns whether a partition with a stored offset continues with this very record.
+    /// Returns whether a partition is certain to continue with this very record.
     pub(crate) fn continues_with(&self, place: &TopicPartition, offset: i64) -> bool {
         let part = self.next.iter().find(|part| part.topic_partition() == place);
-        self.started.contains(place)
+        self.positioned.contains(place)
             && part.and_then(|part| part.records().next()).is_some_and(|first| first.offset() == offset)
     }
 }

@@ -55,3 +55,17 @@ async fn check_warns_about_bad_records_at_the_end_of_a_backlog() {
         "{checked}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_fails_before_the_first_run_if_the_first_record_is_bad() {
+    let mut pipeline = TestPipeline::new("next_first", 1).await;
+    pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
+    pipeline.produce(60).await;
+
+    run(&pipeline, "check").await.assert_failure(3, "/0 cannot continue, because its next record is bad");
+
+    for line in ["start = \"latest\"", "on_bad_record = \"dead-letter\""] {
+        pipeline.sink_lines = line.to_owned();
+        run(&pipeline, "check").await.assert_success();
+    }
+}
