@@ -112,6 +112,7 @@ fn map_records(
         results
             .warnings
             .extend(trial.account.remarks().into_iter().map(|(_, remark)| format!("{topic}: {remark}")));
+        results.warnings.extend(trial.warnings.iter().map(|warning| format!("{topic}: {warning}")));
         results.unknown.extend(trial.unknown);
         for (nth, effects) in places.into_iter().zip(trial.effects) {
             if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))

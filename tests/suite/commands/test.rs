@@ -111,3 +111,16 @@ async fn schema_dumps_are_parsed_with_the_types_of_each_database() {
         folder.assert_output(&format!("{TEST} --whole"), 0, "ok: 3 records").await;
     }
 }
+
+#[tokio::test]
+async fn the_warnings_about_options_are_printed() {
+    let folder = Folder::new();
+    let column = "columns.at = { timestamp_converter = { target = 'timestamp', format = 'dd/MM/yyyy' } }";
+    let mapping = format!("[sinks.shop.table]\ntable = 't'\n{column}");
+    folder.write("oncesink.toml", configuration("postgres", "['t']", &mapping));
+    folder.write("oncesink.sql", "CREATE TABLE t (at timestamp);");
+    folder.write("records.jsonl", r#"{"at": "30/11/2026"}"#);
+
+    let command = "oncesink test --records records.jsonl --print";
+    folder.assert_output(command, 0, "warning: t: columns.at: timestamp_converter imitates").await;
+}

@@ -81,6 +81,8 @@ pub struct DryRun {
     pub account: Account,
     /// The aspects of the mappings that cannot be checked without the database.
     pub unknown: Vec<String>,
+    /// The warnings about the options of the mappings.
+    pub warnings: Vec<String>,
 }
 
 impl<T: Table> OfflineConnector for TableFactory<T> {
@@ -100,7 +102,13 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
         if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
             mappings = foreseen.sink;
         }
+
+        // The other warnings of a running sink depend on the database.
+        let compiled = mappings.all_of(topic).unwrap_or_default();
+        let warnings = compiled.iter().flat_map(|mapping| mapping.option_warnings()).collect();
+
         Ok(DryRun {
+            warnings,
             effects: records.iter().map(|record| mappings.effects(record)).collect(),
             account: mappings.account(topic, records).unwrap_or_default(),
             unknown,

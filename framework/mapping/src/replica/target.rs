@@ -22,11 +22,7 @@ impl<T: Table> TopicMappings<T> {
     pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
         let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
         for mapping in &mappings {
-            let messages = mapping
-                .time_zone_warning()
-                .into_iter()
-                .chain(mapping.timestamp_converter_warnings())
-                .chain(mapping.replaced_fields_warning());
+            let messages = mapping.time_zone_warning().into_iter().chain(mapping.option_warnings());
             warnings
                 .extend(messages.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
         }
