@@ -107,10 +107,11 @@ pub(crate) enum CliCommand {
     /// Convert a Kafka Connect JDBC sink configuration
     ///
     /// Writes the configuration file and reports how each setting was converted. If a setting is not
-    /// supported, nothing is written. This command does not connect to any server.
+    /// supported, nothing is written without --draft. This command does not connect to any server.
     #[command(after_help = examples(&[
         "import connector.json --brokers kafka:9092",
         "import sink.properties --worker connect-distributed.properties",
+        "import connector.json --worker worker.env --draft",
     ]))]
     Import(ImportArgs),
 

@@ -11,14 +11,19 @@ pub(crate) struct ImportArgs {
     #[arg(value_name = "FILE")]
     pub(crate) connector: PathBuf,
 
-    /// The Connect worker's properties file or Strimzi KafkaConnect, which supplies the brokers, converters
-    /// and consumer credentials
+    /// The Connect worker's properties file, its Strimzi KafkaConnect, or the output of `env` in its
+    /// container. It supplies the brokers, converters and consumer credentials
     #[arg(long, value_name = "FILE")]
     pub(crate) worker: Option<PathBuf>,
 
     /// The Kafka bootstrap servers. This overrides the value in the files
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) brokers: Option<String>,
+
+    /// If a setting is not supported, write a file ending in .draft that lists what is left to decide. The
+    /// exit code is still 2
+    #[arg(long)]
+    pub(crate) draft: bool,
 }
 
 #[derive(Debug, Args)]

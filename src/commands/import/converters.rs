@@ -40,7 +40,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
             settings.remark(
                 key,
                 format!(
-                    "set in the worker's properties, which were not given (see --worker). JSON is assumed; \
+                    "set neither in the connector nor in a file for --worker. JSON is assumed; \
                      Avro and Protobuf need [schema_registry]{strings}"
                 ),
             );
@@ -57,8 +57,8 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
                 key,
                 format!(
                     "{class}: this converter is not supported. The supported converters are JsonConverter, \
-                     StringConverter, Confluent's converters for Avro, Protobuf and JSON Schema, and AWS Glue's \
-                     for Avro and JSON Schema"
+                     StringConverter, Confluent's converters for Avro, Protobuf and JSON Schema, and AWS \
+                     Glue's for Avro and JSON Schema"
                 ),
             );
             return settings.replace_all(&format!("{key}."), &format!("see {key}"));

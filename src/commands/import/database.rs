@@ -82,6 +82,8 @@ fn target(
             );
         }
     };
+    draft.kind = kind;
+
     let mut given = parameters(query)?;
     // The JDBC drivers disagree on whether the URL or the separate setting takes precedence.
     let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
@@ -92,7 +94,6 @@ fn target(
     };
     let (user, password) = (login("user", user_key)?, login("password", "connection.password")?);
 
-    draft.kind = kind;
     let mut says = format!("url of the target, {}", draft.target.set("kind", kind));
     if kind == "mysql" {
         says += &translate_mysql_zone(&mut given, draft)?;
@@ -110,11 +111,7 @@ fn target(
         }
         _ => format!("{kind}:{address}"),
     };
-    let query = translated_query(kind, given)?;
-    // The real address may refer to a variable, and is checked with the whole file.
-    if let Some(known) = kinds.iter().find(|known| known.name == kind) {
-        (known.check_url)(&format!("{}{query}", known.example))?;
-    }
+    let query = valid_query(settings, kind, given, kinds);
     settings.keep_references(URL, &format!("{address}{query}"), "name");
     url += &query;
 
@@ -124,6 +121,45 @@ fn target(
         draft.target.set("password", password);
     }
     Ok(())
+}
+
+/// Returns the query without its invalid parameters, which a draft leaves out. Refuses the URL for each
+/// of them.
+fn valid_query(
+    settings: &mut ConnectorSettings,
+    kind: &str,
+    mut given: JdbcParameters,
+    kinds: &[SinkKind],
+) -> String {
+    let check = |given: &JdbcParameters, without: Option<&String>| -> Result<String, String> {
+        let mut given = given.clone();
+        given.retain(|name, _| Some(name) != without);
+        let query = translated_query(kind, given)?;
+
+        // The real address may refer to a variable, and is checked with the whole file.
+        if let Some(known) = kinds.iter().find(|known| known.name == kind) {
+            (known.check_url)(&format!("{}{query}", known.example))?;
+        }
+        Ok(query)
+    };
+
+    let mut causes = Vec::new();
+    let query = loop {
+        let cause = match check(&given, None) {
+            Ok(query) => break query,
+            Err(cause) => cause,
+        };
+        let culprit = given.keys().find(|name| check(&given, Some(name)).as_ref() != Err(&cause)).cloned();
+        causes.push(cause);
+
+        let Some(name) = culprit else { break String::new() };
+        given.remove(&name);
+    };
+
+    if !causes.is_empty() {
+        settings.refuse(URL, causes.join(". Also: "));
+    }
+    query
 }
 
 /// Escapes a text for a URL, except for its references.

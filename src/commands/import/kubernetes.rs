@@ -5,9 +5,7 @@ use yaml_rust2::{Yaml, YamlLoader};
 
 use super::read::{ConnectFileRole, EXPECTED_VALUE};
 use super::settings::ConnectorSettings;
-
-/// The prefix of the consumer properties that stand for the login sections of a `KafkaConnect`.
-pub(super) const LOGIN: &str = "spec.";
+use super::strimzi;
 
 pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     let documents =
@@ -61,13 +59,13 @@ pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<
     for (key, value) in outer.into_iter().filter_map(|(key, value)| Some((key, scalar(value)?))) {
         settings.add(key, &value, name);
     }
-    for section in ["tls", "authentication"].into_iter().filter(|section| !spec[*section].is_badvalue()) {
-        settings.add(&format!("consumer.{LOGIN}{section}"), "set", name);
+    if role == ConnectFileRole::Worker {
+        strimzi::add_login(&mut settings, spec, name);
     }
     Ok(settings)
 }
 
-fn scalar(value: &Yaml) -> Option<String> {
+pub(super) fn scalar(value: &Yaml) -> Option<String> {
     match value {
         Yaml::String(text) | Yaml::Real(text) => Some(text.clone()),
         Yaml::Integer(number) => Some(number.to_string()),

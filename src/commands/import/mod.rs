@@ -1,13 +1,17 @@
 //! `import`: converts the configuration of a Kafka Connect JDBC sink into an oncesink configuration file.
 //!
 //! Invariant: every setting is reported as taken, replaced or refused. An unknown setting is refused if some
-//! part of Connect may read it. If any setting is refused, nothing is written, because a file that lacks a
-//! transform would run but write different rows. This command must not contact any server or print a secret.
+//! part of Connect may read it. If any setting is refused, at most a draft is written, because a file that
+//! lacks a transform would run but write different rows. This command must not contact any server or print a
+//! secret.
 
+mod cloud;
 mod converters;
 mod database;
 mod draft;
+mod environment;
 mod expressions;
+mod jaas;
 mod kafka;
 mod kubernetes;
 mod read;
@@ -15,11 +19,15 @@ mod registry;
 mod remaining;
 mod rows;
 mod settings;
+mod stores;
+mod strimzi;
 mod tables;
 #[cfg(test)]
 mod tests;
 mod times;
+mod tokens;
 mod transforms;
+mod unresolved;
 mod unwrap;
 mod values;
 
@@ -60,7 +68,19 @@ pub(crate) fn run(
         settings.inherit(read::file(worker, ConnectFileRole::Worker)?);
     }
     let mut draft = ConfigDraft { is_in_directory: config_path.is_dir(), ..ConfigDraft::default() };
-    let text = translate(&mut settings, &mut draft, import.brokers.as_deref(), registry)?;
+    let text = match translate(&mut settings, &mut draft, import.brokers.as_deref(), registry) {
+        Ok(text) => text,
+        // The file is not that of a JDBC sink, so there is nothing to draft.
+        Err(failed) if draft.name.is_empty() => return Err(failed),
+        Err(_) if import.draft => {
+            let path = super::new_file::choose_path(config_path, &draft.name)?;
+            return Err(unresolved::write(&mut settings, &mut draft, &path));
+        }
+        Err(failed) => {
+            let hint = "To finish the configuration by hand instead, add --draft";
+            return Err(CliError::new(failed.exit, format!("{failed}\n{hint}")));
+        }
+    };
 
     let text = format!("{}{text}", schema::DIRECTIVE);
     let path = &super::new_file::choose_path(config_path, &draft.name)?;
@@ -76,9 +96,12 @@ pub(crate) fn run(
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
     let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
-    let next = format!("wrote {file}\n{schema}next: {migrate}\nthen: stop the connector\nthen: {check}");
+    let commands = settings.commands();
+    let first = String::from_iter(commands.iter().map(|command| format!("first: {command}\n")));
+    let next =
+        format!("wrote {file}\n{schema}{first}next: {migrate}\nthen: stop the connector\nthen: {check}");
     let lines = Terminal::stdout().table(&rows) + &next;
-    output.print(&json!({ "file": file, "settings": outcomes }), &lines)?;
+    output.print(&json!({ "file": file, "settings": outcomes, "commands": commands }), &lines)?;
     Ok(Exit::Done)
 }
 
@@ -104,8 +127,10 @@ fn translate(
     let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &registry.kinds() };
     // The secrets need not be available on the machine that runs the import.
     let environment = settings.variables().collect();
-    let config = Config::parse(&text, "the new file", &environment, &known).map_err(CliError::from);
+    let checked = settings.without_mounted_files(&text);
+    let config = Config::parse(&checked, "the new file", &environment, &known).map_err(CliError::from);
     config.and_then(|config| registry.check(&config)).map_err(|failed| {
+        settings.refuse("(result)", failed.message.as_str());
         CliError::configuration(format!(
             "these settings result in an invalid configuration, so nothing was written:\n{failed}"
         ))
@@ -127,9 +152,27 @@ fn vendor(settings: &mut ConnectorSettings) -> Option<ConnectorVendor> {
             );
             return None;
         }
-        Some(_) => {
-            settings.refuse(KEY, "must be the full name of a JdbcSinkConnector, in io.debezium.connector.jdbc, io.confluent.connect.jdbc or io.aiven.connect.jdbc");
-            return None;
+        Some(class @ ("PostgresSink" | "MySqlSink")) => {
+            cloud::rewrite(settings, if class == "MySqlSink" { "mysql" } else { "postgresql" });
+            settings.refuse(KEY, cloud::UNRESOLVED);
+            return Some(ConnectorVendor::Confluent);
+        }
+        Some(class) => {
+            const FULL_NAME: &str = "must be the full name of a JdbcSinkConnector, in \
+                                     io.debezium.connector.jdbc, io.confluent.connect.jdbc or io.aiven.connect.jdbc";
+            if !class.to_lowercase().contains("jdbcsink") {
+                settings.refuse(KEY, FULL_NAME);
+                return None;
+            }
+
+            // Connect accepts a short name, which does not tell the vendor. Only Debezium has this setting.
+            let (vendor, whose) = if settings.has("connection.username") {
+                (ConnectorVendor::Debezium, "Debezium's")
+            } else {
+                (ConnectorVendor::Confluent, "Confluent's")
+            };
+            settings.refuse(KEY, format!("{FULL_NAME}. A draft assumes {whose} sink"));
+            return Some(vendor);
         }
     };
     settings.replace(KEY, format!("oncesink, in place of {whose} JDBC sink"));

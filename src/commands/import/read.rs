@@ -1,15 +1,28 @@
-//! Reads settings from a Java properties file, from the JSON of Connect's REST API, or from Kubernetes YAML.
+//! Detects the format of a file, and reads Java properties and the JSON of Connect's REST API.
 
 use std::path::Path;
 
 use oncesink::config::Config;
 use serde_json::Value;
 
-use super::kubernetes;
 use super::settings::ConnectorSettings;
+use super::{environment, kubernetes};
 use crate::exit::CliError;
 
 pub(super) const EXPECTED_VALUE: &str = "expected a string, a number, a boolean or a list of these";
+
+/// The beginnings of the settings by which a worker's file is recognized.
+const WORKER_SETTINGS: [&str; 9] = [
+    "bootstrap.servers",
+    "config.providers",
+    "config.storage.",
+    "consumer.",
+    "group.id",
+    "key.converter",
+    "offset.",
+    "plugin.path",
+    "value.converter",
+];
 
 /// What a file configures. One YAML file can have both.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,6 +41,29 @@ pub(super) fn file(path: &Path, role: ConnectFileRole) -> Result<ConnectorSettin
 
 pub(super) fn text(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     let text = text.trim_start_matches('\u{feff}');
+    if role == ConnectFileRole::Connector {
+        return document(text, name, role);
+    }
+
+    let is_compose = text.lines().any(|line| line.trim_end() == "services:");
+    let settings = if environment::is_environment(text) {
+        environment::settings(text, name)?
+    } else {
+        document(text, name, role)?
+    };
+    let is_worker = WORKER_SETTINGS.iter().any(|begin| !settings.unhandled(begin).is_empty());
+    if !is_worker || (is_compose && !text.contains("apiVersion:")) {
+        let cause =
+            if is_compose { "Compose files are not read" } else { "this file has no setting of a worker" };
+        return Err(format!(
+            "{name}: {cause}. Pass the worker's properties file, its Strimzi KafkaConnect, or the output \
+             of env in its container"
+        ));
+    }
+    Ok(settings)
+}
+
+fn document(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     // JSON that was copied from a web page often has a Markdown fence or comment lines.
     let bare = without_lines(text, &["```", "//", "#"]);
     if bare.trim_start().starts_with(['{', '[']) {
@@ -79,7 +115,7 @@ fn scalar(value: &Value) -> Option<String> {
     }
 }
 
-fn properties(text: &str, name: &str) -> Result<ConnectorSettings, String> {
+pub(super) fn properties(text: &str, name: &str) -> Result<ConnectorSettings, String> {
     let mut settings = ConnectorSettings::new(name);
     let text = text.replace("\r\n", "\n");
     let mut lines = text.split(['\n', '\r']).map(str::trim_start).zip(1..);
@@ -106,7 +142,7 @@ fn properties(text: &str, name: &str) -> Result<ConnectorSettings, String> {
     Ok(settings)
 }
 
-fn ends_in_escape(text: &str) -> bool {
+pub(super) fn ends_in_escape(text: &str) -> bool {
     text.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::converters::NULL_DEFAULT;
 use super::draft::{self, ConfigDraft};
 use super::settings::ConnectorSettings;
+use super::stores;
 
 const CONVERTERS: [&str; 3] = [
     "io.confluent.connect.avro.AvroConverter",
@@ -18,14 +19,19 @@ const GLUE_CONVERTERS: [&str; 2] = [
 ];
 
 /// The settings of Glue's converters that apply only to producers or do not affect any row.
-const GLUE_UNNEEDED: [&str; 12] = [
+const GLUE_UNNEEDED: [&str; 17] = [
     "avroRecordType",
     "cacheSize",
     "compatibility",
+    "compatibilitySetting",
     "compression",
+    "compressionType",
     "dataFormat",
+    "decimal.format",
     "description",
+    "enhanced.avro.schema.support",
     "registry.name",
+    "registryName",
     "schemaAutoRegistrationEnabled",
     "schemaName",
     "schemaNameGenerationClass",
@@ -91,7 +97,16 @@ fn glue_setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, ke
         "region" => "glue_region",
         "endpoint" => "url",
         "assumeRoleArn" => "glue_role",
-        _ if GLUE_UNNEEDED.contains(&name) => return settings.replace(key, "not needed"),
+        "assumeRoleSessionName" => {
+            return settings.replace(key, "set AWS_ROLE_SESSION_NAME if the role requires this name");
+        }
+        "connect.meta.data" if value.eq_ignore_ascii_case("true") => {
+            return settings.replace(key, "logical types are always read");
+        }
+        // A name that comes from an environment variable is in lower case.
+        _ if GLUE_UNNEEDED.iter().any(|known| known.eq_ignore_ascii_case(name)) => {
+            return settings.replace(key, "not needed");
+        }
         _ => return settings.refuse(key, "is not supported in [schema_registry]"),
     };
     keys.insert(ours.to_owned(), value);
@@ -108,6 +123,8 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
     }
 
     let is_pem = settings.get(&key.replace(".location", ".type")).is_some_and(|kind| kind == "PEM");
+    let has_pem_key =
+        settings.get(&key.replace("key.password", "keystore.type")).is_some_and(|kind| kind == "PEM");
     let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
         ("url", url) if url.contains("${env:") => {
             keys.insert("url".to_owned(), url.to_owned());
@@ -128,11 +145,22 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         },
         ("ssl.truststore.location", file) if is_pem => vec![("ca", file)],
         ("ssl.keystore.location", file) if is_pem => vec![("certificate", file), ("key", file)],
+        ("ssl.truststore.location", file) => return java_store(settings, keys, key, file, &["ca"]),
+        ("ssl.keystore.location", file) => {
+            return java_store(settings, keys, key, file, &["certificate", "key"]);
+        }
 
         // These settings need no option of ours.
         ("ssl.truststore.type" | "ssl.keystore.type", "PEM") => {
             return settings.replace(key, "certificates are always PEM");
         }
+        (
+            "ssl.truststore.type" | "ssl.truststore.password" | "ssl.keystore.type" | "ssl.keystore.password",
+            _,
+        ) => {
+            return settings.replace(key, "not needed");
+        }
+        ("ssl.key.password", _) if !has_pem_key => return settings.replace(key, "not needed"),
         ("basic.auth.credentials.source", "USER_INFO")
         | ("bearer.auth.credentials.source", "STATIC_TOKEN") => {
             return settings.replace(key, "the login in [schema_registry]");
@@ -152,7 +180,7 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
         _ if name.starts_with("ssl.") => {
             return settings.refuse(
                 key,
-                "Java keystores are not supported. Export PEM files and, after the import, set ca, \
+                "is not supported. Export PEM files without a password and, after the import, set ca, \
                  certificate and key in [schema_registry]",
             );
         }
@@ -167,6 +195,20 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
     }
     let names: Vec<&str> = taken.iter().map(|(ours, _)| *ours).collect();
     settings.take(key, format!("{} in [schema_registry]", names.join(" and ")));
+}
+
+fn java_store(
+    settings: &mut ConnectorSettings,
+    keys: &mut RegistryOptions,
+    key: &str,
+    store: &str,
+    options: &[&str],
+) {
+    let file = stores::pem_file(settings, key, store);
+    keys.extend(options.iter().map(|option| ((*option).to_owned(), file.clone())));
+
+    settings.take(key, format!("{} in [schema_registry]", options.join(" and ")));
+    settings.keep_references(key, &file, "name");
 }
 
 /// Returns the HTTP header that Confluent's client sends for a setting.

@@ -8,6 +8,8 @@ use crate::exit::CliError;
 
 /// The prefix with which a connector overrides the properties of its consumers.
 pub(super) const OVERRIDE: &str = "consumer.override.";
+/// Begins a reference to the file of a Kubernetes secret. No config provider of Connect has this name.
+pub(super) const MOUNTED: &str = "${mounted secret:";
 const REFUSED: &str = "refused";
 
 /// A setting as it appears in the imported file.
@@ -28,6 +30,12 @@ pub(super) struct SettingOutcome {
     at: String,
 }
 
+impl SettingOutcome {
+    pub(super) fn is_refused(&self) -> bool {
+        self.verdict == REFUSED
+    }
+}
+
 #[derive(Default)]
 pub(super) struct ConnectorSettings {
     file: String,
@@ -36,6 +44,10 @@ pub(super) struct ConnectorSettings {
     outcomes: BTreeMap<String, SettingOutcome>,
     /// The environment variables that the new file needs, each with a value that is used to validate the file.
     variables: BTreeMap<String, &'static str>,
+    /// The references to mounted files that the new file has.
+    mounted_files: Vec<String>,
+    /// The shell commands that the user must run before the new file works.
+    commands: Vec<String>,
 }
 
 impl ConnectorSettings {
@@ -50,6 +62,21 @@ impl ConnectorSettings {
         self.given.insert(key.to_owned(), given);
     }
 
+    /// Adds the setting `key` unless it is given, as the equivalent of the setting `origin`.
+    pub(super) fn derive(&mut self, origin: &str, key: &str, value: &str) {
+        if !self.has(key) {
+            let at = self.given.get(origin).map_or(&self.file, |given| &given.at).clone();
+            self.add(key, value, &at);
+        }
+        self.take(origin, format!("see {key}"));
+    }
+
+    /// Renames the settings, and drops those without a new name. The report keeps the file's spelling.
+    pub(super) fn rename(&mut self, new_name: impl Fn(&str) -> Option<String>) {
+        let given = std::mem::take(&mut self.given).into_iter();
+        self.given = given.filter_map(|(key, setting)| Some((new_name(&key)?, setting))).collect();
+    }
+
     /// Adds the consumer properties and converters that the connector inherits from its worker.
     pub(super) fn inherit(&mut self, mut worker: Self) {
         let converters: Vec<_> =
@@ -57,6 +84,17 @@ impl ConnectorSettings {
         if let Some(brokers) = worker.given.remove("bootstrap.servers") {
             worker.given.entry("consumer.bootstrap.servers".to_owned()).or_insert(brokers);
         }
+
+        let protocol = format!("{OVERRIDE}security.protocol");
+        if worker.has("security.protocol")
+            && !worker.has("consumer.security.protocol")
+            && !self.has(&protocol)
+        {
+            worker
+                .replace("security.protocol", "ignored, because a sink uses only consumer.security.protocol");
+        }
+        self.outcomes.append(&mut worker.outcomes);
+
         for (key, given) in worker.given {
             if let Some(property) = key.strip_prefix("consumer.") {
                 self.given.entry(format!("{OVERRIDE}{property}")).or_insert(given);
@@ -106,6 +144,11 @@ impl ConnectorSettings {
     /// Returns a secret in the syntax of the configuration file. A reference to a Connect config provider
     /// becomes a reference to an environment variable.
     pub(super) fn secret(&mut self, key: &str, value: &str, variable: &str) -> String {
+        if value.starts_with(MOUNTED) {
+            let references = value.replace(MOUNTED, "${file:");
+            self.mounted_files.extend(references.lines().map(str::to_owned));
+            return references;
+        }
         if !is_reference(value) {
             if value.split_once("${").is_some_and(|(_, rest)| rest.contains(':') && rest.contains('}')) {
                 self.refuse(key, "a reference to a config provider must be the whole value");
@@ -152,6 +195,21 @@ impl ConnectorSettings {
 
     pub(super) fn variables(&self) -> impl Iterator<Item = (String, String)> {
         self.variables.iter().map(|(name, value)| (name.clone(), (*value).to_owned()))
+    }
+
+    /// Replaces the references to mounted files, which need not exist where the new file is validated.
+    pub(super) fn without_mounted_files(&self, text: &str) -> String {
+        self.mounted_files.iter().fold(text.to_owned(), |text, reference| text.replace(reference, "secret"))
+    }
+
+    pub(super) fn add_command(&mut self, command: String) {
+        if !self.commands.contains(&command) {
+            self.commands.push(command);
+        }
+    }
+
+    pub(super) fn commands(&self) -> &[String] {
+        &self.commands
     }
 
     /// Records that a setting is carried over into the configuration file, if the setting is present.
@@ -206,16 +264,19 @@ impl ConnectorSettings {
     }
 
     pub(super) fn is_refused(&self) -> bool {
-        self.outcomes.values().any(|one| one.verdict == REFUSED)
+        self.outcomes.values().any(SettingOutcome::is_refused)
+    }
+
+    pub(super) fn refusal_lines(&self) -> Vec<String> {
+        let refused = self.outcomes.values().filter(|one| one.is_refused());
+        refused.map(|one| format!("{}: {}: {}", one.at, one.setting, one.says)).collect()
     }
 
     pub(super) fn refusals(&self) -> CliError {
-        let refused = self.outcomes.values().filter(|one| one.verdict == REFUSED);
-        let lines: String =
-            refused.map(|one| format!("\n{}: {}: {}", one.at, one.setting, one.says)).collect();
         CliError::configuration(format!(
             "some settings cannot be imported, so nothing was written. Change or remove them in a copy \
-             of the file, and import the copy:{lines}"
+             of the file, and import the copy:\n{}",
+            self.refusal_lines().join("\n")
         ))
     }
 }

@@ -1,5 +1,7 @@
 //! Tests the import of single settings. The tests of whole connectors are in `tests/connectors`.
 
+mod workers;
+
 use oncesink::internal::RegexRouter;
 use oncesink::plan::expand;
 
@@ -112,7 +114,6 @@ fn settings_without_an_equivalent_are_rejected_by_name() {
             "the worker's time zone",
         ),
         ("connection.url=jdbc:sqlite:a?password2=hunter2", "connection.url: "),
-        ("consumer.override.ssl.keystore.password=hunter2", "PEM"),
         ("insert.mode=merge", "\"merge\" is not supported"),
         ("insert.mode=upsert", "need a key"),
         ("delete.enabled=true", "deletes need"),
@@ -335,6 +336,7 @@ fn registry_converters_produce_a_schema_registry_section() {
             "username = \"${env:REGISTRY_USERNAME}\"",
         ),
         ("~.ignore.default.for.nullables=true", "[schema_registry]"),
+        ("~.ssl.truststore.location=/a.jks\n~.ssl.truststore.password=hunter2", "ca = \"/a.jks.pem\""),
         ("~.bearer.auth.token=hunter2", "token = \"hunter2\""),
         (
             "~.bearer.auth.logical.cluster=lsrc-1\n~.bearer.auth.identity.pool.id=pool-1",
@@ -357,7 +359,7 @@ fn registry_converters_produce_a_schema_registry_section() {
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
         ("~.connect.meta.data=false", "is not supported"),
         ("~.use.latest.version=true", "is not supported"),
-        ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
+        ("~.ssl.keystore.type=PEM\n~.ssl.key.password=hunter2", "Export PEM"),
     ] {
         assert!(
             with(more).is_err_and(|message| message.contains(expected) && !message.contains("hunter2")),
@@ -474,10 +476,6 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
     for text in [&yaml, &resource, &fenced, &confluent] {
         assert_eq!(import(text, &yaml), Ok(imported("batch.size=7").unwrap().0), "{text}");
     }
-    let with_tls = yaml.replace("k:9092", "k:9092\n  tls: {}");
-    assert!(
-        import(&yaml, &with_tls).is_err_and(|message| message.contains("spec.tls: refers to Kubernetes"))
-    );
     assert!(
         import(&format!("curl -d '{config}'"), &yaml)
             .is_err_and(|message| message.contains("The file must be"))

@@ -56,6 +56,26 @@ async fn failed_import_writes_nothing_and_overwrites_nothing() {
     assert_exit(command_with_config("", &["import", "old"]), 2, &["old: no such file"]).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_draft_is_valid_only_without_its_list() {
+    let connector = read_connector("debezium-upsert.properties");
+    let arguments = ["import", "old", "--brokers", "k:1", "--draft"];
+    let launch = || Launch::new(env!("CARGO_BIN_EXE_oncesink")).args(arguments);
+    assert_exit(launch().file("old", &connector), 0, &["wrote oncesink.toml\n"]).await;
+
+    let process = launch().file("old", &format!("{connector}hibernate.frobnicate=1")).start();
+    assert_eq!(process.wait_exit(TIMEOUT).await, 2, "{}", process.text());
+    assert!(!process.folder().join("oncesink.toml").exists());
+
+    let path = process.folder().join("oncesink.toml.draft");
+    let draft = fs::read_to_string(&path).unwrap();
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_exit(command_with_config(&draft, &["run"]), 2, &["resolve_before_running"]).await;
+
+    let (_, resolved) = draft.split_once("\n]\n").unwrap();
+    assert!(resolved.contains(run_import(&connector, "k:1", 0).await.unwrap().split_once("\n\n").unwrap().1));
+}
+
 /// The key and the value of a record. An empty string stands for null.
 type KeyValue<'s> = (&'s str, &'s str);
 

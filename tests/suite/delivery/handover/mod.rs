@@ -2,6 +2,7 @@
 //! a real Kafka Connect.
 
 mod import;
+mod import_logins;
 mod mirror;
 mod start;
 mod values;

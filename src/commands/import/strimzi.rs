@@ -1,0 +1,196 @@
+//! Expresses the sections `tls` and `authentication` of Strimzi's `KafkaConnect` as consumer properties. A
+//! connector can then override them as it does in Connect.
+//!
+//! The content of a Kubernetes secret is not in the resource, so it becomes a reference to a mounted file.
+
+use yaml_rust2::Yaml;
+
+use super::kubernetes::scalar;
+use super::settings::{ConnectorSettings, MOUNTED};
+
+const SECRETS: &str = "/run/secrets";
+
+/// The fields of the type `oauth`, each with the option of Strimzi's login module that it sets.
+const OAUTH: [(&str, &str); 8] = [
+    ("accessTokenLocation", "oauth.access.token.location"),
+    ("audience", "oauth.audience"),
+    ("clientAssertionLocation", "oauth.client.assertion.location"),
+    ("clientAssertionType", "oauth.client.assertion.type"),
+    ("clientId", "oauth.client.id"),
+    ("grantType", "oauth.client.credentials.grant.type"),
+    ("scope", "oauth.scope"),
+    ("tokenEndpointUri", "oauth.token.endpoint.uri"),
+];
+
+struct StrimziLogin<'s> {
+    settings: &'s mut ConnectorSettings,
+    file: &'s str,
+}
+
+pub(super) fn add_login(settings: &mut ConnectorSettings, spec: &Yaml, file: &str) {
+    let mut login = StrimziLogin { settings, file };
+    let has_tls = spec["tls"].as_hash().is_some();
+    if has_tls && let Err(why) = login.tls(&spec["tls"]) {
+        login.settings.refuse("spec.tls", why);
+    }
+
+    let authentication =
+        spec["authentication"].as_hash().map(|_| login.authentication(&spec["authentication"]));
+    let has_sasl = authentication.unwrap_or(Ok(false)).unwrap_or_else(|why| {
+        login.settings.refuse("spec.authentication", why);
+        false
+    });
+
+    match (has_sasl, has_tls) {
+        (true, true) => login.set("security.protocol", "SASL_SSL"),
+        (true, false) => login.set("security.protocol", "SASL_PLAINTEXT"),
+        (false, true) => login.set("security.protocol", "SSL"),
+        (false, false) => {}
+    }
+}
+
+impl StrimziLogin<'_> {
+    fn set(&mut self, property: &str, value: &str) {
+        self.settings.add(&format!("consumer.{property}"), value, self.file);
+    }
+
+    fn tls(&mut self, tls: &Yaml) -> Result<(), String> {
+        let files = self.certificates(&tls["trustedCertificates"])?;
+        if !files.is_empty() {
+            let references = Vec::from_iter(files.iter().map(|file| reference(file)));
+            self.set("ssl.truststore.certificates", &references.join("\n"));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the login uses SASL.
+    fn authentication(&mut self, section: &Yaml) -> Result<bool, String> {
+        match required(section, "type")?.as_str() {
+            "tls" => {
+                let certificate = self.path(&section["certificateAndKey"], "certificate")?;
+                let key = self.path(&section["certificateAndKey"], "key")?;
+                self.set("ssl.keystore.certificate.chain", &reference(&certificate));
+                self.set("ssl.keystore.key", &reference(&key));
+                return Ok(false);
+            }
+            kind @ ("plain" | "scram-sha-256" | "scram-sha-512") => {
+                let module = if kind == "plain" { "PlainLoginModule" } else { "ScramLoginModule" };
+                let user = required(section, "username")?;
+                let password = reference(&self.path(&section["passwordSecret"], "password")?);
+                self.sasl(
+                    &kind.to_uppercase(),
+                    module,
+                    &[option("username", &user), option("password", &password)],
+                );
+            }
+            "oauth" => {
+                let options = self.oauth(section)?;
+                self.sasl("OAUTHBEARER", "OAuthBearerLoginModule", &options);
+            }
+            "custom" => {
+                pairs(&section["config"]).for_each(|(property, value)| self.set(&property, &value));
+                return Ok(section["sasl"].as_bool() == Some(true));
+            }
+            other => {
+                return Err(format!(
+                    "the type {other:?} is not supported. The supported types are: tls, plain, \
+                     scram-sha-256, scram-sha-512, oauth, custom"
+                ));
+            }
+        }
+        Ok(true)
+    }
+
+    fn sasl(&mut self, mechanism: &str, module: &str, options: &[String]) {
+        self.set("sasl.mechanism", mechanism);
+        self.set("sasl.jaas.config", &format!("{module} required {};", options.join(" ")));
+    }
+
+    fn oauth(&mut self, section: &Yaml) -> Result<Vec<String>, String> {
+        let has = |field: &str| !section[field].is_badvalue() && section[field].as_bool() != Some(false);
+        if let Some(field) = ["refreshToken", "passwordSecret", "disableTlsHostnameVerification"]
+            .into_iter()
+            .find(|field| has(field))
+        {
+            return Err(format!(
+                "{field} is not supported. Use clientId and clientSecret, with a verified endpoint"
+            ));
+        }
+
+        let mut options = Vec::from_iter(
+            OAUTH.iter().filter_map(|(field, name)| Some(option(name, &scalar(&section[*field])?))),
+        );
+        let extensions = pairs(&section["saslExtensions"]);
+        options
+            .extend(extensions.map(|(name, value)| option(&format!("oauth.sasl.extension.{name}"), &value)));
+
+        if has("clientSecret") {
+            options.push(option(
+                "oauth.client.secret",
+                &reference(&self.path(&section["clientSecret"], "key")?),
+            ));
+        }
+        for (field, name) in [
+            ("accessToken", "oauth.access.token.location"),
+            ("clientAssertion", "oauth.client.assertion.location"),
+        ] {
+            if has(field) {
+                options.push(option(name, &self.path(&section[field], "key")?));
+            }
+        }
+
+        match self.certificates(&section["tlsTrustedCertificates"])?.as_slice() {
+            [] => {}
+            [file] => options
+                .extend([option("ssl.truststore.location", file), option("ssl.truststore.type", "PEM")]),
+            _ => {
+                return Err("tlsTrustedCertificates has several entries. Put the certificates into one file"
+                    .to_owned());
+            }
+        }
+        Ok(options)
+    }
+
+    fn certificates(&mut self, list: &Yaml) -> Result<Vec<String>, String> {
+        let path = |entry: &Yaml| match scalar(&entry["pattern"]) {
+            None => self.path(entry, "certificate"),
+            Some(_) => match required(entry, "secretName")? {
+                // Strimzi creates this secret itself, so the name of its certificate is known.
+                secret if secret.ends_with("-cluster-ca-cert") => Ok(self.mount(&secret, "ca.crt")),
+                secret => Err(format!(
+                    "the files that match the pattern in the secret {secret} are not known. Name each of \
+                     them with certificate"
+                )),
+            },
+        };
+        list.as_vec().into_iter().flatten().map(path).collect()
+    }
+
+    /// Returns the path of the file that `field` selects from a secret.
+    fn path(&mut self, selector: &Yaml, field: &str) -> Result<String, String> {
+        Ok(self.mount(&required(selector, "secretName")?, &required(selector, field)?))
+    }
+
+    fn mount(&mut self, secret: &str, file: &str) -> String {
+        let directory = format!("{SECRETS}/{secret}");
+        self.settings
+            .remark(&format!("(secret {secret})"), format!("mount this Kubernetes secret at {directory}"));
+        format!("{directory}/{file}")
+    }
+}
+
+fn required(section: &Yaml, field: &str) -> Result<String, String> {
+    scalar(&section[field]).ok_or_else(|| format!("its field {field} is missing"))
+}
+
+fn pairs(section: &Yaml) -> impl Iterator<Item = (String, String)> {
+    section.as_hash().into_iter().flatten().filter_map(|(name, value)| scalar(name).zip(scalar(value)))
+}
+
+fn reference(path: &str) -> String {
+    format!("{MOUNTED}{path}}}")
+}
+
+fn option(name: &str, value: &str) -> String {
+    format!("{name}={value:?}")
+}
