@@ -15,20 +15,12 @@ use crate::decode::json;
 use crate::decode::object::Object;
 use crate::decode::schema::Schema;
 
-/// Returns whether the fields of a row differ from those that its schema declares.
-pub(super) fn may_omit(row: &Object<'_>, schema: &Schema) -> bool {
-    let Some(declared) = schema.fields() else { return false };
-    declared.len() != row.values.len() || row.list.schemas.iter().any(Option::is_none)
-}
-
 /// Returns whether [`complete`] may change a row. Most rows need no change.
 pub(super) fn is_incomplete(row: &Object<'_>, schema: &Schema, section: &TableMappingSection) -> bool {
-    if schema.fields().is_none() {
-        return false;
-    }
-
+    let Some(declared) = schema.fields() else { return false };
     let has_default = |name: &str| schema.absent_field(name).is_some_and(|field| field.default.is_some());
-    may_omit(row, schema)
+    declared.len() != row.values.len()
+        || row.list.schemas.iter().any(Option::is_none)
         || row.names().iter().zip(&row.values).any(|(name, value)| {
             (section.schema_defaults && value.is_null() && has_default(name))
                 || (section.flatten.is_some() && value.is_object())

@@ -6,6 +6,7 @@
 
 mod check;
 mod find;
+mod omitted;
 
 use std::borrow::Cow;
 
@@ -154,13 +155,9 @@ impl<'b> RowBuilder<'b> {
             return Ok(());
         };
         let follows_schema = mapping.section.convert_like.is_some() && step.action == RowAction::Write;
-        let is_whole_row = mapping.section.is_debezium && step.action == RowAction::Write && !follows_schema;
         let mut fill = |row: &Object<'b>, schema: Option<&'b Schema>| {
             self.schema = schema;
             self.fields.fill(row, mapping, self.arena)?;
-            if is_whole_row && let Some(schema) = schema.filter(|of| declared_fields::may_omit(row, of)) {
-                self.fields.fill_omitted_with_null(row, schema, mapping)?;
-            }
             Ok::<_, RecordError>(
                 follows_schema
                     && schema.is_some_and(|of| declared_fields::is_incomplete(row, of, &mapping.section)),
@@ -275,6 +272,9 @@ impl<'b> RowBuilder<'b> {
             let message = "the source omitted a large value that the statement needs; set REPLICA IDENTITY FULL on \
                  the source table";
             return Err(RecordError::new(Reason::Rejected, message));
+        }
+        if mapping.section.is_debezium {
+            self.restore_omitted_nulls(step);
         }
         for column in &mapping.merge.sums {
             if matches!(self.cells[*column], None | Some(Value::Null)) {

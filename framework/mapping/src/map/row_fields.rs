@@ -11,7 +11,6 @@ use super::projection::{UnmappedFieldPart, UnmappedFields};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
 use crate::decode::object::{FieldList, FieldValue, Object};
-use crate::decode::schema::Schema;
 use crate::table::column::Table;
 use crate::value::Value;
 
@@ -131,36 +130,6 @@ impl<'b> RowFields<'b> {
             self.unmapped.extend(rest.map(|rest| (Cow::Owned(mapping.slots[*slot].clone()), rest)));
         }
         assignment.ambiguity.clone().map_or(Ok(()), Err)
-    }
-
-    /// Sets a slot to null if the schema declares its field as optional and the row omits it. A change event
-    /// has the whole row, but Glue's JSON converter leaves out every null.
-    #[inline(never)]
-    pub(crate) fn fill_omitted_with_null<T: Table>(
-        &mut self,
-        row: &Object<'b>,
-        schema: &'b Schema,
-        mapping: &Mapping<T>,
-    ) -> Result<(), RecordError> {
-        let is_optional = |name: &str| schema.absent_field(name).is_some_and(|field| !field.is_required);
-        let mut omitted = Vec::new();
-        let mut similar = Vec::new();
-        for (name, of) in schema.fields().unwrap_or_default().iter().filter(|(name, _)| is_optional(name)) {
-            match mapping.slot(name) {
-                Some(slot) => omitted.push((slot, of)),
-                None if mapping.matcher.is_exact() || row.names().iter().any(|known| known == name) => {}
-                None => similar.push((name.as_str(), of)),
-            }
-        }
-        let matched = mapping.matcher.assign(similar.into_iter(), |slot| self.values[slot].is_some())?;
-        omitted.extend(matched.into_iter().map(|(slot, _, of)| (slot, of)));
-
-        // A key field that the value omits must not contradict the record's key.
-        omitted.retain(|(slot, _)| mapping.key_fields_in_value.iter().all(|(_, of_key)| of_key != slot));
-        for (slot, of) in omitted {
-            self.values[slot].get_or_insert(FieldValue { value: Value::Null, schema: Some(of) });
-        }
-        Ok(())
     }
 
     /// Moves the assignment for a list of fields to the front, and makes it if necessary.

@@ -119,6 +119,33 @@ async fn keys_are_decoded_and_the_commands_read_the_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_declared_field_that_a_change_event_omits_is_null() {
+    const EVENT: &str = r#"{"type":"object","properties":{"op":{"type":"string"},"after":{"oneOf":[{"type":"null"},
+        {"type":"object","properties":{"id":{"type":"integer"},"name":{"oneOf":[{"type":"null"},{"type":"string"}]},
+        "homePort":{"oneOf":[{"type":"null"},{"type":"string"}]},
+        "state":{"oneOf":[{"type":"null"},{"type":"string"}]}}}]}}}"#;
+    let options = "table.format = \"debezium\"\ntable.names = \"snake-case\"";
+    let glue = GluePipeline::new(&serve_glue(vec![(1, "JSON", EVENT)]), options).await;
+    let added = "ALTER TABLE boats ADD home_port text, ADD state text NOT NULL DEFAULT 'new'";
+    glue.0.schema.execute(added).await;
+
+    let event = |id: u8, op: &str, fields: &str| {
+        let json = format!(r#"{{"op":"{op}","after":{{"id":{id}{fields}}}}}"#);
+        Record::to(0).key(format!(r#"{{"id":{id}}}"#)).value(glue_frame(1, json.as_bytes()))
+    };
+    let whole = r#","name":"Ada","homePort":"Oslo","price":3"#;
+    let records =
+        [event(1, "c", whole), event(2, "c", whole), event(1, "u", ""), event(2, "u", r#","name":"Bo""#)];
+    glue.0.kafka.produce(&glue.0.topic, records).await;
+    glue.run("run --until-end").await.assert_success();
+
+    // The price is not declared and the state is NOT NULL, so both are unchanged.
+    let rows = "SELECT concat_ws(' ', id, name, home_port, price, state) FROM boats ORDER BY id";
+    assert_eq!(glue.0.schema.texts(rows).await, ["1 3.00 new", "2 Bo 3.00 new"]);
+    assert!(glue.run("verify").await.assert_success().contains("equal"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn dedupe_reads_its_id_from_compressed_json() {
     let glue = GluePipeline::new(&serve_glue(SCHEMAS.into()), "dedupe = \"value.id\"").await;
     let json = glue_frame(2, br#"{"id":1,"name":"Bo"}"#);
