@@ -6,8 +6,8 @@ use super::jaas::{JAAS, MECHANISM};
 use super::settings::{ConnectorSettings, OVERRIDE};
 
 pub(super) const UNRESOLVED: &str = "a sink of Confluent Cloud can only be drafted, by the rules of \
-     Confluent's JDBC sink. Its consumer group is named after its ID, so set start = \
-     \"group:connect-lcc-ID\". Also fill in any masked secrets, and review the settings that the draft \
+     Confluent's JDBC sink. Its consumer group is named after its ID, so put that in place of \
+     lcc-ID in start. Also fill in any masked secrets, and review the settings that the draft \
      lists as ignored";
 
 /// The formats of records, each with its converter.
@@ -23,6 +23,7 @@ const FORMATS: [(&str, &str); 5] = [
 pub(super) fn rewrite(settings: &mut ConnectorSettings, scheme: &str) {
     address(settings, scheme);
     login(settings);
+    settings.derive("connector.class", &format!("{OVERRIDE}group.id"), "connect-lcc-ID");
 
     for (key, converter) in [("input.data.format", "value.converter"), ("input.key.format", "key.converter")]
     {

@@ -9,6 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::draft::ConfigDraft;
 use super::settings::{ConnectorSettings, is_reference};
+use super::stores;
 use super::times::java_zone;
 
 const URL: &str = "connection.url";
@@ -97,6 +98,9 @@ fn target(
     let mut says = format!("url of the target, {}", draft.target.set("kind", kind));
     if kind == "mysql" {
         says += &translate_mysql_zone(&mut given, draft)?;
+    }
+    if let Some(key) = given.get_mut("sslkey").filter(|key| key.ends_with(".pk8") || key.ends_with(".der")) {
+        *key = stores::convert_der_key(settings, key);
     }
     settings.take(URL, says);
 

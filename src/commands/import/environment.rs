@@ -8,6 +8,7 @@ use super::read;
 use super::settings::ConnectorSettings;
 
 const PREFIX: &str = "CONNECT_";
+const APICURIO: &str = "io.apicurio.registry.utils.converter.AvroConverter";
 /// The variables that Debezium's image reads without the prefix, with their defaults.
 const DEBEZIUM: [(&str, &str); 4] = [
     ("BOOTSTRAP_SERVERS", ""),
@@ -33,6 +34,11 @@ pub(super) fn settings(text: &str, name: &str) -> Result<ConnectorSettings, Stri
     let has_short_names = DEBEZIUM.iter().any(|(variable, _)| settings.has(variable));
     let is_debezium = settings.has("CONFIG_STORAGE_TOPIC")
         || (has_short_names && !settings.has("CONNECT_BOOTSTRAP_SERVERS"));
+    if is_debezium && find_variable(text, "APICURIO_REGISTRY").is_some() {
+        for converter in ["KEY_CONVERTER", "VALUE_CONVERTER"] {
+            settings.add(converter, APICURIO, &format!("{name} (APICURIO_REGISTRY)"));
+        }
+    }
     if is_debezium {
         for (variable, default) in DEBEZIUM {
             if !settings.has(variable) && !default.is_empty() {
@@ -45,12 +51,27 @@ pub(super) fn settings(text: &str, name: &str) -> Result<ConnectorSettings, Stri
         }
     }
 
+    for variable in ["KAFKA_OPTS", "JAVA_OPTS", "JAVA_TOOL_OPTIONS"] {
+        if find_variable(text, variable).is_some_and(|options| options.contains("-Djavax.net.ssl.")) {
+            settings.refuse(
+                variable,
+                "its javax.net.ssl options may apply to Kafka, the schema registry and the database. Remove \
+                 them, and name the stores in the ssl options of those that need them",
+            );
+        }
+    }
+
     settings.rename(|variable| match variable.strip_prefix(PREFIX) {
         Some(rest) if is_debezium && DEBEZIUM.iter().any(|(short, _)| *short == rest) => None,
         Some(rest) => Some(property_name(rest)),
         None => is_debezium.then(|| property_name(variable)),
     });
     Ok(settings)
+}
+
+/// Returns the value of a variable that is not a property, unless it is empty.
+fn find_variable<'t>(text: &'t str, name: &str) -> Option<&'t str> {
+    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).filter(|value| !value.is_empty())
 }
 
 /// Empties the lines of all other variables, so that the remaining lines keep their numbers.

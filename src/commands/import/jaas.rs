@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use regex::Regex;
 
 use super::draft::ConfigDraft;
-use super::settings::{ConnectorSettings, is_reference};
+use super::settings::{ConnectorSettings, OVERRIDE, is_reference};
 
 pub(super) const JAAS: &str = "consumer.override.sasl.jaas.config";
 pub(super) const MECHANISM: &str = "consumer.override.sasl.mechanism";
@@ -44,10 +44,24 @@ pub(super) fn translate_password(settings: &mut ConnectorSettings, draft: &mut C
     }
 }
 
+/// Reports a login whose user and password Java reads from a separate file.
+pub(super) fn report_missing_password(settings: &mut ConnectorSettings) {
+    let has_user = settings.has(JAAS) || settings.has(&format!("{OVERRIDE}sasl.username"));
+    if needs_password(settings) && !has_user {
+        settings.remark(
+            "(login)",
+            "sasl.jaas.config is missing, so add sasl.username and sasl.password to [kafka]",
+        );
+    }
+}
+
+fn needs_password(settings: &ConnectorSettings) -> bool {
+    settings.get(MECHANISM).is_some_and(|mechanism| mechanism == "PLAIN" || mechanism.starts_with("SCRAM-"))
+}
+
 fn credentials(settings: &ConnectorSettings) -> Result<(String, String), String> {
     let jaas = settings.get(JAAS).unwrap_or_default();
-    let mechanism = settings.get(MECHANISM).unwrap_or_default();
-    if is_reference(&jaas) && (mechanism == "PLAIN" || mechanism.starts_with("SCRAM-")) {
+    if is_reference(&jaas) && needs_password(settings) {
         // The provider supplies both in one text, but each needs a variable of its own.
         return Ok(("${jaas:username}".to_owned(), "${jaas:password}".to_owned()));
     }

@@ -48,6 +48,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
     }
 
     tokens::translate(settings, draft, &brokers.unwrap_or_default());
+    jaas::report_missing_password(settings);
     for key in settings.unhandled(OVERRIDE) {
         property(settings, draft, &key);
     }

@@ -109,6 +109,13 @@ pub(super) fn convert_trust_store(settings: &mut ConnectorSettings, location: &s
     format!("{location}.pem")
 }
 
+/// Converts a private key in the binary format of the JDBC driver for Postgres.
+pub(super) fn convert_der_key(settings: &mut ConnectorSettings, location: &str) -> String {
+    let key = shell_word(location);
+    settings.add_command(format!("openssl pkey -inform DER -in {key} -out {key}.pem"));
+    format!("{location}.pem")
+}
+
 fn convert_key_store(settings: &mut ConnectorSettings, location: &str) -> String {
     let store = shell_word(location);
     settings.add_command(format!(

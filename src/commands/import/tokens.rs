@@ -26,7 +26,7 @@ const OPTIONS: [(&str, &[&str]); 8] = [
 ];
 
 /// Parts of the names of options that only tune a login module, or that belong to its trust store.
-const UNNEEDED: [&str; 10] = [
+const UNNEEDED: [&str; 11] = [
     ".timeout.",
     "awsDebugCreds",
     "awsMax",
@@ -35,6 +35,7 @@ const UNNEEDED: [&str; 10] = [
     "oauth.access.token.is.jwt",
     "oauth.http.",
     "oauth.max.token.",
+    "oauth.username.claim",
     "ssl.protocol",
     "ssl.truststore.",
 ];
@@ -176,6 +177,9 @@ fn read_properties(settings: &mut ConnectorSettings, options: &mut TokenOptions)
             (Some(ours), Some(value)) => {
                 settings.take(&key, "sasl.oauthbearer in [kafka]");
                 options.insert(ours, (value, key));
+            }
+            (None, Some(class)) if class.ends_with(".ClientCredentialsJwtRetriever") => {
+                settings.replace(&key, "sasl.oauthbearer.method in [kafka]");
             }
             (None, Some(_)) if !is_unneeded(name) => {
                 settings.refuse(&key, "is not supported. Remove it if the login does not need it");

@@ -282,7 +282,7 @@ fn a_draft_lists_what_is_left_and_keeps_the_rest() {
         (
             "connector.class=MySqlSink\nconnection.url=\nconnection.host=h\nconnection.port=1\nconnection.user=u\n\
              db.name=d\nssl.mode=require\ninput.data.format=AVRO\nkafka.api.key=k\nkafka.api.secret=hunter2",
-            &["connect-lcc-", "schema.registry.url: is missing"],
+            &["lcc-ID in start", "schema.registry.url: is missing"],
             "mysql://u@h:1/d?ssl-mode=REQUIRED",
         ),
     ];
@@ -302,4 +302,30 @@ fn a_draft_lists_what_is_left_and_keeps_the_rest() {
         let mut with_secret = text.lines().filter(|line| line.contains("hunter2"));
         assert!(with_secret.all(|line| line.ends_with("password = \"hunter2\"")), "{text}");
     }
+}
+
+#[test]
+fn variables_that_change_the_converters_or_the_stores_are_refused() {
+    let apicurio = "BOOTSTRAP_SERVERS=k:1\nAPICURIO_REGISTRY=http://r";
+    let refusal = with_worker("", apicurio).unwrap_err();
+    assert!(refusal.contains("w (APICURIO_REGISTRY): VALUE_CONVERTER"), "{refusal}");
+
+    let stores = "CONNECT_BOOTSTRAP_SERVERS=k:1\nKAFKA_OPTS=-Djavax.net.ssl.trustStorePassword=hunter2";
+    let refusal = with_worker("", stores).unwrap_err();
+    assert!(refusal.contains("KAFKA_OPTS: its javax.net.ssl") && !refusal.contains("hunter2"), "{refusal}");
+}
+
+#[test]
+fn a_login_without_credentials_is_reported() {
+    let worker = consumer("security.protocol=SASL_SSL|sasl.mechanism=PLAIN");
+
+    assert_imports(&worker, &["PLAIN"], "add sasl.username and sasl.password");
+}
+
+#[test]
+fn a_binary_client_key_of_postgres_is_converted() {
+    let url = "connection.url=jdbc:postgresql://h/d?sslcert=/c.crt&sslkey=/c.pk8";
+    let (_, report) = with_worker(url, "bootstrap.servers=k:1").unwrap();
+
+    assert!(report.contains("openssl pkey -inform DER -in /c.pk8 -out /c.pk8.pem"), "{report}");
 }
