@@ -42,7 +42,12 @@ fn sources(folder: &Path, found: &mut Vec<(PathBuf, String)>) {
 #[test]
 fn every_block_of_rust_is_a_part_of_an_example() {
     let mut examples = Vec::new();
-    sources(Path::new("examples"), &mut examples);
+    for folder in
+        ["examples", "adapters/sea-orm/examples", "adapters/sqlx/examples", "adapters/tests/examples"]
+    {
+        sources(Path::new(folder), &mut examples);
+    }
+
     let pages = pages();
     let blocks: Vec<&str> = pages.iter().flat_map(|page| page.blocks("rust")).collect();
     assert!(blocks.len() >= 6, "{}", blocks.len());
