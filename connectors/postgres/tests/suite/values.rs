@@ -29,7 +29,7 @@ async fn values_that_would_be_altered_are_rejected() {
         ("txt", "\"a\\u0000\"", NullCharacter),
         ("txt", "\"\\ud800\"", InvalidJson),
         ("txt", "{\"hush\":1}", WrongType),
-        ("yes", "1", WrongType),
+        ("yes", "2", WrongType),
         ("yes", "\"true\"", WrongType),
         ("id", "\"hush\"", WrongType),
         ("at", "\"2026-11-30T00:00:00\"", NotATime),
