@@ -136,8 +136,11 @@ async fn a_hanging_call_gets_the_full_timeout_only_once<P: BankDatabase>() {
         };
         consumer.run_until(steps).await.unwrap();
         assert_eq!(bank.payments().await, 22);
+
+        // A batch gets the full timeout, and then the record gets it in a call of its own.
         let hangs = service.hangs.lock().unwrap();
-        assert!(hangs.len() > 1 && hangs[1..].iter().all(|hang| hang.as_secs() < 3), "{hangs:?}");
+        let full = hangs.iter().filter(|hang| hang.as_secs() >= 3).count();
+        assert!(hangs.len() > full && full == 1 + usize::from(is_batch), "{hangs:?}");
     }
 }
 
