@@ -75,7 +75,7 @@ fn cases<P: TestDatabaseServer>(fixture: &SecuredPipeline<P>, terms: &Terms) -> 
     let (other_certificate, other_key) = secured.client("database-other");
     let untrusted_identity = oncesink_test_support::tls::Authority::new("nobody").issue(&fixture.name, &[]);
     let (untrusted_certificate, untrusted_key) =
-        secured.client_files("database-stranger", &untrusted_identity);
+        secured.client_files("database-untrusted", &untrusted_identity);
     let expired = secured.authority.issue_expired(&fixture.name, &[]);
     let (expired_certificate, expired_key) = secured.client_files("database-old", &expired);
 

@@ -53,8 +53,8 @@ async fn certificate_errors_name_their_cause_and_option() {
     let certificate_listener = &*config.certificate_listener;
     let ca = &*config.ca;
 
-    let untrusted = oncesink_test_support::tls::Authority::new("nobody").issue("stranger", &[]);
-    let (certificate, key) = secured.client_files("kafka-stranger", &untrusted);
+    let untrusted = oncesink_test_support::tls::Authority::new("nobody").issue("untrusted", &[]);
+    let (certificate, key) = secured.client_files("kafka-untrusted", &untrusted);
     let expired_identity = secured.authority.issue_expired("old", &[]);
     let (expired_certificate, expired_key) = secured.client_files("kafka-old", &expired_identity);
     let use_certificate_listener =

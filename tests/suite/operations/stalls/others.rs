@@ -14,7 +14,7 @@ pub(super) async fn join_group<P: TestDatabase>(pipeline: &TestPipeline<P>, assi
     let mut config = pipeline.kafka.client_config();
     config
         .set("group.id", &pipeline.topic)
-        .set("client.id", "stranger")
+        .set("client.id", "other-client")
         .set("partition.assignment.strategy", assignor);
     let consumer: BaseConsumer = config.create().expect("a consumer");
     consumer.subscribe(&[&pipeline.topic]).expect("subscribing");
@@ -30,7 +30,7 @@ pub(super) async fn join_group<P: TestDatabase>(pipeline: &TestPipeline<P>, assi
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn partitions_assigned_to_an_unrelated_consumer_are_reported_with_their_lag() {
-    let mut pipeline = TestPipeline::new("still_stranger", 2).await;
+    let mut pipeline = TestPipeline::new("other_member", 2).await;
     pipeline.produce(RECORDS_PER_PARTITION).await;
     let process = pipeline.run();
     let http = Http::of(&process).await;
@@ -41,7 +41,7 @@ async fn partitions_assigned_to_an_unrelated_consumer_are_reported_with_their_la
     let partition = assignment.elements()[0].partition();
     pipeline.produce(RECORDS_PER_PARTITION).await;
 
-    let expected = "the consumer group assigned it to stranger at ";
+    let expected = "the consumer group assigned it to other-client at ";
     process.wait_for_line(move |line| line.text.contains(expected), TIMEOUT).await;
     wait_for_readyz(&http, 200, expected).await;
     let scrape = http
