@@ -5,10 +5,12 @@ use oncesink_test_support::process::{Launch, Stream};
 
 use super::TIMEOUT;
 
+const PAGES: [&str; 2] = ["docs/guides/copying-a-database.md", "docs/guides/cutover.md"];
+
 /// Returns the block of the guide that contains `text`.
 pub(super) fn block(language: &str, text: &str) -> String {
-    let page = Page::read("docs/guides/copying-a-database.md");
-    let found = page.blocks(language).into_iter().find(|block| block.contains(text));
+    let pages = PAGES.map(Page::read);
+    let found = pages.iter().flat_map(|page| page.blocks(language)).find(|block| block.contains(text));
     found.unwrap_or_else(|| panic!("the guide has no {language} block with {text}")).to_owned()
 }
 
@@ -34,9 +36,9 @@ impl Shell<'_> {
             .env("PATH", &format!("{}:{}", self.programs, std::env::var("PATH").unwrap_or_default()))
             .env("SOURCE", self.source)
             .env("COPY", self.copy)
-            .file("publish.sql", &block("sql", "CREATE PUBLICATION"))
-            .file("counts.sql", &block("sql", "count(*)"))
-            .file("sequences.sql", &block("sql", "pg_sequences"));
+            .file("publish.sql", include_str!("../../../../deploy/debezium/publish.sql"))
+            .file("counts.sql", include_str!("../../../../deploy/debezium/counts.sql"))
+            .file("sequences.sql", include_str!("../../../../deploy/debezium/sequences.sql"));
         match shell.run(TIMEOUT).await {
             (0, lines) => Ok(lines
                 .into_iter()
