@@ -77,9 +77,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let store = Arc::new(Sqlite::new(SqliteConfig::new(&url), "ledger")?);
     store.apply(None).await?; // This is what `oncesink migrate` does.
     let mut database = sqlx::SqliteConnection::connect(&url).await?;
-    let tables =
-        "CREATE TABLE movements (account, cents); CREATE TABLE balances (account PRIMARY KEY, cents)";
-    sqlx::raw_sql(tables).execute(&mut database).await?;
+    let ddl = "CREATE TABLE movements (account, cents); CREATE TABLE balances (account PRIMARY KEY, cents)";
+    sqlx::raw_sql(ddl).execute(&mut database).await?;
 
     // The first run is stopped after some rows. The second resumes at the offsets in the database.
     for (until_end, cut) in [(false, Duration::from_millis(400)), (true, Duration::from_secs(60))] {
@@ -88,6 +87,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         settings.batch.rows = 100;
         let config = Arc::new(|| Ok(Config { largest_cents: 1_000_000 }));
         let ledger = SinkTask::new::<Sqlite, Ledger>(settings, Arc::clone(&store), config);
+        let ledger = ledger.controlled_through(Arc::clone(&store)); // Enables `resume --dead-letter`.
         for (name, ended) in oncesink::run(vec![ledger], tokio::time::sleep(cut)).await {
             let sums = "SELECT count(*), sum(cents), (SELECT sum(cents) FROM balances) FROM movements";
             let (rows, moved, balances): (i64, Option<i64>, Option<i64>) =
