@@ -8,7 +8,7 @@ mod part;
 pub use part::{Part, RecordIter};
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -398,6 +398,27 @@ impl Batch {
                 (self.encoded, self.encoded_by) = (Encoded::default(), None);
             }
         }
+    }
+
+    /// Returns a batch in which all but these records are left out. It is meant for encoding, and must not be
+    /// written.
+    pub(crate) fn with_only(&self, records: &[BadRecord]) -> Self {
+        let mut kept = BTreeMap::<_, BTreeSet<_>>::new();
+        for bad in records {
+            kept.entry(&bad.place).or_default().insert(bad.offset);
+        }
+
+        let mut parts = Vec::new();
+        for part in &self.parts {
+            let Some(kept) = kept.get(part.topic_partition()) else { continue };
+            let offsets = part.records().map(|record| record.offset());
+
+            let mut reduced = part.clone();
+            reduced.duplicates.extend(offsets.filter(|offset| !kept.contains(offset)));
+            reduced.duplicates.sort_unstable();
+            parts.push(reduced);
+        }
+        Self::new(parts)
     }
 
     /// Marks the batch as containing records that were rejected before. This is meant for the framework and

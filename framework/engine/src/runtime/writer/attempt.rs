@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::Statements;
 use crate::model::batch::Batch;
-use crate::model::error::{Class, Failure, SinkError};
+use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::inbox::DedupePlan;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
@@ -41,6 +41,8 @@ pub struct OpenedSink<K> {
     pub number: u64,
     /// The name of the connector, for messages.
     pub kind: &'static str,
+    /// Whether this is a bundled sink. What it cannot encode alone, it cannot encode in a larger batch either.
+    pub is_built_in: bool,
 }
 
 impl<K> Clone for OpenedSink<K> {
@@ -58,6 +60,11 @@ impl<K> OpenedSink<K> {
         if let Some((_, verdict)) = batch.encoded_by.as_ref().filter(|(by, _)| *by == self.number) {
             return verdict.clone().map_err(SinkError::Bad);
         }
+        if let Some(records) = self.confirm_bad_records::<S>(batch) {
+            batch.encoded_by = Some((self.number, Err(records.clone())));
+            return Err(SinkError::Bad(records));
+        }
+
         // An uncaught panic on the writer's thread would end more than this sink, and would not name the
         // connector.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
@@ -78,6 +85,21 @@ impl<K> OpenedSink<K> {
         };
         batch.encoded_by = Some((self.number, verdict.clone()));
         verdict.map_err(SinkError::Bad)
+    }
+
+    /// Encodes only the records that an earlier instance has found bad, and returns them if they all still are.
+    /// The other records are judged when the batch is encoded without these.
+    fn confirm_bad_records<S: Store>(&self, batch: &Batch) -> Option<Vec<BadRecord>>
+    where
+        K: Sink<S>,
+    {
+        let (_, verdict) = batch.encoded_by.as_ref().filter(|_| self.is_built_in)?;
+        let earlier = verdict.as_ref().err()?;
+
+        match self.encode::<S>(&mut batch.with_only(earlier)) {
+            Err(SinkError::Bad(records)) if records.len() == earlier.len() => Some(records),
+            _ => None,
+        }
     }
 }
 
@@ -255,6 +277,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             topics: Arc::new(topics.clone()),
             number: self.next_number,
             kind: K::kind_on(&self.store),
+            is_built_in: K::is_built_in_on(&self.store),
         };
         Ok(SinkConnection { session, sink })
     }

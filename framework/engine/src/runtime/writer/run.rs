@@ -151,7 +151,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
     backlog: BatchBacklog,
-    /// The batch from the backlog that is being started.
+    /// The batch that is being started, with what is known about its encoding.
     next: Option<Batch>,
     attempt: Option<JoinHandle<EndedAttempt<S, K>>>,
     examination: Option<JoinHandle<ExaminationResult<S, K>>>,

@@ -41,11 +41,17 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.in_doubt_batch = topic_counts.map(|topic_counts| (batch, topic_counts));
                 WriterEvent::InDoubt
             }
-            TransactionOutcome::Bad(records) => self.bad(records, &batch),
+            TransactionOutcome::Bad(records) => {
+                let event = self.bad(records, &batch);
+                // If the same parts are tried again, only their bad records have to be confirmed.
+                self.next = Some(batch).filter(|batch| matches!(batch.encoded_by, Some((_, Err(_)))));
+                event
+            }
             TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
             outcome => self.event_of(outcome),
         };
         self.step(event);
+        self.next = None;
     }
 
     /// Ends the sink because the task that ran the connector has failed.

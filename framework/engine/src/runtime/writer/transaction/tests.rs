@@ -1,5 +1,7 @@
 //! Tests the order of a transaction's calls, with a store and a sink that record each call.
 
+mod encoding;
+
 use std::sync::{Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -455,6 +457,7 @@ async fn closed_idle_session_is_replaced_before_the_transaction() {
             topics: Arc::new(["t".to_owned()].into()),
             number: 0,
             kind: "script",
+            is_built_in: false,
         };
         let attempt = script.attempt(Batch::new(parts), steps);
         let (_, _, outcome) = attempt.run(Some(SinkConnection { session: (), sink })).await;
@@ -477,8 +480,13 @@ async fn session_closed_during_encoding_counts_as_a_timeout() {
         };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink =
-            OpenedSink { sink: Arc::new(script.clone()), topics: Arc::default(), number: 0, kind: "script" };
+        let sink = OpenedSink {
+            sink: Arc::new(script.clone()),
+            topics: Arc::default(),
+            number: 0,
+            kind: "script",
+            is_built_in: false,
+        };
         let mut attempt = script.attempt(Batch::new(parts), steps);
         match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.0 {
             TransactionOutcome::Committed(_) => assert!(session_is_open),
@@ -499,6 +507,7 @@ async fn new_topic_extends_the_sink_unless_tables_are_reread() {
             topics: Arc::new(["old".to_owned()].into()),
             number: 0,
             kind: "script",
+            is_built_in: false,
         };
         let attempt = WriteAttempt { reread, ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
         let connected = attempt.connected(Some(SinkConnection { session: (), sink })).await;
