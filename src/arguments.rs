@@ -206,7 +206,7 @@ pub(crate) enum CliCommand {
     /// Replays the records up to the stored offsets into temporary tables, and reports the rows that are
     /// missing, extra or different. It changes nothing, and the sink can keep running. The exit code is 0 if
     /// the tables are equal, 1 if they are different, and 4 if something could not be compared.
-    #[command(after_help = examples(&["verify", "verify orders --values --examples 100", "verify --allow-unverified", "verify orders --repair"]))]
+    #[command(after_help = examples(&["verify", "verify orders --values --examples 100", "verify --allow-unverified", "verify orders --repair", "verify --before-takeover"]))]
     Verify(crate::commands::verify::VerifyArgs),
 
     /// List, inspect, replay, discard or delete dead letters

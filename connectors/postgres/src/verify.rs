@@ -94,6 +94,10 @@ impl VerifiableDatabase for Postgres {
     const ROW_ADDRESS: &'static [&'static str] = &["tableoid", "ctid"];
     const OVERRIDING: &'static str = "OVERRIDING SYSTEM VALUE";
 
+    fn for_reading(store: store::Postgres) -> store::Postgres {
+        store.read_only()
+    }
+
     async fn snapshot(store: &store::Postgres) -> Result<Tx, Failure> {
         let mut tx = store.begin_snapshot().await?;
         let settings = "SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = '10min'; \

@@ -23,7 +23,7 @@ pub mod attempt {
 
 pub mod command_hints {
     pub use crate::util::command_hints::{
-        DEFAULT_CONFIG, name_config, name_implied_sinks, name_program, program,
+        DEFAULT_CONFIG, name_config, name_implied_sinks, name_program, program, quoted,
     };
 }
 

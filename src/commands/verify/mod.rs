@@ -3,6 +3,7 @@
 //! Invariant: the exit code is 1 only for a difference. Without `--allow-unverified`, it is 0 only if
 //! everything was compared and is equal.
 
+mod takeover;
 mod text;
 
 use std::io::IsTerminal;
@@ -39,6 +40,11 @@ pub(crate) struct VerifyArgs {
     /// Exit with 0 if everything that can be checked matches, even if some rows are unverified
     #[arg(long)]
     allow_unverified: bool,
+
+    /// Compare the rows of the consumer group that the option start names, such as a Kafka Connect connector.
+    /// That consumer can keep running
+    #[arg(long, conflicts_with = "repair")]
+    before_takeover: bool,
 
     /// Show how the rows that contradict a record would be changed, and change them after a confirmation
     #[arg(long)]
@@ -86,6 +92,11 @@ impl VerifyArgs {
 
     /// Finds the mistakes that need no comparison.
     fn check(&self, sinks: usize) -> Result<(), String> {
+        if sinks == 0 {
+            return Err("no selected sink takes over a consumer group, which --before-takeover needs. Set \
+                        start = \"group:NAME\" in the sink. The group of a Kafka Connect connector is connect-NAME"
+                .to_owned());
+        }
         if sinks > 1 && (self.sql.is_some() || !self.table.is_empty() || !self.offsets.is_empty()) {
             return Err(
                 "--table, --offsets and --sql apply to one sink. Give its name as the first argument"
@@ -118,7 +129,10 @@ struct VerifySummary<'s> {
 }
 
 pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Result<Exit, CliError> {
-    let sinks = selected_sinks(context, arguments.sink.as_deref())?;
+    let mut sinks = selected_sinks(context, arguments.sink.as_deref())?;
+    if arguments.before_takeover {
+        sinks.retain(|sink| sink.start_group.is_some());
+    }
     arguments.check(sinks.len()).map_err(CliError::configuration)?;
     let mut reports = Vec::new();
     for sink in sinks {
@@ -193,6 +207,7 @@ where
     let failed = |failure: Failure| sink_error(sink, failure.of_sink(&sink.name));
     let options = arguments.repair_options();
     let store = <D::Store as OperableStore>::of(sink, &sink.group, &operator_name()).map_err(failed)?;
+    let store = if arguments.before_takeover { D::for_reading(store) } else { store };
 
     let progress = ProgressReporter::start("verifying", "records", None);
     let request = VerifyRequest {
@@ -201,6 +216,7 @@ where
         examples: arguments.examples,
         shows_values: arguments.values,
         repair: options.as_ref(),
+        predecessor: sink.start_group.as_deref().filter(|_| arguments.before_takeover),
         progress: &|read, total| {
             progress.set_total(total);
             progress.set_position(read);

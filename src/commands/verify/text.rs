@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use oncesink::command_hints::command;
 use oncesink::internal::verify::{
-    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
-    VerificationGap, VerifyOutcome,
+    MismatchCounts, MismatchExample, MismatchKind, RepairCounts, SinkReport, TableReport, VerificationGap,
+    VerifyOutcome,
 };
 
+use super::takeover;
 use crate::output::counted;
 
 /// The number of characters that are shown of a value. The JSON has whole values.
@@ -32,15 +33,23 @@ pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
         report.reverse_script.as_ref().map(|path| format!("the SQL that reverses the repair is in {path}")),
         next_step,
     ];
-    lines.extend(notes.into_iter().flatten().map(|line| format!("sink {}: {line}", report.sink)));
-    let (verdict, records) = (verdict(report.result, report.counts), records(report.records));
+    let advice = report.predecessor.iter().flat_map(|predecessor| takeover::advice(report, predecessor));
+    lines.extend(
+        notes.into_iter().flatten().chain(advice).map(|line| format!("sink {}: {line}", report.sink)),
+    );
+
+    let verdict = verdict(report.result, report.counts);
+    let records = records(report);
     lines.push(format!("sink {}: {verdict} ({records})", report.sink));
     lines.join("\n")
 }
 
 /// Says what to do about the differences, if there are any.
 pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> {
-    if report.result != VerifyOutcome::Different || report.repair_script.is_some() {
+    if report.result != VerifyOutcome::Different
+        || report.repair_script.is_some()
+        || report.predecessor.is_some()
+    {
         return None;
     }
     if !is_repair {
@@ -75,7 +84,13 @@ fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
     if unverified == 0 { text } else { format!("{text}, {unverified} unverified") }
 }
 
-fn records(records: RecordCounts) -> String {
+fn records(report: &SinkReport) -> String {
+    let records = report.records;
+    let unread = match &report.predecessor {
+        Some(predecessor) => format!("not yet committed by group {}", predecessor.group),
+        None => "not yet read by the sink".to_owned(),
+    };
+
     let left_out = [
         (records.dead_letters, "dead letter"),
         (records.bad, "bad record"),
@@ -86,7 +101,7 @@ fn records(records: RecordCounts) -> String {
         left_out.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(count, noun)).collect();
     let mut parts = vec![format!("{} replayed", counted(records.replayed, "record"))];
     parts.extend((!left_out.is_empty()).then(|| format!("left out: {}", left_out.join(", "))));
-    parts.extend((records.unread > 0).then(|| format!("{} not yet read by the sink", records.unread)));
+    parts.extend((records.unread > 0).then(|| format!("{} {unread}", records.unread)));
     parts.join("; ")
 }
 
@@ -106,10 +121,13 @@ fn table(table: &TableReport) -> Vec<String> {
     }
     lines.extend(table.unverified_examples.iter().flat_map(|one| example(one, true)));
     lines.extend(table.not_verified.iter().map(|one| format!("  {}", limit(one))));
-    if !table.unwritten_columns.is_empty() && !table.columns.is_empty() {
+
+    let mut unwritten = table.unwritten_columns.clone();
+    unwritten.retain(|column| !table.empty_columns.contains(column));
+    if !unwritten.is_empty() && !table.columns.is_empty() {
         lines.push(format!(
             "  not compared, because no replayed record writes them: {}",
-            table.unwritten_columns.join(", ")
+            unwritten.join(", ")
         ));
     }
     for left in &table.not_repaired {
@@ -139,6 +157,7 @@ fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
     match example.deleted_by.as_ref().or(example.record.as_ref()) {
         Some(record) if example.deleted_by.is_some() => parts.push(format!("{record} deletes this row")),
         Some(record) if example.duplicate => parts.push(format!("duplicate of the row from {record}")),
+        Some(record) if example.uncommitted => parts.push(format!("a takeover would insert {record} again")),
         Some(record) => parts.push(format!("from {record}")),
         None if example.key.is_empty() && example.found.is_none() => {
             parts.push("no record produces this row, and it has no key; use --values to see it".to_owned());

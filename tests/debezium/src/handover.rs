@@ -5,6 +5,7 @@
 
 pub(crate) mod differential;
 mod pipeline;
+pub(crate) mod verification;
 
 use std::time::Duration;
 
@@ -20,31 +21,35 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs the migration for each database, with and without a key. Panics if a row count is wrong.
 pub(crate) async fn run(kafka: &Kafka, servers: &Servers) {
-    let mut pipelines = Vec::new();
-    for kind in [Kind::Postgres, Kind::Mysql] {
-        for has_key in [true, false] {
-            pipelines.push(Pipeline::new(kafka, servers.place(kind, "moved").await, has_key).await);
-        }
-    }
+    let mut pipelines = create_pipelines(kafka, servers, "moved").await;
 
-    let start_worker = |pipelines: &[Pipeline<'_>]| {
-        Connect::with_jdbc_sinks(
-            kafka,
-            &pipelines.iter().map(|pipeline| pipeline.connector.clone()).collect::<Vec<_>>(),
-        )
-    };
-    let connect = start_worker(&pipelines);
+    let connect = Connect::with_jdbc_sinks(kafka, &connectors(&pipelines));
     join_all(pipelines.iter_mut().map(|pipeline| write_with_connect(pipeline, &connect))).await;
 
     // This kills the connectors of the tables with a key. The others have already been stopped.
     drop(connect);
     join_all(pipelines.iter_mut().map(migrate)).await;
 
-    let connect = start_worker(&pipelines);
+    let connect = Connect::with_jdbc_sinks(kafka, &connectors(&pipelines));
     join_all(pipelines.iter_mut().map(|pipeline| roll_back(pipeline, &connect))).await;
     drop(connect);
 
     join_all(pipelines.iter_mut().map(migrate_again)).await;
+}
+
+/// Creates a pipeline for each database, with and without a key.
+async fn create_pipelines<'k>(kafka: &'k Kafka, servers: &Servers, prefix: &str) -> Vec<Pipeline<'k>> {
+    let mut pipelines = Vec::new();
+    for kind in [Kind::Postgres, Kind::Mysql] {
+        for has_key in [true, false] {
+            pipelines.push(Pipeline::new(kafka, servers.place(kind, prefix).await, prefix, has_key).await);
+        }
+    }
+    pipelines
+}
+
+fn connectors(pipelines: &[Pipeline<'_>]) -> Vec<String> {
+    pipelines.iter().map(|pipeline| pipeline.connector.clone()).collect()
 }
 
 /// Sends one request at a time. A standalone worker can deadlock if it stops one connector while it resumes

@@ -81,6 +81,7 @@ async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     let (kafka, servers) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start(!arguments.moves));
     if arguments.moves {
+        handover::verification::run(&kafka, &servers).await;
         handover::run(&kafka, &servers).await;
         return Ok(differential::run(&kafka, &servers, &[]).await);
     }

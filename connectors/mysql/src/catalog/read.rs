@@ -77,6 +77,10 @@ pub(crate) struct RequiredOperations {
 impl RequiredOperations {
     /// Returns the operations that a section's options require.
     pub(crate) fn from_section(config: &TableMappingSection) -> Self {
+        if config.is_read_only() {
+            return Self { insert: false, update: false, delete: false, select: true };
+        }
+
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,

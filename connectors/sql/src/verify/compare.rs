@@ -15,6 +15,7 @@ use super::report::MismatchKind;
 use super::scratch::read_notes;
 use super::sources::{SourcePartition, Sources};
 use super::tally::{Finding, Tally};
+use super::uncommitted::UncommittedRows;
 use super::values::{ColumnMatchRule, RowValues, may_be_newer, number};
 use crate::plan::Table;
 
@@ -80,6 +81,8 @@ pub(super) struct TableComparison<'c, T> {
     identity: RowValues,
     group: Group,
     pub(super) tally: Tally<'c>,
+    /// The inserts beyond the offsets of a predecessor. They are collected only if it has stopped.
+    pub(super) uncommitted: Option<UncommittedRows>,
     pub(super) stored_rows: u64,
     /// The number of rows that are absent because they violate a check constraint.
     pub(super) rejected_rows: u64,
@@ -107,6 +110,11 @@ impl<'c, T: Table> TableComparison<'c, T> {
             identity: Vec::new(),
             group: Group::default(),
             tally,
+            uncommitted: sources
+                .predecessor
+                .as_ref()
+                .filter(|group| !group.is_active)
+                .map(|_| Default::default()),
             stored_rows: 0,
             rejected_rows: 0,
         }
@@ -164,7 +172,10 @@ impl<'c, T: Table> TableComparison<'c, T> {
     pub(super) fn end_group(&mut self) {
         let mut group = std::mem::take(&mut self.group);
         let of_key = Doubts::when(group.keys > 1, Cause::EqualKeys);
+        let is_repeated = group.expected.values().map(|copies| copies.unmatched).sum::<u64>() > 1;
         self.pair_matching(&mut group, of_key);
+        self.note_unmatched_inserts(&group, is_repeated);
+
         let of_group = of_key | self.anywhere;
         let ambiguity = group.is_ambiguous().then_some(Restraint::Ambiguous);
         self.pair_differing(&mut group, of_group, ambiguity);
@@ -183,6 +194,29 @@ impl<'c, T: Table> TableComparison<'c, T> {
             return;
         }
         self.tally_extra(&mut group, of_group, ambiguity);
+    }
+
+    /// Notes the uncommitted inserts that have no matching row.
+    fn note_unmatched_inserts(&mut self, group: &Group, is_repeated: bool) {
+        let Some(uncommitted) = &mut self.uncommitted else { return };
+
+        for (_, copies) in group.expected.iter().filter(|((doubts, _), _)| doubts.is_uncommitted_insert) {
+            uncommitted.is_ambiguous |= is_repeated;
+            if copies.unmatched > 0 {
+                uncommitted.note_unwritten(copies.record);
+            }
+        }
+    }
+
+    /// Counts rows that uncommitted records have inserted. A predecessor that still runs may yet commit them.
+    fn tally_uncommitted(&mut self, finding: Finding<'_>, record: RecordId) {
+        match &mut self.uncommitted {
+            Some(uncommitted) => {
+                uncommitted.note_written(record, finding.count);
+                self.tally.add(&Finding { kind: MismatchKind::Extra, ..finding }, Doubts::NONE);
+            }
+            None => self.tally.add(&finding, Cause::Uncommitted.into()),
+        }
     }
 
     /// Counts the expected rows that have not been paired with a stored row.
@@ -296,15 +330,21 @@ impl<'c, T: Table> TableComparison<'c, T> {
                     }
                     let count = expected.unmatched.min(stored.unmatched);
                     if count > 0 && (must_be_identical || self.differing(doubts, values, found).is_empty()) {
-                        (expected.unmatched, stored.unmatched) =
-                            (expected.unmatched - count, stored.unmatched - count);
+                        expected.unmatched -= count;
                         let finding = Finding::expected(
                             MismatchKind::Matching,
                             count,
                             (doubts, values),
                             expected.record,
                         );
-                        self.tally.add(&finding, (doubts.all() | of_key).within(self.certain));
+                        if doubts.is_uncommitted_insert {
+                            let finding =
+                                Finding { found: Some(found), labels: stored.take(count), ..finding };
+                            self.tally_uncommitted(finding, expected.record);
+                        } else {
+                            stored.unmatched -= count;
+                            self.tally.add(&finding, (doubts.all() | of_key).within(self.certain));
+                        }
                     }
                 }
             }

@@ -32,6 +32,9 @@ pub(super) enum Cause {
     RowSecurity,
     SkippedOffsets,
     OmittedField,
+    Uncommitted,
+    UncommittedTotal,
+    OpenTransaction,
     /// The database or another program chooses the value. Any value is correct, so this is never reported.
     NotOurs,
 }
@@ -62,6 +65,7 @@ impl Cause {
             Self::RowSecurity => "row_security",
             Self::SkippedOffsets => "skipped_offsets",
             Self::OmittedField => "omitted_field",
+            Self::Uncommitted | Self::UncommittedTotal | Self::OpenTransaction => "uncommitted",
         }
     }
 }

@@ -18,6 +18,7 @@ mod doubts;
 mod history;
 mod letters;
 mod model;
+mod predecessor;
 mod query;
 mod repair;
 mod replay;
@@ -28,6 +29,7 @@ mod sources;
 mod table;
 mod tally;
 mod topics;
+mod uncommitted;
 mod unwritten;
 mod values;
 mod writers;
@@ -41,8 +43,8 @@ use oncesink_engine::{Failure, SinkError};
 
 pub use self::repair::{OffsetRange, RepairOptions};
 pub use self::report::{
-    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
-    VerificationGap, VerifyOutcome,
+    MismatchCounts, MismatchExample, MismatchKind, PredecessorReport, RecordCounts, RepairCounts, SinkReport,
+    TableReport, UncommittedPartition, VerificationGap, VerifyOutcome,
 };
 pub use self::run::Verification;
 use crate::Database;
@@ -62,6 +64,8 @@ pub struct VerifyRequest<'r> {
     pub shows_values: bool,
     /// The repair to prepare for, if any.
     pub repair: Option<&'r RepairOptions>,
+    /// The consumer group that has written the tables, if the sink has yet to take it over.
+    pub predecessor: Option<&'r str>,
     /// Receives the number of offsets that have been read, and the number that will be read in total.
     pub progress: &'r dyn Fn(u64, u64),
 }
@@ -84,6 +88,11 @@ pub trait VerifiableDatabase: Database {
 
     /// The clause that lets an INSERT set identity columns.
     const OVERRIDING: &'static str = "";
+
+    /// Returns a store that also accepts a role whose transactions are read-only by default.
+    fn for_reading(store: Self::Store) -> Self::Store {
+        store
+    }
 
     /// Begins a transaction that reads from one snapshot, can write temporary tables and blocks no writer.
     async fn snapshot(store: &Self::Store) -> Result<Self::Tx, Failure>;

@@ -117,6 +117,31 @@ pub(super) fn layout<D: VerifiableDatabase>(
     }
 }
 
+/// Returns those of some columns that are NULL in all rows, or that have a default and only one value.
+pub(super) async fn empty_columns<D: VerifiableDatabase>(
+    tx: &mut D::Tx,
+    model: &TableModel<D::Table>,
+    columns: &[usize],
+) -> Result<Vec<usize>, Failure> {
+    if columns.is_empty() {
+        return Ok(Vec::new());
+    }
+    let texts = columns.iter().map(|column| D::text(model.table(), *column));
+    let extremes = Vec::from_iter(texts.map(|text| format!("min({text}), max({text})")));
+
+    let mut empty = Vec::new();
+    let with_default = &model.rules.constant_defaults;
+    let visit: &mut RowVisitor<'_> = &mut |row| {
+        for (column, extremes) in columns.iter().zip(row.chunks_exact(2)) {
+            if extremes[0].is_none() || (extremes[0] == extremes[1] && with_default.contains(column)) {
+                empty.push(*column);
+            }
+        }
+    };
+    D::scan(tx, &format!("SELECT {} FROM {}", extremes.join(", "), model.table().sql()), visit).await?;
+    Ok(empty)
+}
+
 /// Returns what identifies a row in the comparison, and the columns of that identity.
 fn choose_identity<T: Table>(
     model: &TableModel<T>,

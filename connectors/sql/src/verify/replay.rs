@@ -96,12 +96,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             true => self.leave_out_letters(lookups.tx(self.store).await?, source, &mut part).await?,
             false => BTreeMap::new(),
         };
-        let unrecorded = match &self.request.sink.dedupe {
-            Some(dedupe) => {
-                self.leave_out_duplicates(lookups.tx(self.store).await?, source, &mut part, dedupe).await?
-            }
-            None => HashSet::new(),
-        };
+        let unrecorded =
+            match self.request.sink.dedupe.as_ref().filter(|_| self.request.predecessor.is_none()) {
+                Some(dedupe) => {
+                    self.leave_out_duplicates(lookups.tx(self.store).await?, source, &mut part, dedupe)
+                        .await?
+                }
+                None => HashSet::new(),
+            };
         let (partition, records) = (&self.sources.partitions[source], Vec::from_iter(part.records()));
         let topic = &*partition.place.topic;
         let mut tables =

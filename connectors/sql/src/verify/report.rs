@@ -5,6 +5,8 @@ use std::ops::AddAssign;
 
 use serde::Serialize;
 
+use super::doubts::Cause;
+
 /// The overall result, in order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -129,6 +131,9 @@ pub struct MismatchExample {
     pub deleted_by: Option<String>,
     /// Whether an extra row is a copy of the row that `record` produces.
     pub duplicate: bool,
+    /// Whether an extra row comes from a record that a takeover would write again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uncommitted: bool,
     /// The columns in which a different row differs.
     pub columns: Vec<String>,
     /// The code of the cause for which the records do not determine the row. A difference has one if more
@@ -160,6 +165,12 @@ pub struct TableReport {
     pub columns: Vec<String>,
     /// The columns that were not compared, because no record writes them.
     pub unwritten_columns: Vec<String>,
+    /// Those of the unwritten columns that are known to hold no data.
+    #[serde(skip)]
+    pub empty_columns: Vec<String>,
+    /// The partitions from which a stopped predecessor has inserted rows beyond its offsets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub uncommitted: Vec<UncommittedPartition>,
     /// Some of the rows that do not match.
     pub examples: Vec<MismatchExample>,
     /// Some of the unverified rows.
@@ -172,6 +183,32 @@ pub struct TableReport {
     /// The differences that a repair would leave.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_repaired: Vec<VerificationGap>,
+}
+
+/// A partition whose rows are ahead of its committed offset.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct UncommittedPartition {
+    /// The name of the topic.
+    pub topic: String,
+    /// The number of the partition.
+    pub partition: i32,
+    /// The offset at which a takeover would start.
+    pub committed: i64,
+    /// The number of rows that it would insert again.
+    pub rows: u64,
+    /// The offset that separates the written records from the unwritten ones, if that is certain.
+    pub written_until: Option<i64>,
+}
+
+/// The consumer group whose rows were compared before a takeover.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct PredecessorReport {
+    /// The name of the group.
+    pub group: String,
+    /// Whether it had members or committed offsets during the verification.
+    pub active: bool,
 }
 
 /// The numbers of rows that a repair would write.
@@ -203,6 +240,9 @@ pub struct SinkReport {
     pub tables: Vec<TableReport>,
     /// The partitions that have stopped, as `TOPIC/PARTITION`.
     pub stopped_partitions: Vec<String>,
+    /// The consumer group that has written the tables, if that is not the sink's own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub predecessor: Option<PredecessorReport>,
     /// The number of rows that a repair has written before this comparison.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repaired: Option<u64>,
@@ -236,6 +276,7 @@ impl SinkReport {
             records,
             tables,
             stopped_partitions: Vec::new(),
+            predecessor: None,
             repaired: None,
             repair_script: None,
             reverse_script: None,
@@ -254,7 +295,11 @@ impl SinkReport {
             "unsupported_target",
             "unreadable_log",
         ];
-        self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
+        let mut of_tables = self.tables.iter().flat_map(|table| &table.not_verified);
+        let has_unfit_mapping =
+            self.predecessor.is_some() && of_tables.any(|gap| gap.code == Cause::RejectedRecords.code());
+
+        has_unfit_mapping || self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
     }
 
     /// Returns whether a repair would change any row.

@@ -11,15 +11,17 @@ use oncesink_engine::{Class, Failure, SinkSettings, Topics};
 use super::doubts::{Cause, Doubts, list};
 use super::history::{self, length};
 use super::model::{RecentChanges, Storage, TableModel, link_cascades};
+use super::predecessor::Predecessor;
 use super::repair::{RepairPlan, count_repairs};
 use super::replay::Lookups;
-use super::report::{RecordCounts, SinkReport, VerificationGap};
+use super::report::{PredecessorReport, RecordCounts, SinkReport, VerificationGap};
 use super::sources::{SourceTopic, Sources};
 use super::topics::{is_outage, open, open_usable};
 use super::writers::{OtherWriters, note_shared_partitions};
 use super::{VerifiableDatabase, VerifyRequest, scratch};
 use crate::TableSink;
 use crate::offsets::SqlStore;
+use crate::offsets::history::GroupHistory;
 use crate::plan::{ConfiguredTableMappings, Table};
 
 /// The number of offsets that may be left for the replay within the snapshot. If the sink writes faster than
@@ -60,9 +62,14 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let section = request.sink;
         let logs = TopicRangeReader::new(&SinkSettings::for_store(request.kafka, section))?
             .decoded_with(&section.schemas);
-        let mut tx = D::snapshot(store).await?;
         let topics = Topics::parse(&section.topics).map_err(Failure::fatal)?;
-        let histories = history::read::<D::Store>(&mut tx, &section.group).await?;
+        let mut sources = Sources::default();
+        if let Some(group) = request.predecessor {
+            sources.predecessor = Some(Predecessor::read(&logs, group, topics.clone()).await?);
+        }
+
+        let mut tx = D::snapshot(store).await?;
+        let histories = histories::<D>(&mut tx, &section.group, &mut sources, &logs).await?;
 
         let stored = histories.keys().map(|place| &place.topic).filter(|topic| topics.select(topic));
         let known_topics = BTreeSet::from_iter(stored.chain(topics.names()).map(ToString::to_string));
@@ -73,7 +80,6 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             link_cascades::<D::Store, _>(&mut tx, &mut tables).await?;
         }
 
-        let mut sources = Sources::default();
         for name in &names {
             let is_compared = tables.iter().any(|table| table.destination.topics.contains(name));
             let identity =
@@ -83,25 +89,8 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 .insert(name.as_str().into(), SourceTopic { identity, is_named: topics.is_named(name) });
         }
         sources.update(histories);
-        sources.check_starts(section, &history::start_policies::<D::Store>(&mut tx, &section.group).await?);
 
-        let writers = OtherWriters::read::<D::Store>(&mut tx, &section.group, &sources).await?;
-        store.rollback(tx).await;
-
-        let owners = match store.tables() {
-            Some(tables) => tables.owners(&[]).await?,
-            None => TableOwners::default(),
-        };
-        for table in &mut tables {
-            let had_rows =
-                writers.causes(table, section, &sources, &owners).0.contains_key(&Cause::EarlierRows);
-            let had_log =
-                sources.of_topics(&table.destination.topics).iter().any(|one| one.history.replaced > 0);
-            table.initial =
-                Doubts::when(had_rows, Cause::EarlierRows) | Doubts::when(had_log, Cause::OtherLog);
-        }
-
-        Ok(Self {
+        let mut verification = Self {
             store,
             request,
             logs,
@@ -113,9 +102,38 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             offsets_read: 0,
             plan: RepairPlan::default(),
             known_topics,
-            owners,
+            owners: TableOwners::default(),
             is_outdated: false,
-        })
+        };
+        if request.predecessor.is_some() {
+            store.rollback(tx).await;
+        } else {
+            verification.read_start(tx).await?;
+        }
+        Ok(verification)
+    }
+
+    /// Reads what the internal tables say about the sink's start, and ends the transaction.
+    async fn read_start(&mut self, mut tx: D::Tx) -> Result<(), Failure> {
+        let section = self.request.sink;
+        let sources = &mut self.sources;
+        sources.check_starts(section, &history::start_policies::<D::Store>(&mut tx, &section.group).await?);
+
+        let writers = OtherWriters::read::<D::Store>(&mut tx, &section.group, sources).await?;
+        self.store.rollback(tx).await;
+
+        if let Some(tables) = self.store.tables() {
+            self.owners = tables.owners(&[]).await?;
+        }
+        for table in &mut self.tables {
+            let had_rows =
+                writers.causes(table, section, sources, &self.owners).0.contains_key(&Cause::EarlierRows);
+            let had_log =
+                sources.of_topics(&table.destination.topics).iter().any(|one| one.history.replaced > 0);
+            table.initial =
+                Doubts::when(had_rows, Cause::EarlierRows) | Doubts::when(had_log, Cause::OtherLog);
+        }
+        Ok(())
     }
 
     /// Compares the tables with the records that the sink has written by now.
@@ -134,7 +152,8 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 self.read_backlog().await?;
             }
             let mut tx = D::snapshot(self.store).await?;
-            let is_current = self.read_history(&mut tx).await? && self.has_same_tables(&mut tx).await?;
+            // The first query takes the snapshot, and the history of a predecessor must be read after that.
+            let is_current = self.has_same_tables(&mut tx).await? && self.read_history(&mut tx).await?;
             let report = if is_current { Some(self.compare_in(&mut tx).await?) } else { None };
             self.store.rollback(tx).await;
             if let Some(report) = report {
@@ -158,7 +177,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             }
             let mut ranges = self.sources.locate(&self.logs).await?;
             // After a reset, the sink may read the later records again at any time.
-            for (place, range) in &mut ranges {
+            for (place, range) in ranges.iter_mut().filter(|_| self.request.predecessor.is_none()) {
                 range.to =
                     range.to.min(self.sources.partitions[self.sources.index_of(place)?].history.stored);
             }
@@ -174,11 +193,14 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
 
     /// Reads the stored offsets and the events. Returns whether the replay so far is still valid.
     pub(super) async fn read_history(&mut self, tx: &mut D::Tx) -> Result<bool, Failure> {
-        let histories = history::read::<D::Store>(tx, &self.request.sink.group).await?;
+        let histories = histories::<D>(tx, &self.request.sink.group, &mut self.sources, &self.logs).await?;
         let topics = Topics::parse(&self.request.sink.topics).map_err(Failure::fatal)?;
         // A pattern may have matched a new topic that writes one of the same tables.
         let has_new_topic = histories.iter().any(|(place, history)| {
             let is_new = !self.known_topics.contains(&*place.topic) && topics.select(&place.topic);
+            if history.is_of_predecessor {
+                return is_new;
+            }
             let sink = history.sink.as_deref().filter(|_| is_new).and_then(StoredSinkName::parse);
             sink.is_some_and(|sink| self.tables.iter().any(|model| sink.has_table(&model.table().display())))
         });
@@ -208,15 +230,26 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
     async fn compare_in(&mut self, tx: &mut D::Tx) -> Result<SinkReport, Failure> {
         let section = self.request.sink;
         self.replay_rest(tx).await?;
-        let writers = OtherWriters::read::<D::Store>(tx, &section.group, &self.sources).await?;
-        let mut causes = Vec::from_iter(self.tables.iter().map(|model| {
-            model.all_causes(&self.sources, &writers.causes(model, section, &self.sources, &self.owners))
-        }));
 
-        self.plan = RepairPlan {
-            earlier_repairs: count_repairs::<D::Store>(tx, &section.group).await?,
-            ..RepairPlan::default()
+        self.plan = RepairPlan::default();
+        let mut late_start = None;
+        let outside_causes = if let Some(predecessor) = &self.sources.predecessor {
+            Vec::from_iter(self.tables.iter().map(|model| predecessor.causes(model)))
+        } else {
+            let writers = OtherWriters::read::<D::Store>(tx, &section.group, &self.sources).await?;
+            self.plan.earlier_repairs = count_repairs::<D::Store>(tx, &section.group).await?;
+            late_start = writers.expired_before_start(section, &self.sources);
+            Vec::from_iter(
+                self.tables.iter().map(|model| writers.causes(model, section, &self.sources, &self.owners)),
+            )
         };
+        let mut causes = Vec::from_iter(
+            self.tables
+                .iter()
+                .zip(&outside_causes)
+                .map(|(model, outside)| model.all_causes(&self.sources, outside)),
+        );
+
         let mut records = RecordCounts {
             skipped_offsets: self.sources.partitions.iter().map(|one| one.history.skipped()).sum(),
             unread: self.sources.unread,
@@ -251,16 +284,21 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let stopped = self.sources.partitions.iter().filter(|partition| partition.history.is_stopped);
         let stopped = Vec::from_iter(stopped.map(|partition| partition.place.to_string()));
         gaps.extend(self.gaps(&stopped));
-        gaps.extend(writers.expired_before_start(section, &self.sources));
+        gaps.extend(late_start);
 
         Ok(SinkReport {
             stopped_partitions: stopped,
+            predecessor: self.sources.predecessor.as_ref().map(|predecessor| PredecessorReport {
+                group: predecessor.group.clone(),
+                active: predecessor.is_active,
+            }),
             ..SinkReport::new(&section.name, records, tables, gaps)
         })
     }
 
     /// Returns what could not be compared and belongs to no existing table.
     fn gaps(&self, stopped: &[String]) -> Vec<VerificationGap> {
+        let reader = self.request.predecessor.map_or("the sink".to_owned(), |group| format!("group {group}"));
         let mut gaps = Vec::new();
         if let Some(stopped) = list(stopped) {
             let status = oncesink_engine::command_hints::command("status");
@@ -272,7 +310,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         if let Some(lost) = list(&self.sources.lost) {
             gaps.push(VerificationGap::new(
                 "expired_unread",
-                format!("Kafka has deleted {lost} before the sink read them"),
+                format!("Kafka has deleted {lost} before {reader} read them"),
             ));
         }
         let unreadable = self.sources.partitions.iter().filter(|partition| partition.mismatch.is_some());
@@ -293,11 +331,24 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             gaps.extend(partitioned.map(|message| VerificationGap::new("source_partitions", message)));
             for table in self.sink.mappings().absent_tables(topic) {
                 let message =
-                    format!("the sink has read {topic}, but table {} does not exist", table.display());
+                    format!("{reader} has read {topic}, but table {} does not exist", table.display());
                 gaps.push(VerificationGap::new("no_table", message));
             }
         }
         gaps
+    }
+}
+
+/// Returns the histories of whoever has written the tables: the sink's own group, or its predecessor.
+async fn histories<D: VerifiableDatabase>(
+    tx: &mut D::Tx,
+    group: &str,
+    sources: &mut Sources,
+    logs: &TopicRangeReader,
+) -> Result<GroupHistory, Failure> {
+    match &mut sources.predecessor {
+        Some(predecessor) => predecessor.histories(logs).await,
+        None => history::read::<D::Store>(tx, group).await,
     }
 }
 

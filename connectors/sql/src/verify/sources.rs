@@ -15,6 +15,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::doubts::{Cause, Doubts};
 use super::history::{PartitionHistory, length};
+use super::predecessor::Predecessor;
 
 /// The ends of the last ranges that Kafka has removed from a partition after the sink had read them.
 #[derive(Clone, Copy, Debug, Default)]
@@ -140,6 +141,8 @@ pub(super) struct Sources {
     pub(super) unread: u64,
     /// The ranges of those that Kafka has deleted.
     pub(super) lost: Vec<String>,
+    /// The consumer group whose offsets take the place of the stored ones.
+    pub(super) predecessor: Option<Predecessor>,
 }
 
 impl Sources {

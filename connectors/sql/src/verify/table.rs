@@ -3,13 +3,14 @@
 use oncesink_engine::Failure;
 
 use super::compare::TableComparison;
-use super::doubts::{Cause, Causes, Doubts, Evidence, Scope};
-use super::model::{ExpectedRow, ExpectedRows};
+use super::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
+use super::model::{ExpectedRow, ExpectedRows, TableModel};
 use super::repair::TablePlanner;
 use super::report::{RecordCounts, TableReport, VerificationGap, VerifyOutcome};
 use super::run::Verification;
 use super::scratch::ScratchTable;
 use super::tally::{Tally, Totals};
+use super::topics::is_outage;
 use super::{RowVisitor, VerifiableDatabase, query};
 use crate::plan::Table;
 
@@ -18,6 +19,7 @@ use crate::plan::Table;
 struct Loaded {
     doubts: Doubts,
     has_absent_keys: bool,
+    has_uncommitted_inserts: bool,
     /// The number of rows with a value that the database does not accept.
     rejected: u64,
 }
@@ -51,7 +53,8 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let mut comparison = TableComparison::new(model, &layout, causes, &self.sources, tally);
         let has_unverified =
             !loaded.doubts.within(causes.select(|reach| reach.evidence >= Evidence::Certain)).is_empty();
-        let (mut rows, is_equal) = match has_unverified || loaded.has_absent_keys {
+        let needs_rows = has_unverified || loaded.has_absent_keys || loaded.has_uncommitted_inserts;
+        let (mut rows, is_equal) = match needs_rows {
             true => (0, false),
             false => query::checksums::<D>(tx, [model.table(), &scratch.table], &layout).await?,
         };
@@ -64,6 +67,12 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             comparison.end_group();
             rows = comparison.stored_rows;
         }
+        let examined = self.columns_to_examine(model);
+        // If the role cannot read these columns, removing the scratch table makes the transaction usable again.
+        let empty = match query::empty_columns::<D>(tx, model, &examined).await {
+            Err(failure) if is_outage(&failure) => return Err(failure),
+            found => found.unwrap_or_default(),
+        };
         scratch.remove(tx).await?;
         records.bad += comparison.rejected_rows;
         records.replayed = records.replayed.saturating_sub(comparison.rejected_rows);
@@ -83,6 +92,16 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             );
             gaps.push(VerificationGap::new("column_expression", message));
         }
+        let filled = names(&|column| examined.contains(&column) && !empty.contains(&column));
+        if let Some(filled) = list(&filled).filter(|_| self.request.predecessor.is_some()) {
+            let message = format!(
+                "the table has values in {filled}, which the mappings do not write. If the connector wrote \
+                 them, add them to the mapping"
+            );
+            gaps.push(VerificationGap::new("unwritten_column", message));
+        }
+
+        let uncommitted = comparison.uncommitted.unwrap_or_default();
         let report = TableReport {
             table: model.table().display(),
             result: VerifyOutcome::from_counts(counts, &gaps),
@@ -90,6 +109,8 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             counts,
             columns: names(&|column| model.is_compared(column)),
             unwritten_columns: names(&|column| !model.is_compared(column) && !is_computed(column)),
+            empty_columns: names(&|column| empty.contains(&column)),
+            uncommitted: uncommitted.finish(model, &self.sources, |topic| self.has_several_targets(topic)),
             examples,
             unverified_examples,
             not_verified: gaps,
@@ -98,6 +119,24 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         };
         self.plan.tables.extend(planner.map(|planner| planner.into_plan(layout)));
         Ok(report)
+    }
+
+    /// Returns the unwritten columns for which it matters whether they hold data. Before a takeover, data in any
+    /// of them suggests that the mapping is incomplete.
+    fn columns_to_examine(&self, model: &TableModel<D::Table>) -> Vec<usize> {
+        let is_takeover = self.request.predecessor.is_some()
+            && !model.destination.only_updates
+            && model.seen.written.contains(&true);
+
+        let mut columns = model.unwritten_columns();
+        columns.retain(|column| is_takeover || model.destination.collecting.contains_key(column));
+        columns
+    }
+
+    fn has_several_targets(&self, topic: &str) -> bool {
+        let mappings = self.sink.mappings();
+        let tables = self.tables.iter().filter(|model| model.destination.topics.contains(topic));
+        tables.count() + mappings.custom_sql(topic).len() + mappings.absent_tables(topic).len() > 1
     }
 
     /// Creates the scratch table of a table, with its expected rows.
@@ -125,6 +164,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 for ExpectedRow { row, notes } in chunk {
                     loaded.doubts |= notes.doubts.all();
                     loaded.has_absent_keys |= notes.is_absent;
+                    loaded.has_uncommitted_inserts |= notes.doubts.is_uncommitted_insert;
                     rows.push(scratch.row(&row, &notes)?);
                 }
                 if uses_savepoints {

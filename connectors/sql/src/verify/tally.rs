@@ -56,7 +56,13 @@ impl<'r> Finding<'r> {
     }
 
     pub(super) fn is_duplicate(&self) -> bool {
-        self.kind == MismatchKind::Extra && self.record.is_some()
+        self.kind == MismatchKind::Extra && self.record.is_some() && !self.is_uncommitted()
+    }
+
+    /// Returns whether the rows are extra only because their record is beyond the committed offset.
+    fn is_uncommitted(&self) -> bool {
+        self.kind == MismatchKind::Extra
+            && self.expected.is_some_and(|(doubts, _)| doubts.is_uncommitted_insert)
     }
 
     /// Returns a rank that is lower for rows that are more likely to be damaged.
@@ -265,9 +271,10 @@ fn example(
         record: finding.record.map(position),
         deleted_by: finding.deleted_by.filter(|_| !finding.is_duplicate()).map(position),
         duplicate: finding.is_duplicate(),
+        uncommitted: finding.is_uncommitted(),
         columns: finding.columns.iter().map(|nth| layout.columns[*nth].name.clone()).collect(),
         cause: cause.map(Cause::code),
-        expected: values(expected),
+        expected: values(expected.filter(|_| !finding.is_uncommitted())),
         found: values(finding.found),
     }
 }

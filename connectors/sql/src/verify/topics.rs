@@ -19,10 +19,14 @@ pub(super) async fn open<D: VerifiableDatabase>(
     request: &VerifyRequest<'_>,
     topics: Vec<String>,
 ) -> Result<TableSink<D, ConfiguredTableMappings>, Failure> {
-    let keys = request
+    let mut keys = request
         .sink
         .sink_config::<ConfiguredTableMappings>()
         .map_err(|error| Failure::fatal(error.to_string()))?;
+    if request.predecessor.is_some() {
+        keys.set_read_only();
+    }
+
     // Rolling back to this savepoint releases the locks that reading the catalog has taken.
     D::execute(tx, "SAVEPOINT oncesink_reading").await?;
     let sink = TableSink::open(&keys, &topics, tx).await.map_err(|error| match error {
@@ -92,7 +96,9 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 unread.push(Arc::clone(topic));
             }
         }
-        if self.sources.partitions.is_empty() && gaps.is_empty() {
+        if let Some(predecessor) = &self.sources.predecessor {
+            gaps.extend(predecessor.missing_offsets());
+        } else if self.sources.partitions.is_empty() && gaps.is_empty() {
             let message = format!(
                 "the consumer group {} has no stored offsets for these topics, so there are no records to \
                  compare",

@@ -76,7 +76,8 @@ fn without_implied_sink(line: &str, implied: &[String], is_only_sink: bool) -> S
 }
 
 /// Quotes a word for a shell, if it needs quoting.
-pub(crate) fn quoted(path: &str) -> String {
+#[doc(hidden)]
+pub fn quoted(path: &str) -> String {
     let plain = |c: char| {
         c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '-' | '+' | '=' | ':' | ',' | '@')
     };

@@ -115,6 +115,14 @@ impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {
 }
 
 impl ConfiguredTableMappings {
+    /// Lets a role that can only read the tables open these mappings.
+    #[doc(hidden)]
+    pub fn set_read_only(&mut self) {
+        for SectionList(sections) in self.tables.values_mut().chain([&mut self.table]) {
+            sections.iter_mut().for_each(|section| section.is_read_only = true);
+        }
+    }
+
     /// Returns whether any table mapping creates its table or adds columns to it.
     pub fn manage_tables(&self) -> bool {
         self.tables

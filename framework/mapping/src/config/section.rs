@@ -66,6 +66,8 @@ pub struct TableMappingSection {
     pub(crate) creates: bool,
     /// Whether the server requires a primary key in the table that is to be created. This is not an option.
     pub(crate) requires_primary_key: bool,
+    /// Whether the table is only compared, so that the role need not be able to write it. This is not an option.
+    pub(crate) is_read_only: bool,
     /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
@@ -110,6 +112,12 @@ impl TableMappingSection {
     /// Returns the key columns. The slice is empty if the option `key` is not set.
     pub fn key(&self) -> &[String] {
         &self.config.key
+    }
+
+    /// Returns whether the table is only compared, so that the role need not be able to write it.
+    #[doc(hidden)]
+    pub fn is_read_only(&self) -> bool {
+        self.is_read_only
     }
 
     /// Returns whether the mapping keeps a copy of a source table, as opposed to a history of its changes.

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::place::{Kind, Place};
 
-const TIMEOUT: Duration = Duration::from_secs(300);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(300);
 const PARTITIONS: i32 = 3;
 /// The number of records that are sent at a time.
 const RECORDS_PER_ROUND: i64 = 1_500;
@@ -26,20 +26,20 @@ pub(super) struct Pipeline<'k> {
     pub(super) connector: String,
     kafka: &'k Kafka,
     place: Place,
-    database: Database,
+    pub(super) database: Database,
     /// The configuration that `import` wrote.
-    file: String,
+    pub(super) file: String,
     /// The ID and the partition of each record, indexed by its number.
     sent: Vec<(i64, i32)>,
 }
 
 impl<'k> Pipeline<'k> {
-    pub(super) async fn new(kafka: &'k Kafka, place: Place, has_key: bool) -> Self {
+    pub(super) async fn new(kafka: &'k Kafka, place: Place, prefix: &str, has_key: bool) -> Self {
         let (properties, mode, key) = match has_key {
             true => (include_str!("../../../connectors/debezium-upsert.properties"), "upsert", "PRIMARY KEY"),
             false => (include_str!("../../../connectors/debezium-insert.properties"), "insert", ""),
         };
-        let name = format!("{}_{mode}", place.kind.name());
+        let name = format!("{prefix}_{}_{mode}", place.kind.name());
         let server = address(&place.url);
         let (url, user) = match place.kind {
             Kind::Postgres => {
@@ -64,19 +64,29 @@ impl<'k> Pipeline<'k> {
 
         kafka.create_topic(&name, PARTITIONS, &[]).await;
         let database = Database::connect(&place.url).await;
-        database.execute(&format!("CREATE TABLE {name} (id bigint {key}, nr bigint)")).await;
+        let time = if matches!(place.kind, Kind::Mysql) { "datetime(3)" } else { "timestamp(3)" };
+        database.execute(&format!("CREATE TABLE {name} (id bigint {key}, nr bigint, sent_at {time})")).await;
         Self { name, has_key, connector, kafka, place, database, file: String::new(), sent: Vec::new() }
     }
 
-    /// Sends one round of records. If the table has a key, every tenth record updates a row of the previous
-    /// round.
+    /// Sends one round of records.
     pub(super) async fn produce(&mut self) {
-        let field = |name| json!({ "field": name, "type": "int64" });
+        self.send(RECORDS_PER_ROUND).await;
+    }
+
+    /// Sends some records. If the table has a key, every tenth record updates a row of the previous round.
+    pub(super) async fn send(&mut self, count: i64) {
+        let field = |name| match name {
+            "sent_at" => {
+                json!({ "field": name, "type": "int64", "name": "org.apache.kafka.connect.data.Timestamp" })
+            }
+            _ => json!({ "field": name, "type": "int64" }),
+        };
         let schema = |fields: &[&'static str]| json!({ "type": "struct", "fields": fields.iter().copied().map(field).collect::<Vec<_>>() });
 
         let first = self.sent.len() as i64;
         let mut records = Vec::new();
-        for nr in first..first + RECORDS_PER_ROUND {
+        for nr in first..first + count {
             let id = if self.has_key && nr % 10 == 9 && nr > RECORDS_PER_ROUND {
                 nr - RECORDS_PER_ROUND - 1
             } else {
@@ -84,7 +94,8 @@ impl<'k> Pipeline<'k> {
             };
             let partition = id as i32 % PARTITIONS;
             let key = json!({ "schema": schema(&["id"]), "payload": { "id": id } });
-            let value = json!({ "schema": schema(&["id", "nr"]), "payload": { "id": id, "nr": nr } });
+            let payload = json!({ "id": id, "nr": nr, "sent_at": 1_780_000_000_000 + nr });
+            let value = json!({ "schema": schema(&["id", "nr", "sent_at"]), "payload": payload });
             records.push(Record::to(partition).key(key.to_string()).value(value.to_string()));
             self.sent.push((id, partition));
         }
@@ -98,7 +109,7 @@ impl<'k> Pipeline<'k> {
         self.file = std::fs::read_to_string(process.folder().join("oncesink.toml")).expect("the new file");
     }
 
-    fn command(&self, args: &[&str]) -> Launch {
+    pub(super) fn command(&self, args: &[&str]) -> Launch {
         let launch = Launch::new(program()).file("oncesink.toml", &self.file).args(args.iter().copied());
         launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0")
     }

@@ -66,3 +66,17 @@ async fn a_mysql_table_with_a_zero_date_as_a_default_is_compared() {
     session.execute("UPDATE t SET at = DEFAULT").await.unwrap();
     super::scripts::repair_and_reverse(&pipeline).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_column_for_unknown_fields_is_mentioned_only_if_it_has_data() {
+    let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, other_fields jsonb)";
+    let mapping = "table = { table = 't', unknown_fields = 'column:other_fields' }";
+    let pipeline = pipeline::<Schema>(1, table, mapping).await;
+    load(&pipeline, (0..3).map(|id| numbered(0, id, id))).await;
+
+    assert!(!pipeline.cli("verify").await.assert_success().contains("other_fields"));
+    assert_eq!(verify(&pipeline, EQUAL).await["tables"][0]["unwritten_columns"], json!(["other_fields"]));
+
+    pipeline.schema.execute(r#"UPDATE t SET other_fields = '{"a": 1}' WHERE id = 1"#).await;
+    assert!(pipeline.cli("verify").await.assert_success().contains("writes them: other_fields"));
+}

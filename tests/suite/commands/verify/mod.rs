@@ -13,6 +13,7 @@ mod repair;
 mod running;
 mod scripts;
 mod snapshots;
+mod takeover;
 
 use oncesink_test_support::database::{Printed, Session};
 use oncesink_test_support::kafka::Record;
@@ -73,7 +74,12 @@ async fn succeed<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) {
 /// Verifies the sink, and returns its report. `expected` lists the exit code, the counts that are not 0, and
 /// the codes of what was not verified.
 async fn verify<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) -> Value {
-    let (code, out) = command(pipeline, "verify --json").await;
+    verify_with(pipeline, "verify --json", expected).await
+}
+
+/// Like [`verify`], with another command line.
+async fn verify_with<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, expected: &str) -> Value {
+    let (code, out) = command(pipeline, line).await;
     let all: Value = serde_json::from_str(&out).unwrap();
     let mut summary = vec![format!("exit {code}")];
     for count in ["missing", "extra", "different", "unverified"] {

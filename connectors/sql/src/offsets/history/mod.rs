@@ -84,6 +84,9 @@ pub(crate) struct PartitionHistory {
     pub(crate) was_reset: bool,
     /// Whether the first offset came from another consumer or from a `reset`, and not from the start policy.
     pub(crate) was_taken_over: bool,
+    /// Whether `stored` is the offset that another consumer has committed to Kafka after writing its rows.
+    #[cfg(feature = "verify")]
+    pub(crate) is_of_predecessor: bool,
     pub(crate) has_letters: bool,
     pub(crate) deleted_letters: Vec<LetterRange>,
     pub(crate) replays: Vec<LetterRange>,

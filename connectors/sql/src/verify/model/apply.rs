@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::{Failure, Record};
+use oncesink_engine::{Failure, Reason, Record};
 use oncesink_mapping::internal::{ChangeAction, EncodedCell, EncodedRow, RecordChanges, RowChange};
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +38,7 @@ pub(super) struct AppendedRow {
     pub(super) record: RecordId,
     pub(super) doubts: Doubts,
     pub(super) has_unknown_fields: bool,
+    pub(super) is_uncommitted_insert: bool,
 }
 
 /// The record that a change belongs to.
@@ -77,6 +78,9 @@ pub(crate) fn apply_records<T: Table>(
             continue;
         }
 
+        if source.history.is_of_predecessor {
+            note_rejection_before_takeover(tables, &record, &found, &mut fate);
+        }
         if let Some(code) = found.rejection {
             let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
             let description = format!("{}@{} ({code})", source.place, record.offset());
@@ -114,6 +118,28 @@ pub(crate) fn apply_records<T: Table>(
     }
 
     store_appended(tables, storage, appended)
+}
+
+/// Notes if the sink would reject a record that its predecessor has read.
+fn note_rejection_before_takeover<T: Table>(
+    tables: &mut [&mut TableModel<T>],
+    record: &Record<'_>,
+    found: &RecordChanges,
+    fate: &mut RecordFate,
+) {
+    // The column for a field of an uncommitted record may still be added.
+    let lacks_column = found.has_unknown_fields && fate.uncertain.is_none();
+    let Some(code) = found.rejection.or(lacks_column.then(|| Reason::UnknownField.code())) else { return };
+
+    // A rejected record explains a limited number of rows, whether or not it is committed.
+    fate.uncertain = None;
+
+    let position = format!("{}@{}", record.topic_partition(), record.offset());
+    for (nth, table) in tables.iter_mut().enumerate() {
+        if found.is_incomplete || found.changes.iter().any(|change| change.table == nth) {
+            table.note_unfit_mapping(&position, code);
+        }
+    }
 }
 
 /// Stores the rows that were appended to each table as its next list.
@@ -193,7 +219,10 @@ impl<T: Table> TableModel<T> {
                     self.note_untraced_conflicts(Evidence::Possible);
                 }
                 let doubts = uncertain.map_or(Doubts::NONE, Doubts::from);
+                let may_be_ignored =
+                    change.action == ChangeAction::InsertIgnore && !self.rules.unique_indexes.is_empty();
                 appended.push(AppendedRow {
+                    is_uncommitted_insert: doubts.has(Cause::Uncommitted) && !may_be_ignored,
                     row: change.row,
                     record: origin.id,
                     doubts,
@@ -262,6 +291,12 @@ impl<T: Table> TableModel<T> {
             self.add_parents(&change.row, &mut state.parents);
         }
 
+        if fate.uncertain == Some(Cause::Uncommitted) {
+            let inserts = action == ChangeAction::Insert && has_effect && !self.destination.replaces;
+            state.note_uncommitted(change, inserts && !self.skips_bad_records);
+        } else {
+            state.history.has_committed = true;
+        }
         state.forget(fate.uncertain.map_or(Doubts::NONE, Doubts::from));
         state.forget(Doubts::when(fate.was_rejected_later && !creates, Cause::Reset));
         // An update that found no row the first time may have found one when it was read again.

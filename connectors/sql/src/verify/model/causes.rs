@@ -1,5 +1,6 @@
 //! Collects the causes that apply to a table, each with its reach and its message.
 
+use oncesink_engine::command_hints::command;
 use oncesink_mapping::internal::dialect::SqlDialect;
 use oncesink_mapping::internal::statement_access;
 
@@ -11,7 +12,7 @@ use crate::verify::history::length;
 use crate::verify::sources::{SourcePartition, Sources};
 
 /// The causes that any expected row can carry, with the evidence that such a mark provides.
-const MARKS: [(Cause, Evidence); 12] = [
+const MARKS: [(Cause, Evidence); 14] = [
     (Cause::PartitionOrder, Certain),
     (Cause::EqualKeys, Certain),
     (Cause::MissingRow, Certain),
@@ -24,6 +25,8 @@ const MARKS: [(Cause, Evidence); 12] = [
     (Cause::UniqueIndex, Possible),
     (Cause::Cascade, Possible),
     (Cause::OmittedField, Possible),
+    (Cause::Uncommitted, Possible),
+    (Cause::UncommittedTotal, Certain),
 ];
 
 /// Returns the message for a cause that needs no details.
@@ -59,6 +62,13 @@ fn message(cause: Cause) -> &'static str {
         }
         Cause::OmittedField => {
             "the events of these rows lack a column, which a migration may have added, renamed or filled"
+        }
+        Cause::Uncommitted => {
+            "these rows have records beyond the group's committed offsets, which it may or may not have written"
+        }
+        Cause::UncommittedTotal => {
+            "records beyond the group's committed offsets add to these rows. If the group has written such a \
+             record, a takeover would add it again"
         }
         Cause::RowSecurity => "row-level security may hide rows from this role",
         Cause::CustomSql => "the statement of a table mapping with sql may also write this table",
@@ -96,6 +106,15 @@ impl<T: Table> TableModel<T> {
              on_bad_record may have changed, or dead letters may have been deleted with SQL"
         );
         self.causes.add(cause, scope, evidence, self.rows_of(1), &message);
+    }
+
+    /// Notes a record of the sink's predecessor that would be a bad record for the sink.
+    pub(super) fn note_unfit_mapping(&mut self, record: &str, code: &str) {
+        let message = format!(
+            "the mappings reject some of the group's records, first {record} ({code}). To see why, run: {}",
+            command(format_args!("preview {record}"))
+        );
+        self.causes.add(Cause::RejectedRecords, Scope::MarkedRows, Untraceable, Some(0), &message);
     }
 
     pub(super) fn add_causes_of_the_definition(&mut self) {

@@ -32,6 +32,8 @@ pub(crate) struct RowDoubts {
     pub(crate) newer_row: Doubts,
     /// Whether the known records do not create the row, and only determine some values in case it exists.
     pub(crate) is_optional: bool,
+    /// Whether the sink would insert the row after a takeover, even if it exists already.
+    pub(crate) is_uncommitted_insert: bool,
     pub(crate) repair: RepairLimits,
 }
 
@@ -149,11 +151,14 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             return Ok(Some(rows));
         }
         let lists = self.storage.next::<Vec<AppendedRow>>(&mut self.appended)?;
-        for AppendedRow { row, record, mut doubts, has_unknown_fields } in lists.into_iter().flatten() {
+        for appended in lists.into_iter().flatten() {
+            let AppendedRow { row, record, mut doubts, has_unknown_fields, is_uncommitted_insert } = appended;
             doubts |= self.cascades(&row, BTreeSet::new(), None)?;
             let mut doubts = RowDoubts {
                 existence: doubts,
                 cells: self.cell_doubts(&row, |_| doubts),
+                is_optional: doubts.has(Cause::Uncommitted),
+                is_uncommitted_insert,
                 ..RowDoubts::default()
             };
             doubts.repair.has_hidden_values = has_unknown_fields;
@@ -222,7 +227,8 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             doubts: RowDoubts {
                 existence: state.existence,
                 cells: Vec::new(),
-                is_optional,
+                is_optional: is_optional || !state.history.has_committed,
+                is_uncommitted_insert: state.history.is_uncommitted_insert,
                 repair: RepairLimits { has_hidden_values: has_hidden_values && !is_absent, ..limits },
                 newer_row: Doubts::when(!model.destination.versions.is_empty(), state.newer_row),
             },

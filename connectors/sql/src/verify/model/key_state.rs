@@ -72,6 +72,10 @@ pub(super) struct KeyHistory {
     pub(super) is_conditional: bool,
     has_versioned: bool,
     has_unversioned: bool,
+    /// Some record is not among the uncommitted ones of a predecessor.
+    pub(super) has_committed: bool,
+    /// The first uncommitted record is an insert that cannot be repeated.
+    pub(super) is_uncommitted_insert: bool,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -128,6 +132,14 @@ impl KeyState {
         self.newer_row |= doubts;
         self.unknown_past |= doubts;
         self.has_mark = false;
+    }
+
+    /// Records that the last change is beyond the offset of the sink's predecessor.
+    pub(super) fn note_uncommitted(&mut self, change: &RowChange, is_plain_insert: bool) {
+        self.history.is_uncommitted_insert |= is_plain_insert && !self.lasting.has(Cause::Uncommitted);
+
+        let adds = change.amounts.iter().any(|amount| amount.is_added && !amount.is_object);
+        self.lasting |= Doubts::when(adds, Cause::UncommittedTotal) | Cause::Uncommitted;
     }
 
     fn is_newer_than(&self, change: &RowChange) -> bool {

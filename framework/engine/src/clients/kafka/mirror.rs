@@ -17,6 +17,9 @@ use crate::model::record::TopicPartition;
 
 /// The metadata of a mirrored offset, which distinguishes it from an offset that another program committed.
 pub(crate) const MIRRORED: &str = "oncesink: mirrored";
+
+/// The prefix of the metadata of an offset that was taken over. It is followed by the group that took it.
+pub(crate) const TAKEN: &str = "oncesink: taken over by ";
 /// The minimum time between two commits.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two commits during shutdown.

@@ -28,7 +28,7 @@ mod context;
 mod membership;
 mod mirror;
 pub(crate) use consumer::start_mirrored;
-pub(crate) use mirror::{MIRRORED, MirroredOffsets};
+pub(crate) use mirror::{MIRRORED, MirroredOffsets, TAKEN};
 mod close;
 mod fetch_size;
 pub(crate) mod ffi;

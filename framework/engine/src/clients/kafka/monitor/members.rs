@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
-use crate::clients::kafka::ErrorCode;
 use crate::clients::kafka::ffi::{self, AdminError};
+use crate::clients::kafka::producer::GroupOffset;
+use crate::clients::kafka::{ErrorCode, TAKEN};
 use crate::model::record::TopicPartition;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
@@ -55,11 +56,33 @@ impl Monitor {
         group: &str,
         places: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, i64>, MonitorError> {
+        let found = self.offsets_with_metadata(group, places).await?;
+        Ok(found.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+    }
+
+    /// Returns the consumer group of the sink that has taken over a group's offsets for these partitions.
+    ///
+    /// # Errors
+    /// The group's coordinator does not answer, or we may not describe the group.
+    #[doc(hidden)]
+    pub async fn successor(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<Option<String>, MonitorError> {
+        let found = self.offsets_with_metadata(group, places).await?;
+        Ok(found.iter().find_map(|committed| committed.metadata.strip_prefix(TAKEN)).map(str::to_owned))
+    }
+
+    async fn offsets_with_metadata(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<Vec<GroupOffset>, MonitorError> {
         let properties = locked(&self.0.properties).clone();
         let source: PropertySource = Arc::new(move || Ok(properties.clone()));
         let found = GroupClient::alone(&source, &group.into()).offsets(places, TIMEOUT).await;
-        let found = found.map_err(|trouble| MonitorError::Transient(format!("group {group}: {trouble}")))?;
-        Ok(found.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+        found.map_err(|trouble| MonitorError::Transient(format!("group {group}: {trouble}")))
     }
 
     /// Returns the live members of a consumer group. It needs only the permission to describe the group, and

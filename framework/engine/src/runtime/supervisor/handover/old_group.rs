@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::{CONNECT, OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::producer::GroupOffset;
-use crate::clients::kafka::{MIRRORED, MonitorError, PartitionBounds, TopicState};
+use crate::clients::kafka::{MIRRORED, MonitorError, PartitionBounds, TAKEN, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure, FailureCause};
 use crate::model::record::TopicPartition;
@@ -18,9 +18,6 @@ use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::runtime::supervisor::starts;
 use crate::util::command_hints::quoted;
 use crate::util::plural::counted;
-
-/// The prefix of the metadata of an offset that was taken over. It is followed by the group that took it.
-const TAKEN: &str = "oncesink: taken over by ";
 
 pub(in crate::runtime::supervisor) struct PredecessorGroup(pub(super) WatchedGroup);
 

@@ -1,0 +1,70 @@
+//! Works out how far a stopped consumer has inserted rows beyond its committed offsets.
+//!
+//! Invariant: an offset is recommended only if the table has the rows of all uncommitted records before it, and
+//! those records do nothing else. Starting there then neither loses nor duplicates a row.
+
+use std::collections::BTreeMap;
+
+use oncesink_engine::position::after;
+
+use super::doubts::Cause;
+use super::model::{RecordId, TableModel};
+use super::report::UncommittedPartition;
+use super::sources::Sources;
+use crate::plan::Table;
+
+/// The rows that the uncommitted records of each partition insert into one table.
+#[derive(Default)]
+pub(super) struct UncommittedRows {
+    partitions: BTreeMap<usize, Progress>,
+    /// Whether some of the rows could also belong to other records.
+    pub(super) is_ambiguous: bool,
+}
+
+#[derive(Default)]
+struct Progress {
+    rows: u64,
+    last_written: i64,
+    first_unwritten: Option<i64>,
+}
+
+impl UncommittedRows {
+    pub(super) fn note_written(&mut self, record: RecordId, rows: u64) {
+        let progress = self.partitions.entry(record.source).or_default();
+        progress.rows += rows;
+        progress.last_written = progress.last_written.max(record.offset);
+    }
+
+    pub(super) fn note_unwritten(&mut self, record: RecordId) {
+        let first = self.partitions.entry(record.source).or_default().first_unwritten.get_or_insert(i64::MAX);
+        *first = record.offset.min(*first);
+    }
+
+    /// Returns the partitions that are ahead of their offsets. `has_other_effects` says whether a topic also
+    /// writes something other than this table.
+    pub(super) fn finish<T: Table>(
+        self,
+        model: &TableModel<T>,
+        sources: &Sources,
+        has_other_effects: impl Fn(&str) -> bool,
+    ) -> Vec<UncommittedPartition> {
+        let is_exact = !self.is_ambiguous
+            && model.destination.only_creates
+            && !model.causes.0.contains_key(&Cause::RejectedRecords);
+
+        let mut report = Vec::new();
+        for (source, progress) in self.partitions.into_iter().filter(|(_, progress)| progress.rows > 0) {
+            let source = &sources.partitions[source];
+            let has_gap = progress.first_unwritten.is_some_and(|first| first <= progress.last_written);
+            let can_skip = is_exact && !has_gap && !has_other_effects(&source.place.topic);
+            report.push(UncommittedPartition {
+                topic: source.place.topic.to_string(),
+                partition: source.place.partition,
+                committed: source.history.stored,
+                rows: progress.rows,
+                written_until: can_skip.then(|| after(progress.last_written)),
+            });
+        }
+        report
+    }
+}

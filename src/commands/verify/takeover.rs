@@ -1,0 +1,54 @@
+//! Says what the result of `verify --before-takeover` means for a migration.
+
+use oncesink::internal::command_hints::quoted;
+use oncesink::internal::verify::{PredecessorReport, SinkReport, UncommittedPartition};
+
+use crate::output::counted;
+
+/// Returns the steps to take before the sink starts.
+pub(super) fn advice(report: &SinkReport, predecessor: &PredecessorReport) -> Vec<String> {
+    let group = &predecessor.group;
+    let mut lines = Vec::new();
+    let mut uncommitted_rows = 0;
+    for table in &report.tables {
+        for partition in &table.uncommitted {
+            uncommitted_rows += partition.rows;
+            lines.push(repeated_inserts(group, &table.table, partition));
+        }
+    }
+
+    if report.counts.differences() > uncommitted_rows {
+        lines.push(
+            "the tables differ from what the mappings would write. If most rows differ, compare them with \
+             --values and correct the mapping. Otherwise, the connector may have skipped or repeated records, \
+             or another program has changed the rows"
+                .to_owned(),
+        );
+    }
+    if predecessor.active {
+        lines.push(format!(
+            "group {group} is still active. Run this command again after the connector has left it, to find \
+             the rows that a takeover would duplicate"
+        ));
+    }
+    lines
+}
+
+fn repeated_inserts(group: &str, table: &str, uncommitted: &UncommittedPartition) -> String {
+    let UncommittedPartition { topic, partition, committed, rows, written_until, .. } = uncommitted;
+    let fix = match written_until {
+        Some(offset) => format!(
+            "To start after them, run: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
+             {topic}:{partition} --reset-offsets --to-offset {offset} --execute",
+            quoted(group)
+        ),
+        None => "Moving the offset could lose other changes, so delete these rows before you start the sink"
+            .to_owned(),
+    };
+
+    format!(
+        "{table} has {} from {topic}/{partition} beyond the committed offset {committed}, which a takeover \
+         would insert again. {fix}",
+        counted(rows, "row")
+    )
+}
