@@ -18,6 +18,7 @@ pub(crate) const NAME: &str = "live_load";
 const RECORDS_PER_SECOND: u64 = 1000;
 const PARTITIONS: i32 = 12;
 const MEASURED_SECONDS: u64 = 10;
+const ROUNDS: usize = 3;
 const SNAPSHOT_SECONDS: u64 = 120;
 
 struct Load {
@@ -26,7 +27,7 @@ struct Load {
 }
 
 pub(crate) async fn measure(kafka: &Kafka, postgres: &PostgresServer, base: Option<&Path>) -> Vec<Figure> {
-    eprintln!("{NAME}: this takes five minutes ...");
+    eprintln!("{NAME}: this takes six minutes ...");
     let built = process::built();
     let baseline = run(kafka, postgres, base.unwrap_or(&built), "batch.linger = '5 ms'").await;
     let paced = run(kafka, postgres, &built, "").await;
@@ -79,14 +80,23 @@ async fn run(kafka: &Kafka, postgres: &PostgresServer, binary: &Path, options: &
         Load { postgres_cores, description }
     };
 
+    let median_round = async || {
+        let mut loads = Vec::new();
+        for _ in 0..ROUNDS {
+            loads.push(stream(MEASURED_SECONDS).await);
+        }
+        loads.sort_by(|one, other| one.postgres_cores.total_cmp(&other.postgres_cores));
+        loads.swap_remove(ROUNDS / 2)
+    };
+
     // The first records warm up the broker and the connections.
     stream(5).await;
-    let ordinary = stream(MEASURED_SECONDS).await;
+    let ordinary = median_round().await;
 
     let mut backup = schema.connection().await;
     backup.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await.expect("a snapshot");
     stream(SNAPSHOT_SECONDS).await;
-    let during_backup = stream(MEASURED_SECONDS).await;
+    let during_backup = median_round().await;
     backup.close().await.expect("the end of the snapshot");
     [ordinary, during_backup]
 }

@@ -177,7 +177,7 @@ async fn measure(options: &Options) -> Vec<Figure> {
 
     // These take several minutes, so they run only if they are named.
     for name in network::NAMES.into_iter().filter(|name| options.names.iter().any(|wanted| wanted == name)) {
-        let rounds = if options.quick { 1 } else { options.rounds() };
+        let rounds = options.rounds();
         figures.push(network::measure(name, kafka().await, &postgres, rounds, options.base.as_deref()).await);
     }
 

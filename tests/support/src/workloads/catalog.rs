@@ -9,7 +9,7 @@ use super::{Backlog, PARTITIONS, Row, Workload};
 pub const PLAIN_UPSERTS: Workload = workload("upserts", |backlog| upserts(backlog, None));
 
 /// All workloads.
-pub const ALL: [Workload; 33] = [
+pub const ALL: [Workload; 34] = [
     workload("inserts", |backlog| inserts(backlog, None)),
     PLAIN_UPSERTS,
     workload("changes", |backlog| changes(backlog, Stream::Plain)),
@@ -17,6 +17,7 @@ pub const ALL: [Workload; 33] = [
     workload("changes_in_50_tables", |backlog| changes(backlog, Stream::ManyTables)),
     workload("changes_with_cascade", |backlog| changes(backlog, Stream::Cascade)),
     workload("changes_with_unique_email", |backlog| changes(backlog, Stream::UniqueEmail)),
+    workload("changes_with_stable_email", |backlog| changes(backlog, Stream::StableEmail)),
     workload("changes_with_soft_deletes", |backlog| changes(backlog, Stream::SoftDeletes)),
     workload("optional_inserts", |backlog| optional(backlog, Write::Insert, None)),
     workload("optional_inserts_with_defaults", |backlog| optional(backlog, Write::Insert, Some(7))),
@@ -70,7 +71,10 @@ fn number(cell: &Option<String>) -> u64 {
 
 /// Returns the JSON members and the row of an account.
 pub(super) fn account(id: u64, amount: u64) -> (String, Row) {
-    let email = format!("user{id}.{amount}@example.com");
+    account_with_email(id, amount, format!("user{id}.{amount}@example.com"))
+}
+
+fn account_with_email(id: u64, amount: u64, email: String) -> (String, Row) {
     (format!(r#""id":{id},"amount":{amount},"email":"{email}""#), vec![cell(id), cell(amount), Some(email)])
 }
 
@@ -143,7 +147,10 @@ enum Stream {
     ManyTables,
     /// A row can have a parent, and a delete removes the descendants of its row.
     Cascade,
+    /// The email address has a unique index, and every update changes it.
     UniqueEmail,
+    /// The email address has a unique index, and 2 % of the updates change it.
+    StableEmail,
     SoftDeletes,
 }
 
@@ -152,7 +159,7 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
     let tables = if stream == Stream::ManyTables { 50 } else { 1 };
     let (definition, options) = match stream {
         Stream::Cascade => (", parent bigint, FOREIGN KEY (parent) REFERENCES t0 (id) ON DELETE CASCADE", ""),
-        Stream::UniqueEmail => (", UNIQUE (email)", ""),
+        Stream::UniqueEmail | Stream::StableEmail => (", UNIQUE (email)", ""),
         Stream::SoftDeletes => (", deleted varchar(5)", r#", delete = "soft:deleted""#),
         Stream::Plain | Stream::Toast | Stream::ManyTables => ("", ""),
     };
@@ -178,7 +185,11 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
             continue;
         }
 
-        let (mut members, mut row) = account(id, n);
+        let keeps_email = stream == Stream::StableEmail && !backlog.random.chance(2);
+        let (mut members, mut row) = match rows.get(&id).and_then(|stored| stored[2].clone()) {
+            Some(email) if keeps_email => account_with_email(id, n, email),
+            _ => account(id, n),
+        };
         if let Some(stored) = rows.get(&id).filter(|_| stream == Stream::Toast && backlog.random.chance(50)) {
             members += r#","note":"__debezium_unavailable_value""#;
             row.push(stored[3].clone());
