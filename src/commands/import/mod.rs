@@ -95,11 +95,17 @@ pub(crate) fn run(
         .iter()
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
-    let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
+
+    let file = path.display().to_string();
+    let steps = [
+        command("verify --before-takeover"),
+        command("migrate"),
+        "stop the connector".to_owned(),
+        command("check"),
+    ];
     let commands = settings.commands();
     let first = String::from_iter(commands.iter().map(|command| format!("first: {command}\n")));
-    let next =
-        format!("wrote {file}\n{schema}{first}next: {migrate}\nthen: stop the connector\nthen: {check}");
+    let next = format!("wrote {file}\n{schema}{first}next: {}", steps.join("\nthen: "));
     let lines = Terminal::stdout().table(&rows) + &next;
     output.print(&json!({ "file": file, "settings": outcomes, "commands": commands }), &lines)?;
     Ok(Exit::Done)

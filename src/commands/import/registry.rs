@@ -177,6 +177,20 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
             return settings.replace(key, "not needed");
         }
 
+        // These messages do not quote the value, which may be a misplaced password.
+        ("basic.auth.credentials.source", source) => {
+            let cause = match source {
+                "URL" => "a login in the registry's URL is not supported",
+                "SASL_INHERIT" => "the registry cannot inherit the login of the brokers",
+                _ => "the value is none of USER_INFO, URL and SASL_INHERIT",
+            };
+            let fix = "Use USER_INFO, and set basic.auth.user.info to NAME:PASSWORD";
+            return settings.refuse(key, format!("{cause}. {fix}"));
+        }
+        ("bearer.auth.credentials.source", _) => {
+            return settings
+                .refuse(key, "only the value STATIC_TOKEN is supported. Use it, and set bearer.auth.token");
+        }
         _ if name.starts_with("ssl.") => {
             return settings.refuse(
                 key,

@@ -22,6 +22,20 @@ const OAUTH: [(&str, &str); 8] = [
     ("tokenEndpointUri", "oauth.token.endpoint.uri"),
 ];
 
+/// Likewise for the fields that select a file of a secret.
+const OAUTH_SECRETS: [(&str, &str); 3] = [
+    ("accessToken", "oauth.access.token.location"),
+    ("clientAssertion", "oauth.client.assertion.location"),
+    ("clientSecret", "oauth.client.secret"),
+];
+
+/// The fields of the type `oauth` that are refused, each with the fix.
+const UNSUPPORTED_OAUTH: [(&str, &str); 3] = [
+    ("disableTlsHostnameVerification", "Use a host name that the certificate of the token endpoint has"),
+    ("passwordSecret", "Use clientId and clientSecret"),
+    ("refreshToken", "Use clientId and clientSecret"),
+];
+
 struct StrimziLogin<'s> {
     settings: &'s mut ConnectorSettings,
     file: &'s str,
@@ -34,22 +48,44 @@ pub(super) fn add_login(settings: &mut ConnectorSettings, spec: &Yaml, file: &st
         login.settings.refuse("spec.tls", why);
     }
 
-    let authentication =
-        spec["authentication"].as_hash().map(|_| login.authentication(&spec["authentication"]));
-    let has_sasl = authentication.unwrap_or(Ok(false)).unwrap_or_else(|why| {
+    let authentication = &spec["authentication"];
+    if authentication.as_hash().is_some()
+        && let Err(why) = login.authentication(authentication)
+    {
         login.settings.refuse("spec.authentication", why);
-        false
-    });
-
-    match (has_sasl, has_tls) {
-        (true, true) => login.set("security.protocol", "SASL_SSL"),
-        (true, false) => login.set("security.protocol", "SASL_PLAINTEXT"),
-        (false, true) => login.set("security.protocol", "SSL"),
-        (false, false) => {}
     }
+
+    let has_sasl = match authentication["type"].as_str() {
+        None | Some("tls") => false,
+        Some("custom") => authentication["sasl"].as_bool() == Some(true),
+        Some(_) => true,
+    };
+    login.protocol(match (has_sasl, has_tls) {
+        (true, true) => "SASL_SSL",
+        (true, false) => "SASL_PLAINTEXT",
+        (false, true) => "SSL",
+        (false, false) => "PLAINTEXT",
+    });
 }
 
 impl StrimziLogin<'_> {
+    /// Sets the protocol. Strimzi writes it after the settings of `spec.config`, so it overrides them.
+    fn protocol(&mut self, protocol: &str) {
+        const CONSUMER: &str = "consumer.security.protocol";
+        let ignored =
+            format!("ignored, because Strimzi derives {protocol} from spec.tls and spec.authentication");
+        let given = self.settings.get(CONSUMER);
+
+        self.settings.replace("security.protocol", &ignored);
+        if given.as_ref().is_some_and(|given| !given.eq_ignore_ascii_case(protocol)) {
+            self.settings.remark(&format!("{CONSUMER} in spec.config"), ignored);
+        }
+
+        if given.is_some() || protocol != "PLAINTEXT" {
+            self.set("security.protocol", protocol);
+        }
+    }
+
     fn set(&mut self, property: &str, value: &str) {
         self.settings.add(&format!("consumer.{property}"), value, self.file);
     }
@@ -63,15 +99,13 @@ impl StrimziLogin<'_> {
         Ok(())
     }
 
-    /// Returns whether the login uses SASL.
-    fn authentication(&mut self, section: &Yaml) -> Result<bool, String> {
+    fn authentication(&mut self, section: &Yaml) -> Result<(), String> {
         match required(section, "type")?.as_str() {
             "tls" => {
                 let certificate = self.path(&section["certificateAndKey"], "certificate")?;
                 let key = self.path(&section["certificateAndKey"], "key")?;
                 self.set("ssl.keystore.certificate.chain", &reference(&certificate));
                 self.set("ssl.keystore.key", &reference(&key));
-                return Ok(false);
             }
             kind @ ("plain" | "scram-sha-256" | "scram-sha-512") => {
                 let module = if kind == "plain" { "PlainLoginModule" } else { "ScramLoginModule" };
@@ -83,13 +117,9 @@ impl StrimziLogin<'_> {
                     &[option("username", &user), option("password", &password)],
                 );
             }
-            "oauth" => {
-                let options = self.oauth(section)?;
-                self.sasl("OAUTHBEARER", "OAuthBearerLoginModule", &options);
-            }
+            "oauth" => self.oauth(section)?,
             "custom" => {
                 pairs(&section["config"]).for_each(|(property, value)| self.set(&property, &value));
-                return Ok(section["sasl"].as_bool() == Some(true));
             }
             other => {
                 return Err(format!(
@@ -98,7 +128,7 @@ impl StrimziLogin<'_> {
                 ));
             }
         }
-        Ok(true)
+        Ok(())
     }
 
     fn sasl(&mut self, mechanism: &str, module: &str, options: &[String]) {
@@ -106,16 +136,12 @@ impl StrimziLogin<'_> {
         self.set("sasl.jaas.config", &format!("{module} required {};", options.join(" ")));
     }
 
-    fn oauth(&mut self, section: &Yaml) -> Result<Vec<String>, String> {
+    /// Sets the login even if some fields are refused, so that a draft has the others.
+    fn oauth(&mut self, section: &Yaml) -> Result<(), String> {
         let has = |field: &str| !section[field].is_badvalue() && section[field].as_bool() != Some(false);
-        if let Some(field) = ["refreshToken", "passwordSecret", "disableTlsHostnameVerification"]
-            .into_iter()
-            .find(|field| has(field))
-        {
-            return Err(format!(
-                "{field} is not supported. Use clientId and clientSecret, with a verified endpoint"
-            ));
-        }
+        let unsupported = UNSUPPORTED_OAUTH.iter().filter(|(field, _)| has(field));
+        let mut problems =
+            Vec::from_iter(unsupported.map(|(field, fix)| format!("{field} is not supported. {fix}")));
 
         let mut options = Vec::from_iter(
             OAUTH.iter().filter_map(|(field, name)| Some(option(name, &scalar(&section[*field])?))),
@@ -124,31 +150,26 @@ impl StrimziLogin<'_> {
         options
             .extend(extensions.map(|(name, value)| option(&format!("oauth.sasl.extension.{name}"), &value)));
 
-        if has("clientSecret") {
-            options.push(option(
-                "oauth.client.secret",
-                &reference(&self.path(&section["clientSecret"], "key")?),
-            ));
-        }
-        for (field, name) in [
-            ("accessToken", "oauth.access.token.location"),
-            ("clientAssertion", "oauth.client.assertion.location"),
-        ] {
-            if has(field) {
-                options.push(option(name, &self.path(&section[field], "key")?));
+        for (field, name) in OAUTH_SECRETS.into_iter().filter(|(field, _)| has(field)) {
+            match self.path(&section[field], "key") {
+                Ok(path) if name.ends_with(".location") => options.push(option(name, &path)),
+                Ok(path) => options.push(option(name, &reference(&path))),
+                Err(why) => problems.push(format!("{field}: {why}")),
             }
         }
 
-        match self.certificates(&section["tlsTrustedCertificates"])?.as_slice() {
-            [] => {}
-            [file] => options
+        match self.certificates(&section["tlsTrustedCertificates"]).as_deref() {
+            Ok([]) => {}
+            Ok([file]) => options
                 .extend([option("ssl.truststore.location", file), option("ssl.truststore.type", "PEM")]),
-            _ => {
-                return Err("tlsTrustedCertificates has several entries. Put the certificates into one file"
-                    .to_owned());
-            }
+            Ok(_) => problems.push(
+                "tlsTrustedCertificates has several entries. Put the certificates into one file".to_owned(),
+            ),
+            Err(why) => problems.push(format!("tlsTrustedCertificates: {why}")),
         }
-        Ok(options)
+
+        self.sasl("OAUTHBEARER", "OAuthBearerLoginModule", &options);
+        if problems.is_empty() { Ok(()) } else { Err(problems.join("; ")) }
     }
 
     fn certificates(&mut self, list: &Yaml) -> Result<Vec<String>, String> {

@@ -357,6 +357,10 @@ fn registry_converters_produce_a_schema_registry_section() {
     for (more, expected) in [
         (keys, "the same registry"),
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
+        ("~.basic.auth.credentials.source=app:hunter2", "source: the value is none of USER_INFO"),
+        ("~.basic.auth.credentials.source=SASL_INHERIT", "login of the brokers. Use USER_INFO"),
+        ("~.basic.auth.credentials.source=URL", "URL is not supported. Use USER_INFO"),
+        ("~.bearer.auth.credentials.source=OAUTHBEARER", "only the value STATIC_TOKEN"),
         ("~.connect.meta.data=false", "is not supported"),
         ("~.use.latest.version=true", "is not supported"),
         ("~.ssl.keystore.type=PEM\n~.ssl.key.password=hunter2", "Export PEM"),

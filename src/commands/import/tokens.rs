@@ -137,9 +137,16 @@ fn read_login_module(
     let mut says = "sasl.oauthbearer in [kafka]".to_owned();
     let mut extensions = Vec::new();
     let mut unknown = Vec::new();
+    let mut problems = Vec::new();
     for (name, value) in &given {
         if let Some(ours) = our_name(name) {
             options.insert(ours, (value.clone(), JAAS.to_owned()));
+        } else if let Some(ours) = our_name(&format!("{name}.location")) {
+            problems.push(format!(
+                "{name} can be read only from a file. Put its value into one, and set {name}.location instead"
+            ));
+            // A draft gets the option without a path.
+            options.entry(ours).or_insert((String::new(), JAAS.to_owned()));
         } else if let Some(extension) =
             name.strip_prefix("extension_").or(name.strip_prefix("oauth.sasl.extension."))
         {
@@ -160,11 +167,15 @@ fn read_login_module(
         options.insert("extensions", (extensions.join(","), JAAS.to_owned()));
     }
     if !unknown.is_empty() {
-        return Err(format!(
+        problems.push(format!(
             "these options are not supported: {}. Remove those that the login does not need",
             unknown.join(", ")
         ));
     }
+    if !problems.is_empty() {
+        return Err(problems.join("; "));
+    }
+
     settings.take(JAAS, says);
     Ok(())
 }

@@ -190,6 +190,45 @@ fn the_logins_of_strimzi_refer_to_mounted_secrets() {
 }
 
 #[test]
+fn strimzi_overrides_the_protocol_in_its_config() {
+    for (sections, line, protocol) in [
+        ("config: {security.protocol: SSL}", "k:9093\"\n\n", "PLAINTEXT"),
+        ("config: {consumer.security.protocol: SSL}", "protocol = \"PLAINTEXT\"", "PLAINTEXT"),
+        ("tls: {}\n  config: {consumer.security.protocol: SASL_SSL}", "protocol = \"SSL\"", "SSL"),
+    ] {
+        let reported = format!("ignored, because Strimzi derives {protocol} from");
+        assert_imports(&format!("{STRIMZI}{sections}"), &[line], &reported);
+    }
+}
+
+#[test]
+fn a_draft_keeps_the_rest_of_a_login_with_a_refused_field() {
+    for (field, value) in [
+        ("audience", "a"),
+        ("clientAssertion", "{secretName: s}"),
+        ("disableTlsHostnameVerification", "true"),
+        ("refreshToken", "{secretName: s, key: r}"),
+        ("tlsTrustedCertificates", "[{secretName: s, pattern: a}]"),
+        ("tlsTrustedCertificates", "[{secretName: s, certificate: a}, {secretName: s, certificate: b}]"),
+    ] {
+        let worker = format!(
+            "{STRIMZI}tls: {{}}\n  authentication: {{type: oauth, clientId: c, tokenEndpointUri: 'https://i/t', \
+             clientSecret: {{secretName: s, key: k}}, {field}: {value}}}"
+        );
+        let mut settings = read::text(BASE, "c", ConnectFileRole::Connector).unwrap();
+        settings.inherit(read::text(&worker, "w", ConnectFileRole::Worker).unwrap());
+        let mut draft = ConfigDraft::default();
+        translate(&mut settings, &mut draft, None, &crate::Command::bundled().registry).expect_err(field);
+
+        let text = unresolved::text(&mut settings, &mut draft);
+        assert!(matches!(&settings.refusal_lines()[..], [line] if line.contains(field)), "{text}");
+        for kept in ["SASL_SSL", "oidc", "c", "https://i/t", "${file:/run/secrets/s/k}"] {
+            assert!(text.contains(&format!(" = \"{kept}\"")), "{text}");
+        }
+    }
+}
+
+#[test]
 fn a_connector_overrides_the_login_of_strimzi() {
     let worker = format!(
         "{STRIMZI}authentication: {{type: plain, username: u, passwordSecret: {{secretName: s, password: p}}}}"
@@ -215,6 +254,13 @@ fn an_unusable_worker_is_refused_with_its_cause() {
             "this login is not supported",
         ),
         (token(""), "needs a token endpoint"),
+        (token("|sasl.jaas.config=a oauth.access.token='hunter2';"), "set oauth.access.token.location"),
+        (
+            token(
+                "|sasl.jaas.config=a oauth.token.endpoint.uri='https://i' oauth.client.assertion='hunter2';",
+            ),
+            "set oauth.client.assertion.location",
+        ),
         (
             token("|sasl.login.callback.handler.class=a.Own|sasl.jaas.config=a x='hunter2';"),
             "in an unknown way",
@@ -228,7 +274,9 @@ fn an_unusable_worker_is_refused_with_its_cause() {
             "spec.authentication: its field username is missing",
         ),
         (
-            format!("{STRIMZI}authentication: {{type: oauth, refreshToken: {{}}}}"),
+            format!(
+                "{STRIMZI}authentication: {{type: oauth, tokenEndpointUri: 'https://i', refreshToken: {{}}}}"
+            ),
             "refreshToken is not supported",
         ),
         (

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use oncesink_test_support::kafka::{IamKafka, Kafka};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::tokens::{AUDIENCE, Issuer, token};
-use oncesink_test_support::{Secured, Servers, eventually_within, programs, unique};
+use oncesink_test_support::{Secured, Servers, eventually_within, programs, unique, web};
 
 use super::RUN_UNTIL_END;
 use crate::harness::{TIMEOUT, TestPipeline};
@@ -133,6 +133,81 @@ async fn imported_strimzi_logins_are_accepted() {
         issuer.url
     );
     trial.assert_logs_in(secured.kafka.token_port(), &strimzi(&oauth)).await;
+
+    let assertion = oauth.replace("clientSecret", "clientAssertion");
+    trial.assert_logs_in(secured.kafka.token_port(), &strimzi(&assertion)).await;
+
+    let token = "type: oauth, accessToken: {secretName: login, key: token}";
+    trial.assert_logs_in(secured.kafka.token_port(), &strimzi(token)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn imported_passwords_are_accepted_with_every_mechanism() {
+    let mut trial = LoginTrial::new().await;
+    let secured = Arc::clone(&trial.secured);
+    tokio::task::block_in_place(|| secured.kafka.set_password("worker", SECRET));
+
+    for (port, mechanism, module, user) in [
+        (secured.kafka.other_password_port(), "PLAIN", "plain.PlainLoginModule", "plain"),
+        (secured.kafka.other_password_port(), "SCRAM-SHA-256", "scram.ScramLoginModule", "worker"),
+        (secured.kafka.password_port(), "SCRAM-SHA-512", "scram.ScramLoginModule", "worker"),
+    ] {
+        let jaas = format!(
+            "org.apache.kafka.common.security.{module} required username='{user}' password='{SECRET}';"
+        );
+        let properties = format!(
+            "SECURITY_PROTOCOL=SASL_SSL|SSL_TRUSTSTORE_TYPE=PEM|SSL_TRUSTSTORE_LOCATION=~/ca.crt|\
+             SASL_MECHANISM={mechanism}|SASL_JAAS_CONFIG={jaas}"
+        );
+        let custom = format!(
+            "type: custom, sasl: true, config: {{sasl.mechanism: {mechanism}, sasl.jaas.config: {jaas:?}}}"
+        );
+        let typed = format!(
+            "type: {}, username: {user}, passwordSecret: {{secretName: login, password: password}}",
+            mechanism.to_lowercase()
+        );
+
+        for worker in [variables(&properties), strimzi(&custom), strimzi(&typed)] {
+            trial.assert_logs_in(port, &worker).await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn an_imported_login_with_opaque_tokens_is_accepted() {
+    let kafka = IamKafka::start().await;
+    let mut pipeline = pipeline_on(&kafka.cluster).await;
+    pipeline.brokers.clone_from(&kafka.address);
+    let issuer =
+        web::serve(None, |_| Some((200, r#"{"access_token":"opaque","expires_in":600}"#.to_owned())));
+
+    for source in [
+        format!(
+            "tokenEndpointUri: '{issuer}', clientId: sink, clientSecret: {{secretName: login, key: secret}}"
+        ),
+        "accessToken: {secretName: login, key: token}".to_owned(),
+    ] {
+        let worker = format!(
+            "apiVersion: kafka.strimzi.io/v1beta2\nkind: KafkaConnect\nspec:\n  authentication: \
+             {{type: oauth, accessTokenIsJwt: false, saslExtensions: {{logicalCluster: lkc-1}}, {source}}}"
+        );
+        pipeline.kafka_lines = import(&worker).await.1.replace("/run/secrets/login/", "");
+        pipeline.produce(1).await;
+
+        let launch = pipeline.command(RUN_UNTIL_END).file("secret", SECRET).file("token", "opaque");
+        super::assert_exit(launch, 0, &[]).await;
+        pipeline.assert_exactly_once().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn import_advises_a_comparison_before_the_connector_is_stopped() {
+    let (process, _) = import("bootstrap.servers=k:1").await;
+
+    let steps = "next: oncesink verify --before-takeover\nthen: oncesink migrate\nthen: stop the connector";
+    assert!(process.text().contains(steps), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -161,6 +236,7 @@ async fn imported_stores_are_accepted_after_the_printed_commands() {
     let port = trial.secured.kafka.certificate_port();
     trial.shell(&format!(
         "openssl pkcs12 -export -in both.pem -out user.p12 -passout pass:{SECRET} && \
+         openssl pkey -in user.key -aes256 -passout pass:{SECRET} | cat - user.crt > encrypted.pem && \
          keytool -importkeystore -srckeystore user.p12 -srcstorepass {SECRET} -destkeystore user.jks \
          -deststoretype JKS -deststorepass {SECRET} && \
          keytool -importcert -noprompt -file ca.crt -keystore ca.jks -storetype JKS -storepass {SECRET}"
@@ -170,6 +246,9 @@ async fn imported_stores_are_accepted_after_the_printed_commands() {
     let inline = format!("SSL_TRUSTSTORE_TYPE=PEM|SSL_TRUSTSTORE_CERTIFICATES={in_one_line}");
     for stores in [
         format!("{inline}|SSL_KEYSTORE_TYPE=PEM|SSL_KEYSTORE_LOCATION=~/both.pem"),
+        format!(
+            "{inline}|SSL_KEYSTORE_TYPE=PEM|SSL_KEYSTORE_LOCATION=~/encrypted.pem|SSL_KEY_PASSWORD={SECRET}"
+        ),
         format!(
             "{inline}|SSL_KEYSTORE_TYPE=PKCS12|SSL_KEYSTORE_LOCATION=~/user.p12|SSL_KEYSTORE_PASSWORD={SECRET}"
         ),

@@ -40,8 +40,19 @@ impl Drop for Event {
     }
 }
 
-/// Creates a SCRAM-SHA-512 user, or changes its password.
+/// Creates a user for both SCRAM mechanisms, or changes its password.
 pub(super) fn set_password(client: &BaseConsumer<Quiet>, user: &str, password: &str) {
+    // A request may alter a user only once.
+    upsert(client, user, password, native::rd_kafka_ScramMechanism_t::RD_KAFKA_SCRAM_MECHANISM_SHA_256);
+    upsert(client, user, password, native::rd_kafka_ScramMechanism_t::RD_KAFKA_SCRAM_MECHANISM_SHA_512);
+}
+
+fn upsert(
+    client: &BaseConsumer<Quiet>,
+    user: &str,
+    password: &str,
+    mechanism: native::rd_kafka_ScramMechanism_t,
+) {
     let client = client.client().native_ptr();
     let user = CString::new(user).expect("a user's name");
 
@@ -50,7 +61,7 @@ pub(super) fn set_password(client: &BaseConsumer<Quiet>, user: &str, password: &
     unsafe {
         let alteration = Alteration(native::rd_kafka_UserScramCredentialUpsertion_new(
             user.as_ptr(),
-            native::rd_kafka_ScramMechanism_t::RD_KAFKA_SCRAM_MECHANISM_SHA_512,
+            mechanism,
             ITERATIONS,
             password.as_ptr(),
             password.len(),

@@ -26,6 +26,7 @@ pub struct SecuredKafka {
 #[derive(Debug, Clone, Copy)]
 struct Ports {
     password: u16,
+    other_password: u16,
     certificate: u16,
     expired: u16,
     token: u16,
@@ -37,6 +38,7 @@ impl SecuredKafka {
         let folder = Workdir::new("kafka-tls");
         let ports = Ports {
             password: ports::free(),
+            other_password: ports::free(),
             certificate: ports::free(),
             expired: ports::free(),
             token: ports::free(),
@@ -51,19 +53,27 @@ impl SecuredKafka {
 
         let mut options = KafkaOptions::one()
             .listener("PASSWORD", ports.password)
+            .listener("OTHER", ports.other_password)
             .listener("CERTIFICATE", ports.certificate)
             .listener("EXPIRED", ports.expired)
             .set(
                 "listener.security.protocol.map",
-                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PASSWORD:SASL_SSL,CERTIFICATE:SSL,EXPIRED:SASL_SSL,TOKEN:SASL_SSL",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PASSWORD:SASL_SSL,OTHER:SASL_SSL,\
+                 CERTIFICATE:SSL,EXPIRED:SASL_SSL,TOKEN:SASL_SSL",
             )
             .set("sasl.enabled.mechanisms", "SCRAM-SHA-512")
+            .set("listener.name.other.sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256")
+            .set(
+                "listener.name.other.plain.sasl.jaas.config",
+                "org.apache.kafka.common.security.plain.PlainLoginModule required user_plain=\"first-s3cret\";",
+            )
             .set("ssl.keystore.type", "PEM")
             .set("ssl.truststore.type", "PEM")
             .set("ssl.truststore.location", &trusted)
             .set("listener.name.certificate.ssl.client.auth", "required");
         for (listener, store) in [
             ("password", &valid_keystore),
+            ("other", &valid_keystore),
             ("certificate", &valid_keystore),
             ("expired", &expired_keystore),
             ("token", &valid_keystore),
@@ -71,9 +81,9 @@ impl SecuredKafka {
             let key = format!("listener.name.{listener}.ssl.keystore.location");
             options = options.set(&key, &store.display().to_string());
         }
-        for listener in ["password", "expired"] {
+        for (listener, bits) in [("password", 512), ("expired", 512), ("other", 256)] {
             options = options.set(
-                &format!("listener.name.{listener}.scram-sha-512.sasl.jaas.config"),
+                &format!("listener.name.{listener}.scram-sha-{bits}.sasl.jaas.config"),
                 "org.apache.kafka.common.security.scram.ScramLoginModule required;",
             );
         }
@@ -96,6 +106,12 @@ impl SecuredKafka {
     /// Returns the port of the SASL_SSL listener with SCRAM-SHA-512. Connect to it as `localhost`.
     pub fn password_port(&self) -> u16 {
         self.ports.password
+    }
+
+    /// Returns the port of the SASL_SSL listener with SCRAM-SHA-256 and PLAIN. PLAIN admits only the user
+    /// `plain` with the password `first-s3cret`.
+    pub fn other_password_port(&self) -> u16 {
+        self.ports.other_password
     }
 
     /// Returns the port of the SASL_SSL listener with OAUTHBEARER, for [`tokens`].
