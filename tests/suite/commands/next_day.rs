@@ -1,5 +1,6 @@
 //! A pipeline from `init` survives ordinary changes, or needs one step for them.
 
+mod envelopes;
 mod guesses;
 
 use oncesink_test_support::Servers;

@@ -13,6 +13,7 @@
 
 pub(crate) mod arena;
 mod avro;
+pub(crate) mod change_tools;
 mod connect;
 pub(crate) mod csv;
 pub(crate) mod debezium;
@@ -34,6 +35,6 @@ pub(crate) mod schema_file;
 pub(crate) mod structured;
 pub(crate) mod text;
 pub(crate) mod typed;
-mod unsupported;
+pub(crate) mod unsupported;
 
 pub(crate) use connect::may_be_envelope;

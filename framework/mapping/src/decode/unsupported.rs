@@ -15,7 +15,7 @@ const APICURIO_FIX: &str = "Set apicurio.registry.headers.enabled=false and apic
 /// Returns the error for a value that is not text. Returns `None` for bytes that may be JSON, or were meant
 /// to be.
 #[cold]
-pub(super) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
+pub(crate) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
     if let [0, a, b, c, d, ..] = bytes
         && let id @ 1.. = i32::from_be_bytes([*a, *b, *c, *d])
     {
@@ -26,8 +26,7 @@ pub(super) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
         return Some(RecordError { message, ..not_json(bytes, "") });
     }
     let what = match bytes {
-        // A Glue frame has a version, a compression method and a UUID.
-        [3, 0 | 5, ..] if bytes.len() >= 18 => {
+        _ if is_glue_frame(bytes) => {
             "it begins like a record of the AWS Glue Schema Registry, which is not configured. Set url = \
              \"https://glue.REGION.amazonaws.com\" in [schema_registry]"
         }
@@ -42,6 +41,11 @@ pub(super) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
         _ => return None,
     };
     Some(not_json(bytes, what))
+}
+
+/// Returns whether a value begins with the version, the compression method and the UUID of a Glue frame.
+pub(crate) fn is_glue_frame(bytes: &[u8]) -> bool {
+    matches!(bytes, [3, 0 | 5, ..]) && bytes.len() >= 18
 }
 
 fn not_json(bytes: &[u8], what: &str) -> RecordError {

@@ -1,5 +1,7 @@
 //! `init` reports what it had to guess, and the advice in its notes works.
 
+use oncesink_test_support::Servers;
+use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
 
 use super::{GeneratedPipeline, RUN};
@@ -15,6 +17,7 @@ on_all!(
     a_csv_field_is_added_without_a_stop,
     #[slow_on(postgres, mysql)]
     lost_leading_zeros_are_reported,
+    the_notes_about_strings_lead_to_times_and_numbers,
 );
 
 impl<H: TestDatabase> GeneratedPipeline<H> {
@@ -23,6 +26,16 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
         let output = self.folder.assert_output(&format!("{} --create --json 2> log", self.init), 0, "").await;
         let mut output: Value = serde_json::from_str(&output).unwrap();
         serde_json::from_value(output["topics"][0]["notes"].take()).unwrap()
+    }
+
+    /// Does to the empty table and to the file what a note says about a text column.
+    async fn follow(&self, note: &str, column: &str) {
+        let between = |start: &str, end: &str| Some(note.split_once(start)?.1.split_once(end)?.0);
+        let of = between("give it the type ", " before").expect(note);
+        let alter = format!("ALTER TABLE {}", self.topic);
+
+        self.database.execute(&format!("{alter} DROP {column}; {alter} ADD {column} {of}")).await;
+        self.add_option(between(", and add ", " to the mapping").unwrap_or_default());
     }
 
     fn add_option(&self, line: &str) {
@@ -128,4 +141,79 @@ async fn lost_leading_zeros_are_reported<H: TestDatabase>() {
         assert_eq!(output.matches(WARNING).count(), 2, "{output}");
     }
     assert_eq!(pipeline.rows_where("zip = 2134 AND month = 1").await, 1);
+}
+
+async fn the_notes_about_strings_lead_to_times_and_numbers<H: TestDatabase>() {
+    let times = [
+        ("us", "3/9/2025 11:05", "3/14/2025 1:20", "01:20:00"),
+        ("clock", "03/09/2025 11:05:00 AM", "03/14/2025 01:20:00 PM", "13:20:00"),
+        ("german", "09.03.2025", "14.03.2025", ""),
+        ("slashes", "2025/03/09 11:05:00", "2025/03/14 01:20:00.5", "01:20:00.5"),
+        ("words", "March 9, 2025", "Mar 14, 2025", ""),
+        ("mail", "Sun, 9 Mar 2025 11:05:00 GMT", "Fri, 14 Mar 2025 02:20:00 +0100", "01:20:00"),
+        ("tweet", "Sun Mar 09 11:05:00 +0000 2025", "Fri Mar 14 01:20:00 +0000 2025", "01:20:00"),
+        ("due_date", "20250309", "20250314", ""),
+        ("mixed", "2025-03-09", "14-MAR-25", ""),
+    ];
+    let mut earlier = json!({ "paid": "985" });
+    let mut later = json!({ "paid": "23011.6" });
+    for (column, first, second, _) in times {
+        earlier[column] = first.into();
+        later[column] = second.into();
+    }
+    let pipeline = GeneratedPipeline::<H>::with_sample(1, &[&earlier.to_string(), &later.to_string()]).await;
+
+    let notes = pipeline.create_with_notes().await;
+    let note = |part: &str| notes.iter().find(|note| note.contains(part)).expect(part);
+    assert!(!notes.concat().contains("also fits") && !notes.concat().contains("2025"), "{notes:?}");
+    pipeline.follow(note("in quotes: paid."), "paid").await;
+    for (column, ..) in times {
+        pipeline.follow(note(&format!("column {column} ")), column).await;
+    }
+
+    pipeline.folder.assert_output(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
+    assert_eq!(pipeline.rows_where("paid > 1000").await, 1);
+    for (column, .., time) in times {
+        let expected = format!("concat({column}) LIKE '2025-03-14%{time}%'");
+        assert_eq!(pipeline.rows_where(&expected).await, 1, "{column}");
+    }
+}
+
+#[tokio::test]
+async fn a_note_about_strings_claims_only_what_the_sample_shows() {
+    let sample = [
+        r#"{"day":"3/4/2025","some":"3/4/2025","orderId":"12","agent":"007","size":"1","app":"1.2.10"}"#,
+        r#"{"day":null,"some":"soon","size":"","at":"2025-03-14T01:20:00.123456789Z"}"#,
+    ];
+    let notes = GeneratedPipeline::<Sqlite>::with_sample(1, &sample).await.create_with_notes().await;
+
+    let both = r#""M/d/yyyy" } to the mapping. The sample also fits "d/M/yyyy""#;
+    assert!(matches!(&notes[..], [note] if note.contains(both)), "{notes:?}");
+}
+
+#[tokio::test]
+async fn csv_with_blank_records_and_local_times_is_loaded() {
+    let lines = ["", "id,seen", "1,3/14/2025 1:20", "\r\n", "2,", "", "3,\"\""];
+    let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &lines).await;
+    let notes = pipeline.create_with_notes().await.concat();
+    pipeline.follow(&notes, "seen").await;
+
+    pipeline.folder.assert_output(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
+    assert_eq!(pipeline.rows_where("seen LIKE '2025-03-14_01:20%'").await, 1);
+    assert_eq!(pipeline.rows_where("seen IS NULL").await, 2);
+}
+
+#[tokio::test]
+async fn a_blank_csv_record_does_not_replace_the_rows_of_its_key() {
+    let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[]).await;
+    let records = ["1,a\n2,b", "\n"].map(|value| Record::to(0).key("k").value(value));
+    Servers::shared().await.kafka().produce(&pipeline.topic, records).await;
+    pipeline.create_with_notes().await;
+    pipeline.edit(
+        "mode = \"insert\"",
+        "mode = 'replace'\nrows = 'value'\nkey = ['kafka_key']\ndelete = 'tombstone'",
+    );
+
+    pipeline.folder.assert_output(RUN, 4, "the CSV is empty").await;
+    assert_eq!(pipeline.rows_where("kafka_key = 'k'").await, 2);
 }

@@ -45,6 +45,10 @@ impl CsvFormat {
     /// The fields get the given `names`, or those of a header, or numbered names. A header is skipped unless
     /// the names are numbered.
     pub(crate) fn detect(records: &[Record<'_>], names: &[String]) -> Option<Self> {
+        let is_blank = |value: &[u8]| value.iter().all(|byte| LINE_ENDS.contains(&char::from(*byte)));
+        let records =
+            &Vec::from_iter(records.iter().filter(|record| !record.value().is_some_and(is_blank)).copied());
+
         let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
             let format = Self::with_delimiter(delimiter);
             let width = format.usual_width(records)?;
@@ -179,7 +183,7 @@ pub(super) fn is_boolean(text: &str) -> bool {
 }
 
 /// Returns a number as JSON. A postal code such as `007` and a telephone number such as `+49` are not numbers.
-pub(super) fn json_number(text: &str) -> Option<String> {
+pub(crate) fn json_number(text: &str) -> Option<String> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let number = match digits.bytes().next()? {
         b'.' => text.replacen('.', "0.", 1),

@@ -1,7 +1,8 @@
 //! Writes the notes about columns whose type the sample does not settle.
 
-use super::ProposalBuilder;
-use super::names::toml_key;
+use super::names::{toml_key, toml_string};
+use super::strings::StringContent;
+use super::{ProposalBuilder, ProposedColumn};
 use crate::dialect::epoch_columns::EpochColumn;
 use crate::dialect::types::ColumnType;
 
@@ -20,6 +21,50 @@ impl<T> ProposalBuilder<'_, '_, T> {
         }
 
         self.add_epoch_notes(new_table);
+        self.add_time_format_notes();
+        // CSV has its own note about numbers in quotes.
+        if new_table.is_some() && self.sample.csv.is_none() {
+            self.add_number_note();
+        }
+    }
+
+    fn add_time_format_notes(&mut self) {
+        for column in &self.columns {
+            let Some(StringContent::Times { of, pattern, alternative }) = &column.string_content else {
+                continue;
+            };
+            let mut note = format!(
+                "column {} gets strings that look like times. To store them as times, give it the type {} \
+                 before the first run, and {}",
+                toml_key(&column.name),
+                of.name(self.table_factory.dialect),
+                column.how_to_set(&format!("time_format = \"{pattern}\""))
+            );
+
+            if let Some(alternative) = alternative {
+                note += &format!(
+                    ". The sample also fits \"{alternative}\", so find out whether the day or the month comes first"
+                );
+            }
+            if !pattern.contains("yyyy") {
+                note += ". This reads the last two digits of the date as a year from 2000 to 2099";
+            }
+            self.notes.push(note);
+        }
+    }
+
+    fn add_number_note(&mut self) {
+        let columns =
+            self.columns.iter().filter(|column| column.string_content == Some(StringContent::Numbers));
+        let names = Vec::from_iter(columns.map(|column| toml_key(&column.name)));
+        if !names.is_empty() {
+            self.notes.push(format!(
+                "these columns are text, because their numbers are in quotes: {}. To sort one as numbers, \
+                 give it the type {} before the first run. The mapping needs no change",
+                names.join(", "),
+                ColumnType::WideDecimal.name(self.table_factory.dialect)
+            ));
+        }
     }
 
     fn add_epoch_notes(&mut self, new_table: Option<&str>) {
@@ -27,10 +72,7 @@ impl<T> ProposalBuilder<'_, '_, T> {
         for column in &self.columns {
             let Some((per_second, unit)) = column.epoch_unit else { continue };
             let key = toml_key(&column.name);
-            let option = match column.line() {
-                Some(_) => format!("set as = \"{unit}\" in columns.{key}"),
-                None => format!("add columns.{key} = {{ as = \"{unit}\" }} to the mapping"),
-            };
+            let option = column.how_to_set(&format!("as = \"{unit}\""));
 
             let steps = match new_table.zip(dialect.ddl.epoch_conversion) {
                 Some((table, conversion)) => {
@@ -45,6 +87,20 @@ impl<T> ProposalBuilder<'_, '_, T> {
             self.notes.push(format!(
                 "column {key} gets numbers that look like times. To store them as times, {steps}"
             ));
+        }
+    }
+}
+
+impl ProposedColumn {
+    /// Returns the instruction that gives this column an option.
+    fn how_to_set(&self, option: &str) -> String {
+        let key = toml_key(&self.name);
+        match (&self.from, self.optional) {
+            (None, false) => format!("add columns.{key} = {{ {option} }} to the mapping"),
+            (Some(from), false) => {
+                format!("change its line to columns.{key} = {{ from = {}, {option} }}", toml_string(from))
+            }
+            (_, true) => format!("set {option} in columns.{key}"),
         }
     }
 }

@@ -3,6 +3,7 @@
 //! A hint must never quote a value from a record.
 
 use super::sample::SampledField;
+use crate::config::naming::FieldNaming;
 
 /// Returns the units per second and the `as` for a field of integers that look like times since 1970.
 ///
@@ -18,11 +19,34 @@ pub(super) fn epoch_unit(field: &SampledField<'_>) -> Option<(i64, &'static str)
     let (per_second, unit) =
         UNITS.into_iter().find(|(per_second, _)| !numbers.is_empty() && fits(*per_second))?;
     let name = field.path.last()?;
+    let is_time = suggests_time(name) || (unit == "epoch-ms" && !name.to_lowercase().ends_with("id"));
+    is_time.then_some((per_second, unit))
+}
+
+pub(super) fn suggests_time(name: &str) -> bool {
     let lower = name.to_lowercase();
-    let suggests_time = ["_at", "_ts", "_on"].iter().any(|end| format!("_{lower}").ends_with(end))
+    ["_at", "_ts", "_on"].iter().any(|end| format!("_{lower}").ends_with(end))
         || ["At", "Ts", "On"].iter().any(|end| name.ends_with(end))
-        || ["time", "date", "created", "updated", "modified"].iter().any(|word| lower.contains(word));
-    (suggests_time || (unit == "epoch-ms" && !lower.ends_with("id"))).then_some((per_second, unit))
+        || ["time", "date", "created", "updated", "modified"].iter().any(|word| lower.contains(word))
+}
+
+/// Whether a name suggests digits that nobody calculates with.
+pub(super) fn suggests_identifier(name: &str) -> bool {
+    const WORDS: [&str; 11] = [
+        "code",
+        "id",
+        "key",
+        "number",
+        "phone",
+        "postcode",
+        "sku",
+        "specversion",
+        "version",
+        "zip",
+        "zipcode",
+    ];
+    let name = FieldNaming::SnakeCase.column_name(name);
+    name.rsplit('_').next().is_some_and(|word| WORDS.contains(&word))
 }
 
 /// Whether a name has a capital letter after a small one, as `orderId` has.

@@ -8,6 +8,7 @@ mod hints;
 mod names;
 mod nested;
 mod sample;
+mod strings;
 mod types;
 
 use oncesink_engine::Record;
@@ -15,6 +16,7 @@ use oncesink_engine::Record;
 use self::names::NameAllocator;
 pub use self::names::toml_string;
 use self::sample::{RecordSample, SampledField, fields};
+use self::strings::StringContent;
 use self::types::ProposedType;
 use crate::config::naming::FieldNaming;
 use crate::config::template::TableName;
@@ -90,6 +92,7 @@ struct ProposedColumn {
     is_type_unknown: bool,
     /// See [`hints::epoch_unit`].
     epoch_unit: Option<(i64, &'static str)>,
+    string_content: Option<StringContent>,
 }
 
 /// A proposal that is being built.
@@ -141,7 +144,15 @@ pub(super) fn propose<T: Table>(
     let table = names::table(stem, request.taken, table_factory.dialect);
 
     draft.notes.extend(sample.csv.iter().flat_map(|csv| csv.null_notes(records)));
-    draft.add_column_notes(request.existing_columns.is_none().then_some(&table));
+    match sample.change_tool() {
+        // Notes about the columns of an envelope would distract from this one.
+        Some(tool) => draft.notes.push(format!(
+            "the records look like change events of {tool}, and each event becomes a row. To keep a copy of \
+             the source table instead, replace this table and its mapping as the section \"{tool}\" of \
+             docs/guides/other-change-events.md shows"
+        )),
+        None => draft.add_column_notes(request.existing_columns.is_none().then_some(&table)),
+    }
 
     let mut names = draft.columns.iter().map(|column| &column.name);
     Ok(TableProposal {
@@ -307,6 +318,10 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 !has_schema && field.present().all(|node| self.sample.csv.is_some() && node.raw == "\"\"");
             let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
             let epoch_unit = if is_bare_number { hints::epoch_unit(field) } else { None };
+            let is_bare_text = of == ColumnType::Text && !is_array && remark.is_none() && !is_debezium;
+            let string_content =
+                if is_bare_text { strings::content(self.table_factory, field) } else { None };
+
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let is_rare = from.is_some() && field.present().count() < rows.len();
             // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
@@ -321,6 +336,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 optional,
                 is_type_unknown,
                 epoch_unit,
+                string_content,
             });
             left -= 1;
         }
@@ -420,6 +436,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             optional,
             is_type_unknown: false,
             epoch_unit: None,
+            string_content: None,
         });
         name
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use oncesink_engine::Record;
 
 use crate::decode::arena::RecordArena;
+use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::{ChangeEvent, SourceDatabase, is_unavailable, source_database};
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
@@ -13,6 +14,7 @@ use crate::decode::json::{self};
 use crate::decode::key::RecordKey;
 use crate::decode::may_be_envelope;
 use crate::decode::text::{TextDecoder, TextFormat};
+use crate::decode::unsupported::{explain_binary, is_glue_frame};
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
@@ -45,18 +47,19 @@ impl<'b> RecordSample<'b> {
     ) -> Result<Self, String> {
         Self::read_documents(records, arena).or_else(|why| match CsvFormat::detect(records, csv_fields) {
             Some(csv) => Self::read_csv(csv, records, arena),
-            None if csv_fields.is_empty() => Err(format!(
-                "{why}, and they do not look like CSV. Write a table mapping with format = \"csv\" or \"text\" \
-                 yourself, and preview --ddl proposes its table"
-            )),
-            None => Err(format!("{why}, and they are not CSV with the {} values of --csv-fields", csv_fields.len())),
+            None => Err(explain_unreadable(why, records, csv_fields)),
         })
     }
 
     fn read_csv(csv: CsvFormat, records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
         let format = TextFormat::Csv(csv.clone());
-        let text =
-            TextDecoder { format: &format, is_binary: false, skips_by_value: false, optional_values: 0 };
+        let text = TextDecoder {
+            format: &format,
+            is_binary: false,
+            skips_by_value: false,
+            optional_values: 0,
+            replaces_rows: false,
+        };
         let mut decoder = DocumentDecoder::new(false, arena);
         let mut rows = Vec::new();
         for value in records.iter().filter_map(|record| text.value_of(record, &mut decoder)?.ok()) {
@@ -153,6 +156,12 @@ impl<'b> RecordSample<'b> {
         self.rows.first().is_some_and(|row| !self.values.iter().any(|value| std::ptr::eq(value.raw, row.raw)))
     }
 
+    /// Returns the tool other than Debezium whose change events most of the values are.
+    pub(super) fn change_tool(&self) -> Option<&'static str> {
+        let tools = Vec::from_iter(self.values.iter().filter_map(|value| change_tool(value.raw)));
+        tools.first().copied().filter(|_| 2 * tools.len() > self.values.len())
+    }
+
     /// Returns the key fields that all change events have. The error says why writing by key could merge
     /// distinct rows.
     pub(super) fn key(&self) -> Result<Vec<SampledField<'b>>, &'static str> {
@@ -164,6 +173,28 @@ impl<'b> RecordSample<'b> {
             return Err("their keys are not all objects with the same fields");
         }
         Ok(key)
+    }
+}
+
+/// Returns the error for records that are neither documents nor CSV, given `why` they are not documents.
+fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]) -> String {
+    let unframed = records.iter().filter(|record| record.framed_value() == Ok(None));
+    if unframed.filter_map(Record::value).any(is_glue_frame) {
+        return "its records refer to schemas in the AWS Glue Schema Registry; use --registry \
+                https://glue.REGION.amazonaws.com"
+            .to_owned();
+    }
+
+    // The error for a binary value has its own advice.
+    if records.iter().find_map(Record::value).and_then(explain_binary).is_some() {
+        why
+    } else if csv_fields.is_empty() {
+        format!(
+            "{why}, and they do not look like CSV. Write a table mapping with format = \"csv\" or \"text\" \
+             yourself, and preview --ddl proposes its table"
+        )
+    } else {
+        format!("{why}, and they are not CSV with the {} values of --csv-fields", csv_fields.len())
     }
 }
 

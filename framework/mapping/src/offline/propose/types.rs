@@ -213,7 +213,7 @@ fn time(raw: &str) -> Option<ColumnType> {
     }
 }
 
-fn takes_all<T: Table>(
+pub(super) fn takes_all<T: Table>(
     table_factory: &TableFactory<T>,
     type_name: &str,
     field: &SampledField<'_>,
