@@ -135,16 +135,19 @@ pub(super) async fn mapping(
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
-    let is_wrong = stops.is_some()
-        || takes_none
-        || bad.len() == sampled
-        || previewed.account.places.iter().any(FieldPathMatch::is_missing);
+    let has_wrong_option = takes_none || previewed.account.places.iter().any(FieldPathMatch::is_missing);
+    let cannot_write = stops.is_some() || bad.len() == sampled;
+    let is_wrong = cannot_write || has_wrong_option;
     let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
 
-    let if_rare = advice_for_rare_fields(&previewed.account.places);
-    let further = if_rare.into_iter().chain(stops).chain(at_the_end).collect();
-    let said =
-        [takeover, remarks, schemas, vec![said], further, statements, after_statements].concat().join("; ");
+    let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
+    let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
+    let summary = [vec![said], Vec::from_iter(stops)].concat();
+
+    // The line begins with the cause of its verdict.
+    let is_due_to_bad_records = cannot_write || (!bad.is_empty() && !has_wrong_option);
+    let findings = if is_due_to_bad_records { [summary, remarks] } else { [remarks, summary] };
+    let said = [findings.concat(), statements, after_statements].concat().join("; ");
     Some(
         CheckFinding::new("mapping", subject, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(is_doubtful || has_warnings),

@@ -104,6 +104,7 @@ impl Statement {
                     Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8),
                     _,
                 )) => Class::Bytes,
+                Some((_, Some(ValueConversion::Binary { .. }))) => Class::Bytes,
                 _ => Class::Untyped,
             };
         }

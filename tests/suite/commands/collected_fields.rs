@@ -161,6 +161,22 @@ async fn one_repair_moves_a_field_to_its_new_column<H: TestDatabase>() {
 }
 
 #[tokio::test]
+async fn a_long_list_names_the_objects_instead_of_their_fields() {
+    let pipeline = GeneratedPipeline::<Schema>::created(1, &[SAMPLE]).await;
+    let object = |value: &str| {
+        let fields = Vec::from_iter((0..12).map(|nth| format!("\"f{nth}\":{value}")));
+        format!("{{{}}}", fields.join(","))
+    };
+    let large = object(&object("1"));
+    pipeline.load(&[&format!(r#"{{"author":{large},"customer":{{"tel":"1"}},"team":{large},"z":1}}"#)]).await;
+
+    pipeline.folder.assert_output("oncesink check", 0, "collects author, customer.tel, team, z;").await;
+
+    pipeline.promote(&["author", "team.f1.f2"]).await;
+    pipeline.assert_equal().await;
+}
+
+#[tokio::test]
 async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
     let pipeline = GeneratedPipeline::<Schema>::upserting().await;
     pipeline.execute("ALTER TABLE {table} ADD COLUMN at timestamp").await;

@@ -2,6 +2,7 @@
 
 mod batch_sizes;
 pub(crate) mod behaviour;
+mod binlog_events;
 pub(crate) mod capabilities;
 mod debezium_types;
 mod expressions;

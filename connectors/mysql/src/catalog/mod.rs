@@ -199,6 +199,7 @@ impl plan::Table for Table {
                 | ColumnType::Datetime(digits)
                 | ColumnType::Timestamp { digits, .. },
             ) => detail.digits = *digits,
+            Some(ColumnType::Boolean { .. }) => detail.is_integer = true,
             Some(ColumnType::Bits(length)) => detail.bits = (*length).into(),
             kind => detail.is_single = matches!(kind, Some(ColumnType::Float { .. })),
         }

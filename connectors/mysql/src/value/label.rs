@@ -36,7 +36,10 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
         let items: Vec<String> = serde_json::from_str(raw).map_err(|_| {
             ConversionError::new(Reason::WrongType, "an array with an element that is not a string")
         })?;
-        items.iter().try_for_each(|item| add(item))?;
+        // Maxwell's bootstrap sends the empty set as one empty string.
+        if items != [""] {
+            items.iter().try_for_each(|item| add(item))?;
+        }
     } else {
         let text = value::text(raw)?;
         // A label cannot contain a comma, and the empty string means the empty set.

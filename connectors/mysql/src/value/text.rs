@@ -36,7 +36,7 @@ pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Resul
     let fault = match kind {
         ColumnType::Binary(exactly) if length < u64::from(*exactly) => {
             // The server would pad the value with bytes that the record does not have.
-            Some(ConversionError::new(Reason::WrongType, "a value shorter than the column"))
+            Some(too_short(*exactly))
         }
         ColumnType::Binary(limit) if length > u64::from(*limit) => Some(too_long()),
         ColumnType::Bytes(limit) if length > *limit => Some(too_long()),
@@ -49,6 +49,12 @@ pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Resul
             Ok(())
         }
     }
+}
+
+#[cold]
+fn too_short(length: u32) -> ConversionError {
+    let what = format!("a value shorter than the column (set pad_to = {length} to append zero bytes)");
+    ConversionError::new(Reason::WrongType, what)
 }
 
 fn too_long() -> ConversionError {

@@ -1,10 +1,10 @@
 //! Encodes bit strings in the format of `bit_send`: the number of bits, and then the bits from left to right.
 //! The last byte is padded with zeros.
 //!
-//! Invariant: a value is never truncated or padded to the length of its column.
+//! Invariant: a string is never truncated or padded to the length of its column.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::ConversionError;
+use oncesink_sql::value::{self, ConversionError};
 
 /// Appends a value for a `bit(n)` column, which needs exactly `length` bits.
 pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Result<(), ConversionError> {
@@ -15,6 +15,16 @@ pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Res
         }
         _ => encode(text, out),
     }
+}
+
+/// Appends an unsigned integer for a `bit(n)` column, as a cast would. It must fit into `length` bits.
+pub(super) fn number(raw: &str, length: u32, out: &mut Vec<u8>) -> Result<(), ConversionError> {
+    let digits = format!("{:b}", value::integer::<u64>(&value::number(raw)?)?);
+    let Some(zeros) = (length as usize).checked_sub(digits.len()) else {
+        return Err(ConversionError::new(Reason::OutOfRange, "a number out of range"));
+    };
+
+    encode(&("0".repeat(zeros) + &digits), out)
 }
 
 /// Appends a value for a `varbit(n)` column, which holds at most `limit` bits.

@@ -103,6 +103,7 @@ fn scalar(
         ScalarType::MacAddr => network::mac::<6>(&value::text(raw)?, out)?,
         ScalarType::MacAddr8 => network::mac::<8>(&value::text(raw)?, out)?,
 
+        ScalarType::Bit(Some(length)) if !raw.starts_with('"') => bits::number(raw, length, out)?,
         ScalarType::Bit(length) => bits::exactly(&value::text(raw)?, length, out)?,
         ScalarType::Varbit(limit) => bits::at_most(&value::text(raw)?, limit, out)?,
 

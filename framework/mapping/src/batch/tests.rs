@@ -244,7 +244,7 @@ fn folded(steps: &[TestRecord], mode: Mode, cascades: bool, before: &Rows) -> (R
             }
             Err(error) => panic!("{error}"),
         };
-        assert_eq!(planned.written.total().total(), batch.len(), "the books");
+        assert_eq!(planned.written.total().total(), batch.len(), "every record must be counted");
         let mut rows = before.clone();
         let missing: RecordPositions = planned
             .targets
@@ -508,7 +508,7 @@ mod reports {
     fn a_place_that_no_record_has_is_told_with_what_stands_there_instead() {
         let zoe = r#"{"id":1,"customer":{"id":1,"name":"Zoe","address":{"city":"Ulm"}},"lines":[1]}"#;
         let records = [(Some(r#"{"tenant":{"id":4}}"#), zoe), (Some("7"), r#"{"id":2,"customer":null}"#)];
-        for (path, told) in [
+        for (path, reported) in [
             ("value.customer.id", "value.customer.id in 1 of 2"),
             (
                 "value.customer.nmae",
@@ -529,7 +529,7 @@ mod reports {
         ] {
             let account = account(&format!(r#"{{"columns":{{"a":"{path}"}}}}"#), &records);
             let places: Vec<String> = account.places.iter().map(ToString::to_string).collect();
-            assert_eq!(places, [told]);
+            assert_eq!(places, [reported]);
         }
         assert_eq!(account(r#"{"columns":{"a":"offset","b":{"constant":1}}}"#, &records).places, []);
         assert_eq!(

@@ -26,6 +26,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<ValueInterpretation>,
     pub(crate) conversion: Option<ValueConversion>,
+    /// The labels of the source's `enum` or `set`, in their order.
+    pub(crate) labels: Vec<String>,
     /// Whether the value is added to the stored one.
     pub(crate) add: bool,
     /// Whether a record that lacks the field gives NULL.
@@ -69,6 +71,9 @@ impl ColumnOptions {
             "time-array" => Some(ValueConversion::TimeArray),
             "date" => Some(ValueConversion::Date),
             "unsigned" => Some(ValueConversion::Unsigned),
+            "latin1" => Some(ValueConversion::Binary { is_latin1: true, pad_to: None }),
+            "enum" => Some(ValueConversion::Enum),
+            "set" => Some(ValueConversion::Set),
             _ => name
                 .strip_prefix("decimal:")
                 .and_then(|scale| scale.parse().ok())
@@ -78,6 +83,7 @@ impl ColumnOptions {
             return Ok(());
         }
         let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
+            "latin1",
             "big-endian",
             "decimal:<scale>",
             "number",
@@ -86,9 +92,24 @@ impl ColumnOptions {
             "date",
             "unsigned",
             "json",
+            "enum",
+            "set",
         ]);
         let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
         Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))
+    }
+
+    /// Applies the option `pad_to`, after the option `as`.
+    fn pad_to(&mut self, length: i64) -> Result<(), &'static str> {
+        let length = u8::try_from(length).map_err(|_| "pad_to must be from 0 to 255")?;
+        let is_latin1 = match self.conversion {
+            None => false,
+            Some(ValueConversion::Binary { is_latin1, .. }) => is_latin1,
+            Some(_) => return Err("with pad_to, as can only be \"base64\", \"hex\", \"utf8\" or \"latin1\""),
+        };
+
+        self.conversion = Some(ValueConversion::Binary { is_latin1, pad_to: Some(length) });
+        Ok(())
     }
 }
 
@@ -147,6 +168,8 @@ enum ColumnOptionName {
     Round,
     TimeFormat,
     TimestampConverter,
+    PadTo,
+    Labels,
 }
 
 #[derive(Deserialize)]
@@ -183,6 +206,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnOptions, A::Error> {
         let mut keys: Option<ColumnOptions> = None;
+        let mut pad_to = None;
         while let Some(key) = map.next_key()? {
             let keys = keys.get_or_insert_default();
             match key {
@@ -205,10 +229,16 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::TimestampConverter => keys.timestamp_converter = Some(map.next_value()?),
                 ColumnOptionName::TimeFormat => keys.time_format = Some(map.next_value()?),
                 ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
+                ColumnOptionName::PadTo => pad_to = Some(map.next_value()?),
+                ColumnOptionName::Labels => keys.labels = map.next_value()?,
             }
         }
 
-        let Some(keys) = keys else { return Err(de::Error::invalid_length(0, &self)) };
+        let Some(mut keys) = keys else { return Err(de::Error::invalid_length(0, &self)) };
+        if let Some(length) = pad_to {
+            keys.pad_to(length).map_err(de::Error::custom)?;
+        }
+
         match conflict(&keys) {
             Some(message) => Err(de::Error::custom(message)),
             None => Ok(keys),
@@ -230,6 +260,12 @@ fn conflict(keys: &ColumnOptions) -> Option<&'static str> {
         Some("join needs a list of at least two field paths in from")
     } else if keys.join.is_some() && has_as {
         Some("join and as cannot be used together")
+    } else if keys.labels.is_empty() && keys.conversion == Some(ValueConversion::Enum) {
+        Some("as = \"enum\" needs the labels of the source's column, as in labels = [\"new\", \"paid\"]")
+    } else if !keys.labels.is_empty()
+        && !matches!(keys.conversion, Some(ValueConversion::Enum | ValueConversion::Set))
+    {
+        Some("labels needs as = \"enum\" or as = \"set\"")
     } else if keys.sql.is_some() && keys.add {
         Some(
             "sql and add cannot be used together, because amounts are added up before they reach the \

@@ -32,6 +32,8 @@ impl ColumnConverter {
             rounds,
             jdbc,
             timestamp_converter,
+            // This option needs a conversion.
+            labels: _,
             // Like `zone`, these options concern only times and non-finite numbers.
             connector_zone: _,
             nulls_non_finite: _,
@@ -42,6 +44,7 @@ impl ColumnConverter {
             session_zone: _,
             has_long_times: _,
             is_idle: _,
+            keeps_plain_values: _,
             takes_typed: _,
             takes_any: _,
             leading_zeros: _,

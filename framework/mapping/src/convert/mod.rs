@@ -6,6 +6,7 @@
 //! Invariant: a conversion does not check whether the result fits the column, since the connector does that
 //! for every value. A value that can be read in two ways is an error.
 
+mod binlog;
 mod csv;
 mod debezium;
 mod document;
@@ -22,6 +23,7 @@ pub(crate) mod timestamp_converter;
 
 use oncesink_engine::Reason;
 
+pub(crate) use self::binlog::is_zero_date;
 pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::{convert_for_document, map_entry};
 use self::jdbc::JdbcWriter;
@@ -49,6 +51,8 @@ pub(crate) struct ColumnConverter {
     pub(crate) detail: ColumnTypeDetail,
     pub(crate) form: ColumnReadOptions,
     pub(crate) conversion: Option<ValueConversion>,
+    /// The option `labels`.
+    pub(crate) labels: Box<[String]>,
     pub(crate) times: Option<EpochUnitOption>,
     /// The option `non_finite = "null"`.
     pub(crate) nulls_non_finite: bool,
@@ -66,8 +70,10 @@ pub(crate) struct ColumnConverter {
     session_zone: Option<Zone>,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
-    /// Whether the options leave a value without a schema as it is.
+    /// Whether the options leave a value without a schema as it is, unless it is a zero date.
     is_idle: bool,
+    /// Whether they leave every such value as it is.
+    keeps_plain_values: bool,
     /// Whether the connector may be offered a typed value instead of JSON.
     pub(crate) takes_typed: bool,
     /// Whether the target stores any bytes, so that binary data and documents fit as well as text.
@@ -135,11 +141,14 @@ impl ColumnConverter {
         if class == Class::WallTime && session_zone.is_some() {
             form.zone.clone_from(&session_zone);
         }
+
+        let is_idle = times.is_none() && class != Class::TimeWithOffset;
         Self {
             session_zone,
             utc_suffix: if class == Class::Untyped && is_unzoned { "" } else { "Z" },
             has_long_times: types.is_some_and(|types| types.has_long_times),
-            is_idle: times.is_none() && class != Class::TimeWithOffset,
+            is_idle,
+            keeps_plain_values: is_idle,
             takes_typed: takes != AcceptedValueKind::Unsupported
                 && detail.element.is_none()
                 && form.reading.is_none(),
@@ -158,6 +167,7 @@ impl ColumnConverter {
             detail: ColumnTypeDetail::default(),
             form: ColumnReadOptions::default(),
             conversion: None,
+            labels: Box::default(),
             times: None,
             nulls_non_finite,
             rounds: false,
@@ -169,6 +179,7 @@ impl ColumnConverter {
             session_zone: None,
             has_long_times: false,
             is_idle: true,
+            keeps_plain_values: true,
             takes_typed: false,
             takes_any: false,
             leading_zeros: leading_zeros::LeadingZeros::default(),
@@ -188,6 +199,7 @@ impl ColumnConverter {
     ) {
         (self.form.reading, self.conversion) = (reading, conversion);
         self.is_idle &= conversion.is_none();
+        self.keeps_plain_values &= self.is_idle;
         self.takes_typed &= reading.is_none() && conversion.is_none();
     }
 
@@ -196,6 +208,13 @@ impl ColumnConverter {
         self.time_format = Some(format.clone());
         self.jdbc = None;
         self.is_idle = false;
+        self.keeps_plain_values = false;
+    }
+
+    /// Applies the option `non_finite = "null"`.
+    pub(crate) fn write_non_finite_as_null(&mut self) {
+        self.nulls_non_finite = true;
+        self.keeps_plain_values &= !self.is_moment();
     }
 
     #[inline]
@@ -250,7 +269,7 @@ impl ColumnConverter {
                 return false;
             }
         } else if field.schema.is_none() && !source.is_debezium() {
-            return self.is_idle;
+            return self.keeps_plain_values;
         }
         let fits_column = matches!(
             (&field.value, self.class),
@@ -309,6 +328,10 @@ impl ColumnConverter {
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
     ) -> ConversionResult<'b> {
+        if self.conversion == Some(ValueConversion::Set) {
+            return self.set_members(raw, context.arena);
+        }
+
         let schema = schema.and_then(Schema::element).map(|element| &**element);
         let (mut texts, mut format) = (Vec::new(), (self.form.reading, true));
         for raw in json::elements(raw).map_err(schema_mismatch)? {
@@ -411,6 +434,9 @@ impl ColumnConverter {
             (Some(ValueConversion::TimeArray), _) if value.is_array() => {
                 self.time_from_array(arena.json(value), arena)
             }
+            (Some(ValueConversion::Binary { .. }), encoding) => self.binary(value, encoding, arena),
+            (Some(ValueConversion::Enum), _) => self.enum_label(arena.json(value), arena),
+            (Some(ValueConversion::Set), _) => self.set_members(arena.json(value), arena),
             _ if self.form.reading.is_some() => Ok(unchanged(value, arena)),
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were in UTC.
             (_, Encoding::Instant(unit)) if is_debezium => {

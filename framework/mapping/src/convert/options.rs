@@ -22,6 +22,12 @@ pub(crate) enum ValueConversion {
     Unsigned,
     /// Reads an array such as `[2026,11,30,12,0]` as a date or a time.
     TimeArray,
+    /// Decodes binary data, for `as = "latin1"` and the option `pad_to`.
+    Binary { is_latin1: bool, pad_to: Option<u8> },
+    /// Reads a number as a position in the option `labels`.
+    Enum,
+    /// Reads the members of a MySQL `set`.
+    Set,
 }
 
 /// The values of `convert_like`: the Kafka Connect sink whose conversions a mapping repeats.

@@ -6,7 +6,7 @@
 use oncesink_engine::Reason;
 
 use super::options::{EpochUnitOption, ValueConversion};
-use super::{ColumnConverter, ConversionContext, ConversionResult, ValueProducerKind};
+use super::{ColumnConverter, ConversionContext, ConversionResult, ValueProducerKind, is_zero_date};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::SourceDatabase;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
@@ -100,7 +100,14 @@ impl ColumnConverter {
         if self.class == Class::TimeWithOffset {
             return self.add_offset(arena.json(value), arena);
         }
-        if !(self.is_time() || is_unzoned) || (schema.is_none() && !context.source.is_debezium()) {
+        if !(self.is_time() || is_unzoned) {
+            return None;
+        }
+
+        if self.nulls_non_finite && self.is_moment() && is_zero_date(value) {
+            return Some(Ok(Value::Null));
+        }
+        if schema.is_none() && !context.source.is_debezium() {
             return None;
         }
         self.special_iso_time(value, schema.is_some(), is_unzoned, arena).map(Ok)

@@ -9,6 +9,8 @@ use oncesink_engine::{BadRecord, Reason};
 
 use super::sql::comment;
 use super::widen::TypeChange;
+use crate::convert::is_zero_date;
+use crate::decode::json;
 use crate::decode::text::TextFormat;
 use crate::dialect::capability::Class;
 use crate::map::row::RowBuilder;
@@ -24,6 +26,7 @@ const ADVICE_START: &str = ". To ";
 
 const NULL_MARKER: &str =
     "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\"";
+const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
 
 /// Shortens the message of a bad record for a report that prints the advice separately.
@@ -118,6 +121,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             && (converter.is_number() || converter.is_time() || converter.class == Class::Boolean);
         let is_timestamp = value::wall(raw, 6, &form).is_ok();
         let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
+        let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
+        let may_be_position = is_count && converter.class == Class::Enum;
         let set = |purpose: &str, option: &str| {
             Some(format!("{purpose}, set {option} for {}", mapping.table.columns()[index].name))
         };
@@ -135,6 +140,18 @@ impl<T: Table> RowStep<'_, '_, T> {
             (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp => {
                 set("keep only the day", "as = \"date\"")
             }
+            (Class::Enum, _) if may_be_position => {
+                set("read the position of a label", "as = \"enum\" and labels = [...]")
+            }
+            (Class::Set, _) if is_count => {
+                set("read one bit for each label", "as = \"set\" and labels = [...]")
+            }
+            (Class::Bits, _) if is_count && raw.starts_with('"') && converter.detail.bits > 0 => {
+                set("read a decimal number", "as = \"number\"")
+            }
+            // A wider type would accept a value that lacks its padding, and give one key two rows.
+            (Class::Bytes, Reason::WrongType) => return None,
+            _ if converter.is_moment() && is_zero_date(json::parse_value(raw)) => Some(ZERO_DATES.to_owned()),
             _ if is_unreadable_time && has_digits && raw.starts_with('"') => {
                 set("read another format", "time_format = \"...\"")
             }
@@ -149,7 +166,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
 
         let option = option.or_else(|| mapping.table_factory.map(|_| DEAD_LETTERS.to_owned()))?;
-        let is_other_kind = !(may_be_marker || is_timestamp || reason == Reason::Inexact);
+        let is_other_kind = !(may_be_marker || may_be_position || is_timestamp || reason == Reason::Inexact);
         let conversion = self.conversion(row, index).filter(|_| is_other_kind);
         Some(ColumnAdvice { widening, options: [option].into(), conversion })
     }

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the results contain the names of fields, but never their values.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::Record;
@@ -21,6 +21,8 @@ use crate::table::column::Table;
 /// The number of rows that are read for a list of names. A promotion reads all rows.
 const LISTED_ROWS: usize = 10_000;
 const NAMES_MAX: usize = 100;
+/// A longer list names the objects instead of their fields.
+const NESTED_NAMES_MAX: usize = 20;
 
 /// What is known about the fields in one column for unknown fields.
 pub trait FieldSurvey: Send {
@@ -33,7 +35,8 @@ pub trait FieldSurvey: Send {
     /// Takes one row of the query.
     fn add_row(&mut self, row: &[Option<&[u8]>]);
 
-    /// Returns the names of the fields, with dots between nested names. A list that was cut ends with `...`.
+    /// Returns the names of the fields, with dots between nested names. If there are many, an object stands for
+    /// its fields. A list that was cut ends with `...`.
     fn names(&self) -> Vec<String>;
 
     /// Returns the SQL that gives a field its own column, or why there is none. Returns `None` if no row and no
@@ -44,7 +47,8 @@ pub trait FieldSurvey: Send {
 pub(super) struct ColumnSurvey<T> {
     table: Arc<T>,
     column: usize,
-    names: BTreeSet<String>,
+    /// For each top-level field, the paths of the values in it.
+    names: BTreeMap<String, BTreeSet<String>>,
     promotions: Vec<Promotion<T>>,
 }
 
@@ -64,7 +68,7 @@ impl<T: Table> ColumnSurvey<T> {
         let mut survey = Self {
             table: Arc::clone(mapping.real_table()),
             column: collecting.index,
-            names: BTreeSet::new(),
+            names: BTreeMap::new(),
             promotions: paths.filter_map(|path| Promotion::new(mapping, &collecting, path)).collect(),
         };
 
@@ -79,7 +83,7 @@ impl<T: Table> ColumnSurvey<T> {
                 }
                 row.build(step)?;
                 if let Some((document, whole)) = row.json_cell(mapping, survey.column).zip(step.row()) {
-                    survey.add_names("", document, 0);
+                    survey.add_names(document);
                     survey.promotions.iter_mut().for_each(|promotion| promotion.add_record(document, whole));
                 }
                 Ok(())
@@ -88,17 +92,28 @@ impl<T: Table> ColumnSurvey<T> {
         Some(survey)
     }
 
-    fn add_names(&mut self, path: &str, raw: &str, depth: usize) {
-        match object(raw).filter(|fields| depth == 0 || is_worth_flattening(depth, fields.len())) {
-            Some(fields) => {
-                let dot = if depth == 0 { "" } else { "." };
-                fields
-                    .iter()
-                    .for_each(|(name, raw)| self.add_names(&format!("{path}{dot}{name}"), raw, depth + 1));
+    fn add_names(&mut self, document: &str) {
+        for (name, raw) in object(document).unwrap_or_default() {
+            let mut paths = self.names.remove(&names::kept(&name)).unwrap_or_default();
+            add_paths(&mut paths, &name, raw, 1);
+
+            if !paths.is_empty() && self.names.len() <= NAMES_MAX {
+                self.names.insert(names::kept(&name), paths);
             }
-            None if depth == 0 || raw == "null" || self.names.len() > NAMES_MAX => {}
-            None => drop(self.names.insert(names::kept(path))),
         }
+    }
+}
+
+fn add_paths(paths: &mut BTreeSet<String>, path: &str, raw: &str, depth: usize) {
+    if raw == "null" || paths.len() > NESTED_NAMES_MAX {
+        return;
+    }
+
+    match object(raw).filter(|fields| is_worth_flattening(depth, fields.len())) {
+        Some(fields) => {
+            fields.iter().for_each(|(name, raw)| add_paths(paths, &format!("{path}.{name}"), raw, depth + 1))
+        }
+        None => drop(paths.insert(names::kept(path))),
     }
 }
 
@@ -121,15 +136,25 @@ impl<T: Table> FieldSurvey for ColumnSurvey<T> {
         let [Some(document), targets @ ..] = row else { return };
         let document = String::from_utf8_lossy(document);
 
-        self.add_names("", document.trim_ascii(), 0);
+        self.add_names(document.trim_ascii());
         for (promotion, target) in self.promotions.iter_mut().zip(targets) {
             promotion.add_stored(document.trim_ascii(), target.is_some());
         }
     }
 
     fn names(&self) -> Vec<String> {
+        let is_long = self.names.values().flatten().count() > NESTED_NAMES_MAX;
+        let mut listed = BTreeSet::new();
+        for (name, paths) in &self.names {
+            if is_long && paths.len() > 1 {
+                listed.insert(name);
+            } else {
+                listed.extend(paths);
+            }
+        }
+
         let more = (self.names.len() > NAMES_MAX).then(|| "...".to_owned());
-        self.names.iter().take(NAMES_MAX).cloned().chain(more).collect()
+        listed.into_iter().take(NAMES_MAX).cloned().chain(more).collect()
     }
 
     fn promotion(&self, field: &str) -> Option<Result<String, String>> {

@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 use serde::Deserialize;
 
+pub(crate) use self::sample::json_number;
 use super::error::RecordError;
 use super::json::Members;
 use super::json_writer::JsonWriter;
@@ -106,6 +107,11 @@ impl CsvFormat {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
         let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        if self.is_blank(text) {
+            out.raw("[]");
+            return out.check();
+        }
+
         let mut separator = "[";
         for nth in 1_usize.. {
             let line = self.line(&mut rest).and_then(|line| self.checked(line, skips, optional));
@@ -150,6 +156,12 @@ impl CsvFormat {
             Ok(true) => Err(RecordError::invalid_record(format_args!("a row of the CSV {IS_HEADER}"))),
             _ => Ok(()),
         }
+    }
+
+    /// Returns whether a text has only empty lines that are skipped.
+    pub(super) fn is_blank(&self, text: &str) -> bool {
+        self.fields.len() > 1
+            && self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text)).is_empty()
     }
 
     /// Skips empty lines, unless there is only one field. An empty line is then a null.
@@ -309,7 +321,7 @@ mod tests {
     #[test]
     fn ambiguous_csv_is_rejected_with_its_position() {
         for (text, expected) in [
-            ("", "row 1 of the CSV has 1 of the 2 values"),
+            ("1", "row 1 of the CSV has 1 of the 2 values"),
             (
                 "1,a\n2;b",
                 "row 2 of the CSV has 1 of the 2 values listed in fields; delimiter = \";\" would fit",
@@ -330,11 +342,18 @@ mod tests {
     }
 
     #[test]
-    fn an_optional_field_hides_neither_an_empty_record_nor_a_wrong_delimiter() {
+    fn a_record_of_empty_lines_has_no_row() {
+        for text in ["", "\n", "\r\n\r\n", "\u{feff}"] {
+            assert_eq!(read(text, ","), Ok(json!([])), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn an_optional_field_does_not_hide_a_wrong_delimiter() {
         let csv = CsvFormat::new(vec!["id".into(), "note".into()], None).unwrap();
         let arena = RecordArena::default();
 
-        for (text, is_accepted) in [("1", true), ("", false), ("1;a", false)] {
+        for (text, is_accepted) in [("1", true), ("1;a", false)] {
             assert_eq!(
                 csv.json(text, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
                 is_accepted,

@@ -34,6 +34,8 @@ pub(crate) struct TextDecoder<'t> {
     pub(crate) skips_by_value: bool,
     /// The number of values that may be absent at the end of a CSV line.
     pub(crate) optional_values: usize,
+    /// A table mapping has the mode `replace`, in which a stray empty line must not delete rows.
+    pub(crate) replaces_rows: bool,
 }
 
 impl TextDecoder<'_> {
@@ -81,6 +83,11 @@ impl TextDecoder<'_> {
             .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
         let out = &mut decoder.registry.out;
         match self.format {
+            TextFormat::Csv(csv) if self.replaces_rows && csv.is_blank(text) => {
+                Err(RecordError::invalid_record(
+                    "the CSV is empty; to delete the rows of a key in the mode replace, send a tombstone",
+                ))
+            }
             TextFormat::Csv(csv) => csv
                 .json(text, self.skips_by_value, self.optional_values, out)
                 .and_then(|()| out.keep_since(0)),

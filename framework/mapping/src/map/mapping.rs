@@ -171,7 +171,9 @@ impl<T: Table> Mapping<T> {
         let converter = |column| {
             let form = ColumnReadOptions { reading: None, zone: zone.clone() };
             let mut converter = ColumnConverter::new(&*table, column, form, section.times);
-            converter.nulls_non_finite = section.nulls_non_finite;
+            if section.nulls_non_finite {
+                converter.write_non_finite_as_null();
+            }
             converter
         };
 
@@ -499,7 +501,7 @@ fn extra_column<T: Table>(target: &T, name: &str, section: &TableMappingSection)
             target.json_types()
         ));
     }
-    if !column.insertable {
+    if !column.insertable && !section.is_read_only {
         let grant = target.grant(name).unwrap_or_default();
         return Err(format!("unknown_fields = \"{prefix}:{name}\": the role may not write it. {grant}"));
     }

@@ -270,6 +270,11 @@ impl<T: Table> Mapping<T> {
         let takes_numbers = converter.is_number()
             || converter.class == Class::Money
             || matches!(column.takes, AcceptedValueKind::Text | AcceptedValueKind::Json);
+        let takes_labels = !converter.detail.is_parsed
+            && matches!(
+                converter.class,
+                Class::Text | Class::FoldedText | Class::Enum | Class::Set | Class::Json | Class::Untyped
+            );
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
         let is_bytes = |path: &FieldPath| {
             matches!(path, FieldPath::Record(Path::Header(_)))
@@ -279,6 +284,15 @@ impl<T: Table> Mapping<T> {
         match (keys.reading, keys.conversion) {
             _ if keys.has_source() && column.takes == AcceptedValueKind::Generated => {
                 return Err("the column is computed by the database".to_owned());
+            }
+            (_, Some(ValueConversion::Binary { is_latin1, .. }))
+                if column.takes != AcceptedValueKind::Bytes =>
+            {
+                return if is_latin1 {
+                    unsuited("latin1")
+                } else {
+                    Err("pad_to needs a binary column".to_owned())
+                };
             }
             (Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8), _)
                 if converter.detail.is_parsed => {}
@@ -303,7 +317,11 @@ impl<T: Table> Mapping<T> {
             (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
             (_, Some(ValueConversion::Json)) if converter.class != Class::Json => return unsuited("json"),
             (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
-            (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),
+            (_, Some(ValueConversion::Number)) if !takes_numbers && converter.detail.bits == 0 => {
+                return unsuited("number");
+            }
+            (_, Some(ValueConversion::Enum)) if !takes_labels => return unsuited("enum"),
+            (_, Some(ValueConversion::Set)) if !takes_labels => return unsuited("set"),
             (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {
                 return unsuited(&format!("decimal:{scale}"));
             }
@@ -320,6 +338,7 @@ impl<T: Table> Mapping<T> {
         }
 
         converter.read_as(keys.reading, keys.conversion);
+        converter.labels = keys.labels.as_slice().into();
         if keys.optional {
             self.optional.push(index);
         }

@@ -129,6 +129,9 @@ fn interpret(raw: &str, form: &ColumnReadOptions, converter: &ColumnConverter) -
         _ if converter.is_number() => {
             return Some(value::number(raw).ok()?.into_owned()).filter(|text| json::is_value(text));
         }
+        Class::Boolean if !converter.detail.is_integer => {
+            return Some(value::boolean_or_digit(raw).ok()?.to_string());
+        }
         Class::Bytes => return Some(hexadecimal(&value::bytes(raw, form).ok()?)),
         Class::Text | Class::FoldedText if !raw.starts_with(['"', '[']) => raw.to_owned(),
         Class::Instant => trimmed(iso::timestamp(value::instant(raw, digits, form).ok()?)) + "Z",

@@ -11,6 +11,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::{Account, FieldPathMatch, Reason, Record};
 
 use super::ambiguous::{self, MisreadDetector};
+use super::notations::NotationDetector;
 use crate::batch::encode::TopicMappings;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
@@ -19,6 +20,7 @@ use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::paths;
 use crate::map::source::ColumnSource;
+use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::RecordRouter;
@@ -40,6 +42,8 @@ struct SamplesByPathRoot<'r> {
     keys: Vec<PathRoot<'r>>,
     headers: Vec<PathRoot<'r>>,
     readings: MisreadDetector,
+    notations: NotationDetector,
+    changes: SampledChanges,
     hides_snapshots: bool,
     lost_cascades: Option<(String, String)>,
 }
@@ -68,6 +72,8 @@ impl<T: Table> TopicMappings<T> {
                     .map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
                 seen[step.section].add(step);
                 seen[step.section].readings.note(step, &arena);
+                seen[step.section].notations.note(step, &arena);
+                seen[step.section].changes.note(step);
                 collect_dropped_fields(step, &mut left);
                 Ok(())
             });
@@ -79,6 +85,8 @@ impl<T: Table> TopicMappings<T> {
             topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
         {
             misread.extend(seen.readings.warnings(mapping));
+            misread.extend(seen.notations.warnings(mapping));
+            misread.extend(seen.changes.warnings(topic, mapping));
             if seen.hides_snapshots {
                 misread.push(mapping.hidden_snapshot_warning());
             }
@@ -122,6 +130,8 @@ impl<T: Table> TopicMappings<T> {
         account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
         account.has_ambiguous_columns |= topic.mappings().flat_map(disabled_actions).next().is_some();
         account.has_ambiguous_columns |= topic.mappings().any(|mapping| !mapping.section.excluded.is_empty());
+        // Several mappings of one table can have the same warning.
+        misread.dedup();
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.misread.extend(super::incomplete::warnings(topic, records));

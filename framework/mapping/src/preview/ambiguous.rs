@@ -215,7 +215,7 @@ fn misread_warning<T: Table>(
 }
 
 /// Returns the field in each slot of the mapping, or `None` if the row cannot be read.
-fn slots<'b, T: Table>(
+pub(super) fn slots<'b, T: Table>(
     step: &RowStep<'_, 'b, T>,
     arena: &'b RecordArena,
 ) -> Option<Vec<Option<JsonNode<'b>>>> {
@@ -232,7 +232,7 @@ fn slots<'b, T: Table>(
 }
 
 /// Returns the value of a column. The metadata of a change event is left out.
-fn find<'b, T: Table>(
+pub(super) fn find<'b, T: Table>(
     step: &RowStep<'_, 'b, T>,
     slots: &[Option<JsonNode<'b>>],
     column: usize,

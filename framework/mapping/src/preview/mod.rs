@@ -4,5 +4,6 @@ pub(crate) mod account;
 pub(crate) mod ambiguous;
 mod excluded;
 mod incomplete;
+mod notations;
 pub(crate) mod rows;
 pub(crate) mod summary;

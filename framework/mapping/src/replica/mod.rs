@@ -1,6 +1,7 @@
 //! Finds what would make a table differ from the source table that it copies. The stores implement replica mode
 //! itself.
 
+pub(crate) mod binlog;
 pub(crate) mod new_columns;
 mod repeated_snapshot;
 pub(crate) mod source;

@@ -23,6 +23,7 @@ impl<T: Table> TopicMappings<T> {
         let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
         for mapping in &mappings {
             let messages = mapping.time_zone_warning().into_iter().chain(mapping.option_warnings());
+            let messages = messages.chain(self.describe_deleted_children(mapping));
             warnings
                 .extend(messages.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
         }

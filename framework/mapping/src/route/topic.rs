@@ -128,7 +128,8 @@ impl<T: Table> TopicRoutes<T> {
             *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
         let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
         let optional_values = CsvFormat::optional_values(csv_formats);
-        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
+        let replaces_rows = self.mappings().any(Mapping::replaces);
+        Some(TextDecoder { format, is_binary, skips_by_value, optional_values, replaces_rows })
     }
 
     /// Returns the decoder for values that are not JSON, if nothing reads a field of the value.
@@ -138,6 +139,7 @@ impl<T: Table> TopicRoutes<T> {
             && !self.filters().any(RecordFilter::reads_value);
         reads_no_field.then(|| TextDecoder {
             optional_values: 0,
+            replaces_rows: false,
             format: &TextFormat::Whole,
             is_binary: !self.mappings().any(needs_value_as_text),
             skips_by_value: false,

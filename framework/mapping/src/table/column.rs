@@ -109,6 +109,9 @@ pub struct ColumnTypeDetail {
     /// Whether the server truncates the fraction of a second where others round it.
     #[doc(hidden)]
     pub truncates_times: bool,
+    /// Whether a boolean type is a small integer, which can hold more than 0 and 1.
+    #[doc(hidden)]
+    pub is_integer: bool,
 }
 
 /// A special time or number that JSON cannot express, but a schema or a change event can.

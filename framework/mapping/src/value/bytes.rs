@@ -27,7 +27,7 @@ pub fn bytes(raw: &str, form: &ColumnReadOptions) -> Result<Vec<u8>, ConversionE
         Some(ValueInterpretation::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text)).ok(),
         Some(ValueInterpretation::Utf8) => Some(text.into_owned().into_bytes()),
         _ => {
-            let what = "a string (set as = \"base64\", \"hex\" or \"utf8\" to decode it)";
+            let what = "a string (set as = \"base64\", \"hex\", \"utf8\" or \"latin1\" to decode it)";
             return Err(ConversionError::new(Reason::WrongType, what));
         }
     };

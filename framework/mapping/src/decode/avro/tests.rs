@@ -99,6 +99,20 @@ fn logical_types_of_avro_and_connect_are_recognized() {
 }
 
 #[test]
+fn map_from_amazons_converter_is_an_object_if_its_keys_allow_that() {
+    const ENTRY: &str = "com.amazonaws.services.schemaregistry.kafkaconnect.avrodata.MapEntry";
+
+    for (key, digits, text) in [
+        (json!("int"), "020e0200", r#"{"7":1}"#),
+        (json!(["null", {"type": "int", "connect.type": "int16"}]), "02020e0200", r#"{"7":1}"#),
+        (record("a.Id", &[("id", json!("int"))]), "020e0200", r#"[{"key":{"id":7},"value":1}]"#),
+    ] {
+        let map = array(record(ENTRY, &[("key", key), ("value", json!("int"))]));
+        assert_eq!(field(&map, digits).unwrap().0, text);
+    }
+}
+
+#[test]
 fn recursive_record_keeps_its_logical_types() {
     let list = record(
         "a.List",

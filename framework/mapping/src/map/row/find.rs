@@ -142,7 +142,7 @@ impl<'b> RowBuilder<'b> {
             (None, _) => None,
             (Some(value), None) if takes == AcceptedValueKind::Bytes => {
                 let whole = if step.input.nth.is_none() { record.value() } else { None };
-                Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
+                Some(converter.raw_bytes(whole.unwrap_or_else(|| value.node().raw.as_bytes()), arena))
             }
             (Some(value), _) if mapping.outer_keys.contains(&column) => {
                 let object = value.object()?;
@@ -230,7 +230,7 @@ impl<'b> RowBuilder<'b> {
                     Err(fault) => return Ok(arena.invalid(fault)),
                 }
             }
-            AcceptedValueKind::Bytes => return Ok(Value::RawBytes(bytes)),
+            AcceptedValueKind::Bytes => return Ok(converter.raw_bytes(bytes, arena)),
             AcceptedValueKind::Time
                 if converter.reads_digits_as_count() && Decimal::parse(json::utf8(bytes)?).is_some() =>
             {

@@ -1,0 +1,95 @@
+//! `check` warns about what would silently differ, and each remedy ends its warning.
+
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::postgres::Schema;
+
+use super::Tool::{Canal, Maxwell};
+use super::{pipeline_with, run};
+use crate::harness::{TestDatabase, TestPipeline, on_all};
+
+on_all!(changed_keys_are_reported_with_several_partitions_or_a_foreign_key);
+
+async fn assert_warnings<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    wrong: &str,
+    right: &str,
+    warnings: &[&str],
+) {
+    let before = run(pipeline, wrong, "check").await.assert_success();
+    let after = run(pipeline, right, "check").await.assert_success();
+
+    for warning in warnings {
+        assert!(before.contains(warning), "{warning}: {before}");
+        assert!(!after.contains(warning), "{warning}: {after}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn canals_notations_and_a_hidden_truncate_are_reported() {
+    let row = r#"{"id":"a","doc":"{\"a\": 1}","kind":"2","gear":"1","pic":"ÿØ"}"#;
+    let types = r#","mysqlType":{"id":"binary(16)","doc":"json","kind":"enum('a','b')","gear":"SET('a','b')","pic":"blob"}"#;
+    let columns = "id bytea PRIMARY KEY, doc jsonb, kind text, gear text, pic bytea";
+    let pipeline = pipeline_with::<Schema>(columns, &[Canal.event("insert", row, types)]).await;
+
+    let wrong = Canal.recipe("columns.id.as = 'latin1'\ncolumns.pic.as = 'utf8'")
+        + "[[sinks.ledger.table]]\nmode = 'skip'";
+    let options =
+        [("id", "`binary"), ("doc", "`json"), ("kind", "`enum"), ("gear", "`set"), ("pic", "`varbinary")];
+    let right = Canal
+        .recipe(&options.map(|(column, source_type)| Canal.column_options(column, source_type)).concat());
+
+    let warnings = [
+        "pad_to = 16",
+        "as = \"json\"",
+        "as = \"enum\"",
+        "as = \"set\"",
+        "as = \"latin1\"",
+        "skips a TRUNCATE",
+    ];
+    assert_warnings(&pipeline, &wrong, &right, &warnings).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn maxwells_binary_keys_and_empty_sets_are_reported() {
+    let event = Maxwell.event("bootstrap-insert", r#"{"id":"AQ==","gear":[""]}"#, "");
+    let pipeline = pipeline_with::<Schema>("id bytea PRIMARY KEY, gear text[]", &[event]).await;
+
+    let wrong = Maxwell.recipe("columns.id.as = 'base64'");
+    let right = Maxwell.recipe("columns.id = { as = 'base64', pad_to = 0 }\ncolumns.gear.as = 'set'");
+    assert_warnings(&pipeline, &wrong, &right, &["one key can get two rows", "as = \"set\""]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn documents_in_strings_are_reported_unless_the_column_has_other_strings() {
+    let records = [r#"{"a":"[1]","b":"[1]","c":"1"}"#, r#"{"a":null,"b":"word","c":[1]}"#];
+    let pipeline = pipeline_with::<Schema>("a jsonb, b jsonb, c jsonb", &records.map(str::to_owned)).await;
+
+    let wrong = "table.table = 'boats'\n";
+    let right = format!("{wrong}table.columns.a.as = 'json'");
+    assert_warnings(&pipeline, wrong, &right, &["boats.a:", "hold JSON documents"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changed_key_that_no_mapping_deletes_is_reported() {
+    for (old, is_changed) in [(r#"{"id":"1"}"#, true), (r#"{"id":"2","name":null}"#, false)] {
+        let event = Canal.event("update", r#"{"id":"2","name":"Alma"}"#, &format!(r#","old":[{old}]"#));
+        let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY, name text", &[event]).await;
+
+        let printed = run(&pipeline, &Canal.recipe(""), "check").await.assert_success();
+        assert_eq!(printed.contains("the old key stays"), is_changed, "{printed}");
+    }
+}
+
+async fn changed_keys_are_reported_with_several_partitions_or_a_foreign_key<P: TestDatabase>() {
+    const CREW: &str =
+        "CREATE TABLE crew (boat integer, FOREIGN KEY (boat) REFERENCES boats (id) ON DELETE CASCADE)";
+    let insert = |id| Maxwell.event("insert", &format!(r#"{{"id":{id}}}"#), "");
+    let pipeline = pipeline_with::<P>("id integer PRIMARY KEY", &[insert(1)]).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value(insert(2))]).await;
+    pipeline.schema.execute(CREW).await;
+
+    let crew = "[[sinks.ledger.table]]\ntable = 'crew'\nwhen.'value.table' = 'crew'\nrows = 'value.data'\n";
+    let wrong = crew.to_owned() + &Maxwell.recipe("");
+    let (right, _) = wrong.rsplit_once("[[sinks").unwrap();
+    assert_warnings(&pipeline, &wrong, right, &["in several partitions", "Drop that foreign key"]).await;
+}
