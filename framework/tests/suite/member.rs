@@ -73,7 +73,7 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// Joins the group with one writer and frequent heartbeats.
+    /// Joins the group with one writer.
     pub(crate) fn join(kafka: &Kafka, topic: &str, group: &str) -> Self {
         Self::join_with(kafka.bootstrap(), topic, group, 1, |_| {})
     }
@@ -87,8 +87,6 @@ impl Member {
         configure: impl FnOnce(&mut ConsumerSettings),
     ) -> Self {
         let mut settings = ConsumerSettings::new(bootstrap, group, vec![topic.to_owned()]);
-        // A member notices a new member at its next heartbeat. There are four heartbeats per session timeout.
-        settings.session_timeout = Duration::from_secs(2);
         settings.properties.insert("reconnect.backoff.max.ms".into(), "500".into());
         configure(&mut settings);
 

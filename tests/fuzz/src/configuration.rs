@@ -29,13 +29,13 @@ pub(crate) fn run(input: &[u8]) {
 
     let config = match Config::parse(file, "oncesink.toml", &environment, &known) {
         Ok(config) => config,
-        Err(mistakes) => return told(mistakes.lines()),
+        Err(mistakes) => return assert_readable(mistakes.lines()),
     };
     assert!(!config.sinks.is_empty());
     hides(&format!("{:?}", config.kafka));
     for sink in &config.sinks {
         if let Err(mistakes) = sink.sink_config::<plan::Config>() {
-            told(mistakes.lines());
+            assert_readable(mistakes.lines());
         }
     }
     let resolved =
@@ -75,8 +75,8 @@ fn kind<S: OperableStore, K: Sink<S>>() -> SinkKind {
     }
 }
 
-/// One line or more, each for people.
-fn told(lines: impl Iterator<Item = String>) {
+/// Asserts that there is at least one message, and that each is a single line without a secret.
+fn assert_readable(lines: impl Iterator<Item = String>) {
     let lines: Vec<String> = lines.collect();
     assert!(!lines.is_empty());
     for line in lines {

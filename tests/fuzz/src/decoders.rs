@@ -104,7 +104,7 @@ fn whole(chosen: SelectedRows<'_>) {
     }
 }
 
-/// Names are told, of fields and of headers; values never.
+/// A message may contain the names of fields and headers, but never their values.
 fn hides(message: &str, record: &Record<'_>) {
     let is_name =
         |behind: &str| behind.split_once('"').is_some_and(|(_, behind)| behind.trim_start().starts_with(':'));

@@ -23,7 +23,7 @@ pub const TARGETS: [(&str, Target); 6] = [
     ("protobuf", |input| registered::run(Language::Protobuf, input)),
 ];
 
-/// Stands for what must not be told: where an input holds it as a secret, no message may.
+/// If an input contains this text as a secret, no message may contain it.
 const SECRET: &str = "hunter2-is-secret";
 
 #[cfg(test)]

@@ -19,13 +19,13 @@ pub(crate) fn run(input: &[u8]) {
     }
 }
 
-/// One of the lines is kept, and an address is told only if it stands there.
+/// One of the lines is kept, and an address is reported only if that line contains it.
 fn log(text: &str) {
     let lines: Vec<&str> = text.lines().collect();
-    let Some((kept, told)) = offline::connection(&lines) else { return assert!(lines.is_empty()) };
+    let Some((kept, address)) = offline::connection(&lines) else { return assert!(lines.is_empty()) };
     assert!(lines.contains(&kept.as_str()));
-    if let Some((host, _)) = told.as_deref().and_then(|told| told.split_once(':')) {
-        assert!(kept.contains(host), "{told:?} of {kept:?}");
+    if let Some((host, _)) = address.as_deref().and_then(|address| address.split_once(':')) {
+        assert!(kept.contains(host), "{address:?} of {kept:?}");
     }
 }
 

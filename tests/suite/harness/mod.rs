@@ -12,6 +12,7 @@ mod output;
 mod pipeline;
 mod pooled;
 mod sqlite;
+mod stores;
 pub(crate) mod writer;
 
 pub(crate) use account::{Account, schema_in_new_database};
@@ -26,6 +27,7 @@ pub(crate) use output::{CommandOutput, command_output};
 pub(crate) use pipeline::{TestPipeline, row};
 pub(crate) use pooled::Pooled;
 pub(crate) use sqlite::Sqlite;
+pub(crate) use stores::{mysql_config, postgres_config};
 
 use std::time::Duration;
 

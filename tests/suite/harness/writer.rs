@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::config::OnBadRecord;
-use oncesink::mysql::{Mysql, MysqlConfig};
+use oncesink::mysql::Mysql;
 use oncesink::plan::ConfiguredTableMappings as Mappings;
 use oncesink::position::StartPolicy;
-use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::postgres::Postgres;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{
@@ -21,6 +21,8 @@ use oncesink::{
 };
 use oncesink_engine::internal::attempt::{PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt};
 use oncesink_test_support::unique;
+
+use super::{mysql_config, postgres_config};
 
 /// A record that has no offset yet.
 pub(crate) struct Message {
@@ -42,20 +44,14 @@ pub(crate) struct Settings<'s> {
     pub(crate) partitions: i32,
 }
 
-/// Creates the internal tables, unless they exist. Unlike the command, this process parses the system's CA
-/// bundle for each TLS connection, which can exceed the default connect timeout on a busy machine.
+/// Creates the internal tables, unless they exist.
 pub(crate) async fn migrate(url: &str) {
-    let url = url.to_owned();
     if url.starts_with("mysql:") {
-        let mut config = MysqlConfig::new(url);
-        config.timeouts.connect = super::TIMEOUT;
-        Mysql::new(config, "migration").unwrap().apply(None).await.unwrap();
+        Mysql::new(mysql_config(url), "migration").unwrap().apply(None).await.unwrap();
     } else if url.starts_with("sqlite:") {
         Sqlite::new(SqliteConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
     } else {
-        let mut config = PostgresConfig::new(url);
-        config.timeouts.connect = super::TIMEOUT;
-        Postgres::new(config, "migration").unwrap().apply(None).await.unwrap();
+        Postgres::new(postgres_config(url), "migration").unwrap().apply(None).await.unwrap();
     }
 }
 
@@ -79,25 +75,19 @@ impl Writer {
         Self::connect(settings).await
     }
 
-    /// Claims all partitions, connects and opens the sink. The timeouts are long, because an unoptimized
-    /// build on a busy machine can encode a batch for longer than a session may be idle.
+    /// Claims all partitions, connects and opens the sink.
     pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
-        let url = settings.url.to_owned();
+        let url = settings.url;
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
-            let mut config = MysqlConfig::new(url);
-            config.timeouts.connect = super::TIMEOUT;
-            config.timeouts.idle = super::TIMEOUT;
-            let store = Mysql::new(config, &group).unwrap();
+            let store = Mysql::new(mysql_config(url), &group).unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
             Claimed::<_, oncesink_sqlite::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else {
-            let mut config = PostgresConfig::new(url);
+            let mut config = postgres_config(url);
             config.pooler = settings.is_pooled;
-            config.timeouts.connect = super::TIMEOUT;
-            config.timeouts.idle_in_transaction = super::TIMEOUT;
             let store = Postgres::new(config, &group).unwrap();
             Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
         };

@@ -148,6 +148,8 @@ tests! {
     #[slow_on(postgres_pooled)]
     changes_with_unique_email,
     #[slow_on(mysql, postgres_pooled)]
+    changes_with_stable_email,
+    #[slow_on(mysql, postgres_pooled)]
     changes_with_soft_deletes,
     #[slow_on(mysql, postgres_pooled)]
     optional_inserts,

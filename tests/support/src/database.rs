@@ -11,7 +11,7 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqlitePool, SqlitePoo
 use sqlx::{Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
 
 /// How long a query waits for a connection or for a file lock.
-const TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A small connection pool.
 #[derive(Debug, Clone)]

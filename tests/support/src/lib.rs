@@ -43,6 +43,7 @@ mod secured;
 mod servers;
 mod sockets;
 pub mod sqlite;
+mod stopwatch;
 pub mod tls;
 pub mod tokens;
 pub mod url;
@@ -59,6 +60,7 @@ pub use random::SeededRandom;
 pub use secured::Secured;
 pub use servers::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE, Servers, raise_open_file_limit};
 pub use sockets::tcp_ports;
+pub use stopwatch::Stopwatch;
 
 /// Returns the number of random inputs to try: `all` under `scripts/test --all`, and otherwise a third of it.
 pub fn cases(all: u32) -> u32 {

@@ -20,7 +20,7 @@ use crate::{conda, ports, programs};
 const VARIABLE: &str = "ONCESINK_TEST_REDIS_SERVER";
 const REDIS_VERSION: &str = "7";
 const VALKEY_VERSION: &str = "9";
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(240);
 
 /// A running server. Dropping it ends the server and removes its data. All methods block, usually for a few
 /// milliseconds.

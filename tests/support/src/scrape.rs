@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use crate::process::Process;
 
 /// This is ten times what a start needs on a busy machine.
-const START_TIMEOUT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 const LISTENING_MESSAGE: &str = "metrics and health at ";
 
 /// One sample of a metric.

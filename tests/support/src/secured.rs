@@ -58,7 +58,7 @@ impl Secured {
         let secured =
             Self { kafka, postgres, mysql: OnceLock::new(), authority, folder: Workdir::new("clients") };
         secured.write("ca.pem", &secured.authority.certificate());
-        secured.write("stranger.pem", &Authority::new("somebody else").certificate());
+        secured.write("untrusted.pem", &Authority::new("somebody else").certificate());
         secured
     }
 
@@ -82,7 +82,7 @@ impl Secured {
 
     /// Returns the path of the certificate of an authority that signed nothing here.
     pub fn untrusted_ca(&self) -> PathBuf {
-        self.path("stranger.pem")
+        self.path("untrusted.pem")
     }
 
     /// Issues a client certificate, and returns the paths of the certificate and its key.

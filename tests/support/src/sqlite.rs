@@ -5,11 +5,11 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use sqlx::{ConnectOptions, Executor, Row, Sqlite as Database, SqliteConnection, Type};
 
+use crate::database::TIMEOUT;
 use crate::workdir::Workdir;
 
 /// A trigger that rejects any rewind of a stored offset that no event records. SQLite cannot tell which
@@ -60,7 +60,7 @@ impl File {
         SqliteConnectOptions::new()
             .filename(self.path())
             .create_if_missing(true)
-            .busy_timeout(Duration::from_secs(20))
+            .busy_timeout(TIMEOUT)
             .connect()
             .await
             .expect("opening the file")

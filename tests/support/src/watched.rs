@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::Stopwatch;
 use crate::process::{Launch, Process};
 use crate::scrape::{Http, Scrape};
 
@@ -37,7 +38,7 @@ impl Watched {
         let begin = Instant::now();
         let mut read = 0.0;
         let mut last_progress = begin;
-        let mut last_healthy = begin;
+        let mut last_healthy = Stopwatch::start();
 
         let reason = loop {
             let poll_start = Instant::now();
@@ -54,7 +55,7 @@ impl Watched {
                     (read, last_progress) = (now, Instant::now());
                 }
                 if scrape.sum("oncesink_standstills", &[]) == 0.0 {
-                    last_healthy = Instant::now();
+                    last_healthy = Stopwatch::start();
                 } else if last_healthy.elapsed() > STALL_TIMEOUT {
                     break format!("stands still: {}", self.get("/readyz").await.unwrap_or_default());
                 }

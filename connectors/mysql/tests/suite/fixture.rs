@@ -32,10 +32,7 @@ impl Fixture {
             database.execute(sql).await;
         }
 
-        // On a busy machine, encoding a large batch can outlast the default.
-        let mut config = MysqlConfig::new(database.url());
-        config.timeouts.idle = std::time::Duration::from_secs(120);
-        let store = Mysql::new(config, "sink-tests").unwrap();
+        let store = store(database.url());
         Self { database, store }
     }
 
@@ -72,7 +69,7 @@ impl Fixture {
     ) -> Result<Tables, SinkError> {
         let config: Config = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
-        let store = Mysql::new(MysqlConfig::new(url), "sink-tests").unwrap();
+        let store = store(url);
         let mut tx = begin(&store).await;
         let opened = Tables::open(&config, &topics, &mut tx).await;
         store.rollback(tx).await;
@@ -135,4 +132,12 @@ impl Fixture {
 
 async fn begin(store: &Mysql) -> Tx {
     store.begin(store.connect().await.unwrap(), oncesink::Statements::Known).await.unwrap()
+}
+
+/// On a busy machine, connecting or encoding a large batch can outlast the default timeouts.
+fn store(url: &str) -> Mysql {
+    let mut config = MysqlConfig::new(url);
+    config.timeouts.connect = std::time::Duration::from_secs(120);
+    config.timeouts.idle = std::time::Duration::from_secs(120);
+    Mysql::new(config, "sink-tests").unwrap()
 }

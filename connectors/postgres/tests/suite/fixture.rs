@@ -133,8 +133,12 @@ impl Fixture {
     }
 }
 
+/// On a busy machine, connecting or encoding a large batch can outlast the default timeouts.
 fn store(url: &str) -> Postgres {
-    Postgres::new(PostgresConfig::new(url), "sink-tests").unwrap()
+    let mut config = PostgresConfig::new(url);
+    config.timeouts.connect = std::time::Duration::from_secs(120);
+    config.timeouts.idle_in_transaction = std::time::Duration::from_secs(120);
+    Postgres::new(config, "sink-tests").unwrap()
 }
 
 /// Builds one partition's part of a batch, starting at offset 0. `None` is a tombstone.

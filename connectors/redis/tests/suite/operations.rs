@@ -117,7 +117,7 @@ async fn different_records_never_share_a_key() {
 }
 
 #[tokio::test]
-async fn a_tombstone_does_what_delete_says() {
+async fn tombstone_follows_the_delete_option() {
     let fixture = Fixture::new(
         "[
         { command = 'set', key = 's:${key}', delete = 'tombstone' },

@@ -12,7 +12,7 @@ use oncesink_test_support::{eventually, free_port};
 
 use crate::fixture::{COUNT, Fixture, batch, section, update};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(120);
 const RECORD: &str = r#"{"k":"a","n":1}"#;
 
 fn with_settings(settings: &[(&str, &str)]) -> Fixture {
@@ -44,7 +44,7 @@ async fn an_eviction_policy_that_is_set_later_stops_an_open_connection() {
     let fixture = Fixture::new(COUNT);
     fixture.write(&[RECORD]).await;
     fixture.run("CONFIG SET maxmemory-policy allkeys-lfu");
-    let failure = eventually(PATIENCE, || async { fixture.target.get(&["a".to_owned()]).await.err() }).await;
+    let failure = eventually(DEADLINE, || async { fixture.target.get(&["a".to_owned()]).await.err() }).await;
     assert!(failure.refused && failure.message.contains("allkeys-lfu"), "{failure}");
     fixture.run("CONFIG SET maxmemory-policy noeviction");
     fixture.write(&[RECORD]).await;

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink::internal::kafka::ConsumerEvent;
 use oncesink_test_support::kafka::Record;
-use oncesink_test_support::{Servers, unique};
+use oncesink_test_support::{Servers, Stopwatch, unique};
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
@@ -119,7 +119,7 @@ async fn added_partitions_arrive_in_one_assignment_without_a_stall() {
     while assigned_at.is_none_or(|at| offset < at + 20) {
         kafka.produce(&topic, [Record::to(0).value("v")]).await;
 
-        let started_at = Instant::now();
+        let started_at = Stopwatch::start();
         member
             .read_until(
                 |item| matches!(item, PolledItem::Record { partition: 0, offset: o, .. } if *o == offset),
@@ -205,7 +205,7 @@ async fn kept_partition_resumes_as_soon_as_revocation_is_answered() {
         let offset = kafka.produce(&topic, [Record::to(kept).value("v")]).await[0];
         assert!(offsets(&first.drain(), kept).is_empty(), "the kept partition was not paused");
 
-        let started_at = Instant::now();
+        let started_at = Stopwatch::start();
         first.send_unassign(revoked, true).await;
         first.read_until(|item| matches!(item, PolledItem::Record { partition, offset: o, .. } if (*partition, *o) == (kept, offset))).await;
         slowest = slowest.max(started_at.elapsed());

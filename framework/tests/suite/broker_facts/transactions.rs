@@ -61,7 +61,7 @@ async fn open_transaction_ends_partition_at_last_stable_offset() {
 
     // Offsets 5 to 9 belong to an open transaction. The records before and after them are not transactional.
     kafka.produce(&topic, five_records(0)).await;
-    let mut open = kafka.begin(Duration::from_secs(60)).await;
+    let mut open = kafka.begin(Duration::from_secs(600)).await;
     open.produce(&topic, five_records(0)).await;
     kafka.produce(&topic, five_records(0)).await;
 
@@ -93,7 +93,7 @@ async fn offset_lookups_see_records_of_open_transactions() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_79", 2).await;
     kafka.produce(&topic, five_records(0)).await;
-    let mut open = kafka.begin(Duration::from_secs(60)).await;
+    let mut open = kafka.begin(Duration::from_secs(600)).await;
     let later_record = Record::to(0).value("v").timestamp(1_700_000_500_000);
     open.produce(&topic, [later_record]).await;
     let monitor = monitor(kafka);

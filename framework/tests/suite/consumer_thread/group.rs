@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use oncesink::internal::kafka::{ConsumerCommand, ConsumerEvent};
 use oncesink::kafka::GroupProtocol;
 use oncesink_test_support::kafka::Record;
-use oncesink_test_support::{Servers, unique};
+use oncesink_test_support::{Servers, eventually, unique};
 
-use crate::member::{Member, offsets};
+use crate::member::{DEADLINE, Member, offsets};
 
 /// A second member joins and takes two of four partitions. When it leaves, they return to the first member.
 async fn assert_rebalance_on_join_and_leave(protocol: GroupProtocol) {
@@ -112,9 +112,23 @@ async fn unanswered_revocation_is_completed_after_its_deadline() {
     });
     first.wait_for_assignment(2).await;
 
+    // The time counts from the last poll before the revocation, so a delay of this test cannot shorten it.
+    let mut started_at = Instant::now();
     let mut second = Member::join(kafka, &topic, &group);
-    let revoked = first.wait_for_revocation().await;
-    let started_at = Instant::now();
+    let revoked = eventually(DEADLINE, || {
+        let polled_at = Instant::now();
+        std::future::ready(match first.try_next_event() {
+            Some(ConsumerEvent::Revoked(places)) => Some(places),
+            Some(ConsumerEvent::Error { .. }) => None,
+            Some(other) => panic!("expected a revocation, got {other:?}"),
+            None => {
+                started_at = polled_at;
+                None
+            }
+        })
+    })
+    .await;
+
     assert_eq!(first.next_event().await, ConsumerEvent::Lost(revoked.clone()));
     assert!(
         started_at.elapsed() >= revoke_deadline / 2,
@@ -166,29 +180,25 @@ async fn invalid_starts_are_refused_without_affecting_valid_ones() {
 }
 
 #[tokio::test]
-async fn commands_are_carried_out_within_milliseconds() {
+async fn commands_wake_the_consumer_thread() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("latency", 1).await;
     let mut member = Member::join(kafka, &topic, &unique("group"));
     member.wait_for_assignment(1).await;
 
-    let mut durations = Vec::new();
-    for _ in 0..30 {
+    // If a command did not wake the thread, it would wait for the rest of a sleep of 100 ms. Nothing else wakes
+    // the thread often enough for several fast rounds in a row. A busy machine only postpones such a series.
+    let deadline = Instant::now() + DEADLINE;
+    let mut fast_rounds = 0;
+    while fast_rounds < 5 {
         let started_at = Instant::now();
+        assert!(started_at < deadline, "the commands do not wake the thread");
+
         member.start_fetching_at(0, 0).await;
         member.unassign([0], false).await;
-        durations.push(started_at.elapsed());
+        let is_fast = started_at.elapsed() < Duration::from_millis(50);
+        fast_rounds = if is_fast { fast_rounds + 1 } else { 0 };
     }
-
-    durations.sort();
-
-    // Both commands together were measured at 2 to 4 ms. If a command did not wake the thread, it would wait
-    // for up to 100 ms.
-    assert!(
-        durations[15] < Duration::from_millis(50),
-        "median of an assign and an unassign: {:?}",
-        durations[15]
-    );
     assert!(member.handle.last_tick() < Duration::from_secs(5));
 
     assert!(member.stop().await);

@@ -10,11 +10,18 @@ mod postgres;
 mod sqlite;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncesink::SliceEnd;
 use oncesink::TopicPartition;
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::store::{Claim, Claimed, Fence, Starts, Step, TopicIdentity, Wanted};
+
+/// The deadline of each wait. It only guards against a hang.
+const DEADLINE: Duration = Duration::from_secs(120);
+/// The idle timeout of the fixtures' sessions. It exceeds [`DEADLINE`], so the server neither closes the session
+/// of a slow test nor releases a lock that the store must release.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Returns the identity of a topic, with the topic ID `id of {name}`.
 fn topic(name: &str) -> TopicIdentity {

@@ -38,15 +38,15 @@ pub(crate) fn run(language: Language, input: &[u8]) {
             &batch,
         ),
     ];
-    // The keys of a map or an object are names, which are told.
+    // The keys of a map or an object are names, so a message may contain them.
     let is_name =
         String::from_utf8_lossy(value).split_once(SECRET).is_some_and(|(_, behind)| behind.contains(':'));
-    let may_tell = [SECRET, "map", "struct"].iter().any(|word| schema.contains(word))
+    let may_reveal = [SECRET, "map", "struct"].iter().any(|word| schema.contains(word))
         || (language == Language::Json && is_name);
     for [typed, untyped] in outcomes {
         assert_eq!(typed, untyped);
-        let told = typed.err().unwrap_or_default();
-        assert!(told.len() < 4096 && (may_tell || !told.contains(SECRET)), "{told}");
+        let message = typed.err().unwrap_or_default();
+        assert!(message.len() < 4096 && (may_reveal || !message.contains(SECRET)), "{message}");
     }
 }
 

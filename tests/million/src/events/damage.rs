@@ -116,11 +116,11 @@ async fn freeze(ours: &Ours<'_>, source: &Source, api: ApiKey) {
     ours.until("a woken instance joins again", || joins() > before).await;
 }
 
-/// Sets a snare for both instances. Returns the index of the first to be caught, and its snare.
-async fn first(ours: &Ours<'_>, lay: impl Fn(&str) -> RequestFault) -> (usize, RequestFault) {
-    let snares = [0, 1].map(|index| lay(ours.client(index)));
-    ours.until("an instance is in a transaction", || snares.iter().any(RequestFault::is_caught)).await;
-    let index = usize::from(snares[1].is_caught());
-    snares[1 - index].release();
-    (index, snares[index].clone())
+/// Arms a fault for both instances. Returns the index of the first to be caught, and its fault.
+async fn first(ours: &Ours<'_>, arm: impl Fn(&str) -> RequestFault) -> (usize, RequestFault) {
+    let faults = [0, 1].map(|index| arm(ours.client(index)));
+    ours.until("an instance is in a transaction", || faults.iter().any(RequestFault::is_caught)).await;
+    let index = usize::from(faults[1].is_caught());
+    faults[1 - index].release();
+    (index, faults[index].clone())
 }

@@ -17,8 +17,12 @@ async fn successor_takes_over_from_a_process_frozen_during_a_statement() {
     let topic = pipeline.topic.clone();
     // The trigger is slow while the test holds this named lock, for which no transaction waits.
     let wait = Mysql::wait(60);
-    let trigger =
-        Mysql::after_insert("dawdle", &topic, &format!("NEW.seq = 700 AND IS_USED_LOCK('{topic}')"), &wait);
+    let trigger = Mysql::after_insert(
+        "slow_down",
+        &topic,
+        &format!("NEW.seq = 700 AND IS_USED_LOCK('{topic}')"),
+        &wait,
+    );
     pipeline.schema.execute(&trigger).await;
     let mut slow = pipeline.schema.foreign().await;
     Mysql::run(&mut slow, &format!("DO GET_LOCK('{topic}', 0)")).await;

@@ -37,4 +37,4 @@ pub(super) async fn wait_for_log(process: &Process, words: &str) {
 }
 
 /// How long to poll for an open transaction before the process is killed regardless.
-pub(super) const MOMENT: Duration = Duration::from_secs(5);
+pub(super) const TRANSACTION_WAIT: Duration = Duration::from_secs(5);

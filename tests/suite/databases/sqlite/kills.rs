@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use oncesink_test_support::kafka::Record;
 
-use super::harness::MOMENT;
+use super::harness::TRANSACTION_WAIT;
 use crate::harness::{Sqlite, TestPipeline, row};
 
 const KILLS: usize = 6;
@@ -31,7 +31,7 @@ async fn rows_and_triggers_apply_once_despite_kills_on_sqlite() {
         let process = pipeline.run();
         pipeline.wait_for_rows(before + 1).await;
         let began = Instant::now();
-        while began.elapsed() < MOMENT {
+        while began.elapsed() < TRANSACTION_WAIT {
             if pipeline.is_locked().await {
                 inside += 1;
                 break;

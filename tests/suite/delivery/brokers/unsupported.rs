@@ -1,5 +1,6 @@
 //! Tests brokers that do not support a request, and a group coordinator that does not answer a join.
 
+use oncesink_test_support::Stopwatch;
 use oncesink_test_support::kafka::{ApiKey, Loss, Reply};
 use oncesink_test_support::process::Launch;
 
@@ -69,7 +70,7 @@ async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
     );
 
     let process = pipeline.run();
-    let began = std::time::Instant::now();
+    let began = Stopwatch::start();
     let is_warning = |text: &str| text.contains("WARN") && text.contains("has not been able to join yet");
     process.wait_for_line(move |line| is_warning(&line.text), TIMEOUT).await;
     pipeline.wait_for_all_rows().await;

@@ -1,6 +1,7 @@
 //! Tests the policies that continue after a bad record. The record is stored as a dead letter or skipped
 //! exactly once, and no other record is affected.
 
+mod contents;
 mod mysql;
 mod postgres;
 mod postgres_faults;
@@ -15,14 +16,10 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::{Http, Scrape};
 
-use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, row};
 
 /// Creates a pipeline whose sink stores bad records as dead letters. `lines` are further sink options.
-async fn dead_letter_pipeline<P: TestDatabaseServer>(
-    name: &str,
-    partitions: i32,
-    lines: &str,
-) -> TestPipeline<P> {
+async fn dead_letter_pipeline<P: TestDatabase>(name: &str, partitions: i32, lines: &str) -> TestPipeline<P> {
     let mut pipeline = TestPipeline::<P>::create(name, partitions).await;
     pipeline.sink_lines = format!("on_bad_record = \"dead-letter\"\n{lines}");
     pipeline

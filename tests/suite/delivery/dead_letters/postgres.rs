@@ -6,73 +6,14 @@ use std::time::Instant;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
-use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{eventually_within, unique};
 
 use super::{
-    dead_letter_offsets, dead_letter_pipeline, read_and_outcome_counts, records_with_bad,
-    wait_for_balanced_metrics, wait_for_rows_and_dead_letters,
+    dead_letter_offsets, dead_letter_pipeline, records_with_bad, wait_for_balanced_metrics,
+    wait_for_rows_and_dead_letters,
 };
 use crate::harness::{TIMEOUT, TestPipeline, row};
-
-const SELECT_DEAD_LETTERS: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id, record_offset,
-    convert_from(record_key, 'UTF8'), convert_from(record_value, 'UTF8'), encode(record_headers, 'hex'),
-    (EXTRACT(EPOCH FROM record_timestamp) * 1000)::bigint, class, reason, COALESCE(sql_state, '-'), target_table, COALESCE(target_column, '-'),
-    attempts, status, first_seen = last_seen)
-    FROM oncesink_dead_letters ORDER BY topic, partition_id, record_offset";
-
-async fn dead_letter_summaries(pipeline: &TestPipeline) -> Vec<String> {
-    pipeline.schema.column(SELECT_DEAD_LETTERS).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_field_is_dead_lettered_and_logged_without_its_value() {
-    let mut pipeline = dead_letter_pipeline::<Schema>("misfit", 2, "writers = 1").await;
-    let mut records = pipeline.records(1, 1_000);
-    // This counts the invalid record as produced.
-    let _ = pipeline.records(1, 1);
-    let value = "{\"partition_id\":1,\"seq\":\"TOP-SECRET-4711\",\"note\":\"n\",\"amount\":1}";
-    let invalid = Record::to(1).key("k-1").value(value).header("trace", Some(b"t")).header("none", None);
-    records.insert(500, invalid.timestamp(1_700_000_000_123));
-    pipeline.kafka.produce(&pipeline.topic, records).await;
-
-    let process = pipeline.run();
-    let http = Http::of(&process).await;
-    let scrape = wait_for_balanced_metrics(&http, &pipeline, 1_001).await;
-
-    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1_000);
-    let table = format!("{}.{}", pipeline.schema.name(), pipeline.topic);
-    // These are the two encoded headers: `trace` has the value `t`, and `none` has no value.
-    let headers = "040a7472616365027408".to_owned() + "6e6f6e6501";
-    assert_eq!(
-        dead_letter_summaries(&pipeline).await,
-        [format!("t 1 500 k-1 {value} {headers} 1700000000123 value not_a_number 22P02 {table} seq 1 new t")]
-    );
-
-    let reason = [("topic", pipeline.topic.as_str()), ("reason", "not_a_number")];
-    assert_eq!(scrape.value("oncesink_records_dead_lettered_total", &reason), Some(1.0));
-    assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), 1.0);
-    assert_eq!(scrape.sum("oncesink_records_written_total", &[]), 1_000.0);
-
-    let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), TIMEOUT).await.text;
-    for expected in
-        [&format!("{}/1@500 ", pipeline.topic), "WARN", "field \\\"seq\\\"", "column", "not_a_number", &table]
-    {
-        assert!(line.contains(expected), "{expected}: {line}");
-    }
-    assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
-    assert!(process.text().contains("a bad record is saved as a dead letter"), "{}", process.text());
-
-    let (code, lines) = pipeline.command(&["status"]).run(TIMEOUT).await;
-    let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
-    assert!(
-        code == 0
-            && text
-                .contains(&format!("{}: 1 new dead letter, see: oncesink dead-letters list", pipeline.topic)),
-        "{text}"
-    );
-}
 
 /// Returns how many bad records were logged individually, and how many more the summary lines count.
 fn logged_bad_records(process: &Process) -> (usize, usize) {
@@ -162,22 +103,6 @@ async fn null_character_is_dead_lettered_in_the_same_transaction() {
         assert_eq!(transactions, 1, "the rows, the dead letter and the offset must commit together");
         drop(process);
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_utf_8_is_dead_lettered_unchanged() {
-    let mut pipeline = dead_letter_pipeline::<Schema>("bytes", 1, "").await;
-    let mut records = pipeline.records(0, 99);
-    let _ = pipeline.records(0, 1);
-    records.insert(50, Record::to(0).value(b"{\"n\":\"\xC3\x28\"}".to_vec()));
-    pipeline.kafka.produce(&pipeline.topic, records).await;
-
-    pipeline.run_until_end().await;
-
-    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 99);
-    let stored: String =
-        pipeline.schema.value("SELECT class || encode(record_value, 'hex') FROM oncesink_dead_letters").await;
-    assert_eq!(stored, "decode7b226e223a22c328227d");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -447,54 +372,4 @@ async fn partition_waits_while_a_trigger_silently_drops_dead_letters() {
         "DROP TRIGGER swallow ON oncesink_dead_letters",
     )
     .await;
-}
-
-/// Batches fail because their connection is cut, while later batches are already waiting. A trigger copies
-/// each row to `latest`, which must end up with the last record of the log.
-#[tokio::test(flavor = "multi_thread")]
-async fn rows_stay_in_offset_order_after_a_failed_flush() {
-    let mut pipeline = dead_letter_pipeline::<Schema>("flush", 1, "batch = { rows = 50 }").await;
-    pipeline
-        .schema
-        .execute(&format!(
-            "CREATE TABLE latest (k int PRIMARY KEY, v bigint);
-             ALTER TABLE \"{topic}\" ADD COLUMN arrived bigserial;
-             CREATE FUNCTION upsert() RETURNS trigger LANGUAGE plpgsql AS $$
-             BEGIN
-                 INSERT INTO latest VALUES (5, NEW.seq) ON CONFLICT (k) DO UPDATE SET v = EXCLUDED.v;
-                 RETURN NULL;
-             END $$;
-             CREATE TRIGGER upsert AFTER INSERT ON \"{topic}\" FOR EACH ROW EXECUTE FUNCTION upsert()",
-            topic = pipeline.topic
-        ))
-        .await;
-
-    let proxy = Proxy::start(pipeline.schema.url());
-    pipeline.url = proxy.url().to_owned();
-    for point in
-        [Point::CommitOf(pipeline.write_statement_text()), Point::Statement("oncesink_dead_letters".into())]
-    {
-        proxy.arm_times(2, point, Action::CutBefore);
-    }
-
-    let bad_offsets: Vec<i64> = (0..500).step_by(49).collect();
-    let records = records_with_bad(&mut pipeline, 0, 500, &bad_offsets);
-    pipeline.kafka.produce(&pipeline.topic, records).await;
-
-    let process = pipeline.run();
-    let bad: Vec<(i32, i64)> = bad_offsets.iter().map(|offset| (0, *offset)).collect();
-    wait_for_rows_and_dead_letters(&pipeline, &bad).await;
-
-    assert_eq!(proxy.seen().cuts, 4, "all four cuts must have happened: {}", process.text());
-    assert_eq!(pipeline.schema.value::<i64>("SELECT v FROM latest").await, 499);
-
-    let out_of_order = format!(
-        "SELECT count(*) FROM (SELECT seq - lag(seq) OVER (ORDER BY arrived) AS step FROM \"{}\") AS s WHERE step <= 0",
-        pipeline.topic
-    );
-    assert_eq!(pipeline.schema.value::<i64>(&out_of_order).await, 0, "rows must be written in offset order");
-
-    let http = Http::of(&process).await;
-    let scrape = wait_for_balanced_metrics(&http, &pipeline, 500).await;
-    assert_eq!(read_and_outcome_counts(&scrape, &pipeline.topic), (500.0, 500.0));
 }

@@ -52,9 +52,9 @@ async fn repeated_kills_neither_lose_nor_duplicate_dead_letters() {
     // The trigger slows down each insert of dead letters, so that the process can be killed during one.
     pipeline.schema
         .execute(
-            "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS
+            "CREATE FUNCTION slow_down() RETURNS trigger LANGUAGE plpgsql AS
                  'BEGIN PERFORM pg_sleep(0.02); RETURN NULL; END';
-             CREATE TRIGGER dawdle AFTER INSERT ON oncesink_dead_letters FOR EACH STATEMENT EXECUTE FUNCTION dawdle()",
+             CREATE TRIGGER slow_down AFTER INSERT ON oncesink_dead_letters FOR EACH STATEMENT EXECUTE FUNCTION slow_down()",
         )
         .await;
 
@@ -141,8 +141,8 @@ async fn outage_during_bad_record_search_dead_letters_no_good_record() {
     let mut pipeline = dead_letter_pipeline::<Schema>("outage", 2, "writers = 1\ntimeout = \"1 s\"").await;
     let bad = produce_with_bad_records(&mut pipeline, 200).await;
     // The trigger slows down the search, so that it is still running when the faults occur.
-    let slow_trigger = "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';
-                  CREATE TRIGGER dawdle BEFORE INSERT ON @t FOR EACH STATEMENT EXECUTE FUNCTION dawdle()";
+    let slow_trigger = "CREATE FUNCTION slow_down() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';
+                  CREATE TRIGGER slow_down BEFORE INSERT ON @t FOR EACH STATEMENT EXECUTE FUNCTION slow_down()";
     pipeline.schema.execute(&slow_trigger.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();

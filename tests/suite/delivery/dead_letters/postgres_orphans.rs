@@ -1,9 +1,7 @@
 //! Tests records that violate a foreign key. They share a single wait for the missing rows before they become
 //! dead letters.
 
-use std::time::{Duration, Instant};
-
-use super::{dead_letter_offsets, dead_letter_pipeline, wait_for_rows_and_dead_letters};
+use super::{dead_letter_pipeline, wait_for_rows_and_dead_letters};
 use crate::harness::{TIMEOUT, TestPipeline};
 use oncesink_test_support::postgres::Schema;
 
@@ -55,13 +53,16 @@ async fn orphans_that_are_read_together_share_one_wait() {
     pipeline.kafka.produce(&pipeline.topic, children).await;
 
     let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("/1: offset 10: "), TIMEOUT).await;
-    let started = Instant::now();
-    assert_eq!(dead_letter_offsets(&pipeline).await.len(), 0);
+    let line = process.wait_for_line(|line| line.text.contains("/1: offset 10: "), TIMEOUT).await;
     wait_for_rows_and_dead_letters(&pipeline, &bad).await;
 
     // The sink did wait. The last assertion shows that it waited once, and not once for each orphan.
-    assert!(started.elapsed() > Duration::from_millis(1_500), "{:?}", started.elapsed());
+    let logged: serde_json::Value = serde_json::from_str(&line.text).unwrap();
+    let began_at = logged["timestamp"].as_str().unwrap();
+    let early =
+        format!("oncesink_dead_letters WHERE first_seen <= timestamptz '{began_at}' + interval '1.5 s'");
+    assert_eq!(pipeline.schema.count(&early).await, 0, "{}", process.text());
+
     let reasons: Vec<String> = pipeline
         .schema
         .column("SELECT DISTINCT concat_ws(' ', class, reason, sql_state) FROM oncesink_dead_letters")

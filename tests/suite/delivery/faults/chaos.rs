@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use oncesink::TopicPartition;
-use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::postgres::Postgres;
 use oncesink::sqlx::Row;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::commit::behind_proxy;
-use crate::harness::{TIMEOUT, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline, postgres_config};
 
 const PARTITIONS: i32 = 3;
 const ROUNDS: u64 = 12;
@@ -96,7 +96,7 @@ async fn random_faults_neither_lose_nor_duplicate_records() {
         .schema
         .execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN ({list}))", pipeline.topic))
         .await;
-    let store = Postgres::new(PostgresConfig::new(pipeline.schema.url()), &pipeline.topic).expect("a store");
+    let store = Postgres::new(postgres_config(pipeline.schema.url()), &pipeline.topic).expect("a store");
 
     let mut skipped = BTreeSet::new();
     let mut process = pipeline.run();

@@ -203,9 +203,9 @@ async fn resolving_own_commit_is_not_an_external_change() {
     pipeline.schema
         .execute(&format!(
             "CREATE SEQUENCE tries;
-             CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$
+             CREATE FUNCTION slow_down() RETURNS trigger LANGUAGE plpgsql AS $$
              BEGIN IF nextval('tries') = 2 THEN PERFORM pg_sleep(4); END IF; RETURN NULL; END $$;
-             CREATE TRIGGER dawdle AFTER INSERT ON \"{}\" FOR EACH ROW WHEN (NEW.seq = 50) EXECUTE FUNCTION dawdle()",
+             CREATE TRIGGER slow_down AFTER INSERT ON \"{}\" FOR EACH ROW WHEN (NEW.seq = 50) EXECUTE FUNCTION slow_down()",
             pipeline.topic
         ))
         .await;

@@ -38,7 +38,7 @@ const PANICS_AT: i64 = 137;
 
 #[async_trait]
 impl Sink<Postgres> for FaultySink {
-    const KIND: &'static str = "crooked";
+    const KIND: &'static str = "faulty";
     type Config = Config;
 
     async fn open(config: Config, _topics: &[String], _tx: &mut Tx) -> Result<Self, SinkError> {
@@ -105,11 +105,9 @@ async fn run_sink(pipeline: &TestPipeline, fault: Fault) -> SinkOutcome {
         writers: 1,
         batch: BatchLimits { rows: 1_000, bytes: 1 << 20, linger: Duration::from_millis(5) },
         memory: 1 << 24,
-        drain: Duration::from_secs(5),
-        timeout: Duration::from_secs(10),
         until_end: true,
         owner: "test".into(),
-        ..SinkSettings::of("crooked", pipeline.kafka.bootstrap(), &[&pipeline.topic])
+        ..SinkSettings::of("faulty", pipeline.kafka.bootstrap(), &[&pipeline.topic])
     };
 
     let store = Postgres::new(PostgresConfig::new(pipeline.url.as_str()), &pipeline.topic).expect("a store");
@@ -133,7 +131,7 @@ async fn assert_fatal(name: &str, fault: Fault, expected_message: &str) {
 
     assert_eq!(failure.class, Class::Fatal);
     assert!(
-        failure.message.contains(expected_message) && failure.message.contains("crooked"),
+        failure.message.contains(expected_message) && failure.message.contains("faulty"),
         "{fault:?}: {failure}"
     );
     let ended_rows =
@@ -178,7 +176,7 @@ async fn connector_that_leaves_nested_transaction_open_is_stopped() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn connector_that_miscounts_records_is_stopped_and_named() {
-    assert_fatal("books", Fault::MiscountsRecords, "\"crooked\" accounts for").await;
+    assert_fatal("miscounted", Fault::MiscountsRecords, "\"faulty\" accounts for").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -195,7 +193,7 @@ async fn a_panic_stops_the_partition_at_its_record_which_can_be_skipped() {
         let failure = run_sink(&pipeline, fault).await.into_result().unwrap_err();
         assert!(failure.message.contains("stopped before their end"), "{failure}");
         let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
-        assert!(reason.contains("\"crooked\" panicked"), "{reason}");
+        assert!(reason.contains("\"faulty\" panicked"), "{reason}");
         assert_eq!((pipeline.stored_offset(0).await, pipeline.count().await), (PANICS_AT, PANICS_AT));
 
         pipeline.cli("skip @/0 --expect 137 --reason test").await.assert_success();

@@ -209,9 +209,9 @@ async fn timed_out_statement_is_cancelled_and_retried() {
     pipeline.schema
         .execute(&format!(
             "CREATE SEQUENCE tries;
-             CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$
+             CREATE FUNCTION slow_down() RETURNS trigger LANGUAGE plpgsql AS $$
              BEGIN IF nextval('tries') <= 2 THEN PERFORM pg_sleep(30); END IF; RETURN NULL; END $$;
-             CREATE TRIGGER dawdle AFTER INSERT ON \"{}\" FOR EACH ROW WHEN (NEW.note = 'n-5') EXECUTE FUNCTION dawdle()",
+             CREATE TRIGGER slow_down AFTER INSERT ON \"{}\" FOR EACH ROW WHEN (NEW.note = 'n-5') EXECUTE FUNCTION slow_down()",
             pipeline.topic
         ))
         .await;

@@ -1,7 +1,5 @@
 //! Helpers that read the metrics of a running process over HTTP, as a scraper would.
 
-use std::time::Duration;
-
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Process;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -28,7 +26,7 @@ async fn get(address: &str, path: &str) -> std::io::Result<String> {
 
 /// Returns the sum of all series of the metric `name` that have every one of `labels`.
 pub(crate) async fn sum(address: &str, name: &str, labels: &[&str]) -> f64 {
-    let text = tokio::time::timeout(Duration::from_secs(10), get(address, "/metrics"))
+    let text = tokio::time::timeout(TIMEOUT, get(address, "/metrics"))
         .await
         .expect("the metrics in time")
         .expect("the metrics");

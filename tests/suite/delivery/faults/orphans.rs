@@ -32,14 +32,14 @@ async fn pipeline_with_parents(name: &str) -> TestPipeline {
 #[tokio::test(flavor = "multi_thread")]
 async fn child_waits_for_late_parent_on_the_same_writer() {
     let mut pipeline = pipeline_with_parents("orphan").await;
-    pipeline.sink_lines = "writers = 1".into();
+    pipeline.sink_lines = "writers = 1\nforeign_key_wait = \"10 min\"".into();
     let process = pipeline.run();
     let address = metric::address(&process).await;
     process.wait_for_line(|line| line.text.contains("2 partitions claimed"), TIMEOUT).await;
 
     let children = pipeline.records(1, 40);
     pipeline.kafka.produce(&pipeline.topic, children).await;
-    process.wait_for_line(|line| line.text.contains("waiting up to 5 s"), TIMEOUT).await;
+    process.wait_for_line(|line| line.text.contains("waiting up to "), TIMEOUT).await;
 
     let parents = pipeline.records(0, 40);
     pipeline.kafka.produce(&pipeline.topic, parents).await;
@@ -63,6 +63,7 @@ async fn missing_parent_stops_the_partition_after_the_wait() {
     let elapsed = began.elapsed();
 
     assert!(line.text.contains("/1@25 stopped: ") && line.text.contains("needs_parent"), "{}", line.text);
+    assert!(process.text().contains("waiting up to 5 s"), "{}", process.text());
     assert!(elapsed > Duration::from_secs(5), "waited for {elapsed:?}");
     assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored_offset(1).await), (25, 25));
 

@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::proxy::{Action, Point};
+use oncesink_test_support::{Stopwatch, eventually_within};
 
 use super::commit::behind_proxy;
 use super::metric;
@@ -33,7 +33,8 @@ on_pooler!(
 
 async fn sink_stops_and_resumes_when_a_statement_hangs<P: TestDatabaseServer>() {
     let (mut pipeline, proxy) = behind_proxy::<P>("silent", 1).await;
-    pipeline.sink_lines = "drain = \"2 s\"".into();
+    // The statement does not time out during the test, so only `drain` can end the wait for it.
+    pipeline.sink_lines = "drain = \"2 s\"\ntimeout = \"10 min\"".into();
     pipeline.produce(20_000).await;
     let (point, action) = P::in_mid_statement(&pipeline.topic);
     proxy.arm(point, action);
@@ -43,7 +44,7 @@ async fn sink_stops_and_resumes_when_a_statement_hangs<P: TestDatabaseServer>() 
     proxy.black_hole();
     assert!(pipeline.schema.open_transactions(&pipeline.topic).await >= 1, "a statement must be in progress");
 
-    let terminated_at = Instant::now();
+    let terminated_at = Stopwatch::start();
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
     assert!(terminated_at.elapsed() < Duration::from_secs(12), "{:?}", terminated_at.elapsed());
@@ -116,7 +117,7 @@ async fn outage_longer_than_max_poll_interval_causes_no_rebalance<P: TestDatabas
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 20);
 
     proxy.pass();
-    let restored_at = Instant::now();
+    let restored_at = Stopwatch::start();
     pipeline.wait_for_rows(21).await;
     assert!(restored_at.elapsed() < Duration::from_secs(20), "resumed after {:?}", restored_at.elapsed());
     pipeline.wait_for_all_rows().await;
@@ -211,7 +212,7 @@ async fn temporary_network_partition_loses_no_rows<P: TestDatabaseServer>() {
         eventually_within(TIMEOUT, async || began.elapsed().as_secs(), |passed| *passed >= silence).await;
 
         proxy.pass();
-        let restored_at = Instant::now();
+        let restored_at = Stopwatch::start();
         pipeline.wait_for_all_rows().await;
         assert!(
             restored_at.elapsed() < Duration::from_secs(20),

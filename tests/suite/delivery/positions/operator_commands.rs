@@ -1,9 +1,9 @@
 //! A running owner notices the operator commands that another process runs.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::{Stopwatch, eventually_within};
 
 use super::{
     events, numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log,
@@ -35,7 +35,7 @@ async fn an_idle_owner_notices_a_reset() {
         &["reset", &topic_partition, "--to", "4", "--expect", "10", "--write-again", "--reason", "again"],
     )
     .await;
-    let started = Instant::now();
+    let started = Stopwatch::start();
     wait_for_rows(&pipeline, &pipeline.topic, 26).await;
     assert!(started.elapsed() < NOTICE_DEADLINE, "{:?}", started.elapsed());
 
@@ -72,7 +72,7 @@ async fn a_stopped_partition_notices_a_skip<P: TestDatabaseServer>() {
     assert_eq!(pipeline.stored_offset(0).await, 10);
 
     run_command(&pipeline, &["skip", &topic_partition, "--expect", "10", "--reason", "not an object"]).await;
-    let started = Instant::now();
+    let started = Stopwatch::start();
     pipeline.wait_for_all_rows().await;
     assert!(started.elapsed() < NOTICE_DEADLINE, "{:?}", started.elapsed());
     assert_eq!(pipeline.stored_offset(0).await, 14);
@@ -96,7 +96,7 @@ async fn stopped_partition_resumes_after_table_is_fixed() {
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" DROP CONSTRAINT low", pipeline.topic)).await;
     run_command(&pipeline, &["resume", &format!("{}/0", pipeline.topic)]).await;
-    let started = Instant::now();
+    let started = Stopwatch::start();
     pipeline.wait_for_all_rows().await;
     assert!(started.elapsed() < NOTICE_DEADLINE, "{:?}", started.elapsed());
     shut_down(process).await;

@@ -2,10 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::eventually_within;
+
 use super::{
     metric, numbered_records, sequence_numbers, shut_down, wait_for_log, wait_for_offset, wait_for_rows,
 };
-use crate::harness::TestPipeline;
+use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offsets_advance_past_trailing_markers_and_aborted_records() {
@@ -52,18 +54,14 @@ async fn aborted_ranges_between_records_are_skipped() {
 async fn open_transaction_counts_as_lag_but_not_readable_lag() {
     let pipeline = TestPipeline::new("hanging", 1).await;
     pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 0..5)).await;
-    let mut open = pipeline.kafka.begin(Duration::from_secs(120)).await;
+    let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
     open.produce(&pipeline.topic, numbered_records(0, 5..8)).await;
     pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 8..12)).await;
 
     let process = pipeline.run();
     wait_for_offset(&pipeline, &pipeline.topic, 0, 5).await;
     let lag = async |name: &str| metric(&process, &[&format!("{name}{{"), &pipeline.topic]).await;
-    let started = Instant::now();
-    while lag("oncesink_lag_records").await != Some(7.0) {
-        assert!(started.elapsed() < Duration::from_secs(30), "{:?}", lag("oncesink_lag_records").await);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    eventually_within(TIMEOUT, || lag("oncesink_lag_records"), |lag| *lag == Some(7.0)).await;
     assert_eq!(lag("oncesink_lag_readable_records").await, Some(0.0));
     assert_eq!(pipeline.stored_offset(0).await, 5);
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await.len(), 5);

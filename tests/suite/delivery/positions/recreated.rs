@@ -1,9 +1,9 @@
 //! Tests that a sink refuses offsets that belong to a deleted topic, to another sink or to another cluster.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Network};
-use oncesink_test_support::{Servers, eventually_within};
+use oncesink_test_support::{Servers, Stopwatch, eventually_within};
 
 use super::{
     command_with_config, config_with_topic, create_table, numbered_records, offset_column, run_command,
@@ -28,7 +28,7 @@ async fn topic_recreated_while_running_stops_until_reset() {
     wait_for_offset(&pipeline, &pipeline.topic, 0, 100).await;
 
     recreate_topic(&pipeline, 1000..1200).await;
-    let started = Instant::now();
+    let started = Stopwatch::start();
     // Either the periodic check of the topic ids detects this, or the claim after a rebalance does.
     let topic_partition = format!("{}/0", pipeline.topic);
     let halted = eventually_within(

@@ -42,7 +42,7 @@ async fn start_policy_is_ignored_after_first_run<P: TestDatabaseServer>() {
 async fn latest_starts_before_open_transaction() {
     let mut pipeline = TestPipeline::new("latest_open", 1).await;
     pipeline.produce(10).await;
-    let mut open = pipeline.kafka.begin(Duration::from_secs(60)).await;
+    let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
     let records = pipeline.records(0, 5);
     open.produce(&pipeline.topic, records).await;
 
@@ -73,7 +73,7 @@ async fn timestamp_starts_at_first_matching_record_or_log_end() {
 
     // The start time is second 25. In partition 0, the first record at or after it belongs to an open
     // transaction. Partition 1 has no such record, and ends with an earlier record of that transaction.
-    let mut open = pipeline.kafka.begin(Duration::from_secs(60)).await;
+    let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
     open.produce(&pipeline.topic, [record_at(0, 2, 30), record_at(1, 2, 21)]).await;
 
     let time: String = pipeline

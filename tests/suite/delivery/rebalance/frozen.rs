@@ -3,12 +3,12 @@
 //!
 //! Each test confirms in the database that the owner was suspended at the intended moment.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
-use oncesink_test_support::{eventually, eventually_within};
+use oncesink_test_support::{Stopwatch, eventually, eventually_within};
 
 use crate::delivery::rebalance::group::{logged_partition_loss, pipeline_with_short_session};
 use crate::harness::{OpenTransaction, TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
@@ -44,7 +44,7 @@ const TAKEOVER_LIMIT: Duration = Duration::from_secs(20);
 
 /// Starts a successor, and asserts that it claims all partitions of the frozen owner within the time limit.
 pub(crate) async fn start_successor<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Process {
-    let started = Instant::now();
+    let started = Stopwatch::start();
     let successor = pipeline.run();
     pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
     let elapsed = started.elapsed();

@@ -67,6 +67,8 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
 
 async fn second_signal_aborts_the_shutdown<P: TestDatabaseServer>() {
     let mut pipeline = pipeline_with_short_session::<P>("abort", 2).await;
+    // Without the second signal, the shutdown would take longer than the test waits.
+    pipeline.sink_lines = "drain = \"10 min\"\ntimeout = \"10 min\"".to_owned();
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
     proxy.arm(Point::CommitOf("SET last_offset".into()), Action::StallBefore);
@@ -77,7 +79,7 @@ async fn second_signal_aborts_the_shutdown<P: TestDatabaseServer>() {
     process.wait_for_line(|line| line.text.contains("SIGTERM: stopping"), TIMEOUT).await;
     process.interrupt();
     // The exit code is 128 plus the number of SIGABRT.
-    assert_eq!(process.wait_exit(Duration::from_secs(5)).await, 134, "{}", process.text());
+    assert_eq!(process.wait_exit(TIMEOUT).await, 134, "{}", process.text());
     assert_eq!(count_log_lines(&process, "SIGINT again"), 1);
 
     proxy.cut_sessions();

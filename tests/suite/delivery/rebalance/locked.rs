@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use oncesink::sqlx::{Executor, PgConnection, Row};
-use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
+use oncesink_test_support::{Stopwatch, eventually_within};
 
 use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
 use crate::harness::{TIMEOUT, TestPipeline};
@@ -104,7 +104,7 @@ async fn frozen_session_of_the_same_group_is_terminated() {
     assert!(transactions.iter().any(|open| open.state == "active"), "{transactions:?}");
 
     let successor = pipeline.run();
-    let started = std::time::Instant::now();
+    let started = Stopwatch::start();
     pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
     let elapsed = started.elapsed();
 

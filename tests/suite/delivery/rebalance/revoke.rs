@@ -1,11 +1,11 @@
 //! Tests that the other partitions continue when one is revoked. The transaction of the revoked partition is
 //! committed, rolled back or awaited, and is never applied in part.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
+use oncesink_test_support::{Stopwatch, eventually_within};
 
 use crate::delivery::rebalance::group::{PROTOCOLS, SESSION_TIMEOUT, count_log_lines};
 use crate::delivery::rebalance::load::Load;
@@ -107,29 +107,28 @@ async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: Te
     }
 }
 
-/// A trigger makes the transaction of the first owner sleep for 28 seconds.
+/// A trigger makes the transaction of the first owner sleep for longer than the test waits.
 async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>() {
     let mut pipeline = pipeline_with_protocol::<P>("handover", 2, PROTOCOLS[0]).await;
-    pipeline.sink_lines = "writers = 1".to_owned();
-    let sleep = format!("IF EXISTS (SELECT 1 FROM slow) THEN {} END IF;", P::wait(28));
+    pipeline.sink_lines = "writers = 1\ntimeout = \"10 min\"".to_owned();
+    // The trigger reads an empty table, because MySQL would lock any row that it found until the sleep ends.
+    let sleep = format!("IF NOT EXISTS (SELECT 1 FROM fast) THEN {} END IF;", P::wait(300));
     let trigger = P::after_insert("hold_up", &pipeline.topic, "NEW.seq = 100", &sleep);
-    pipeline.schema.execute(&format!("CREATE TABLE slow (yes boolean); {trigger}")).await;
+    pipeline.schema.execute(&format!("CREATE TABLE fast (yes boolean); {trigger}")).await;
     pipeline.produce(100).await;
     let first = pipeline.run();
     pipeline.wait_for_all_rows().await;
 
-    pipeline.schema.execute("INSERT INTO slow VALUES (true)").await;
     pipeline.produce(1_000).await;
     eventually_within(TIMEOUT, || pipeline.schema.waiting(&pipeline.topic), |waiting| *waiting > 0).await;
-    pipeline.schema.execute("DELETE FROM slow").await;
+    pipeline.schema.execute("INSERT INTO fast VALUES (true)").await;
 
-    let started = Instant::now();
+    let started = Stopwatch::start();
     let second = pipeline.run();
     pipeline.wait_until_shared_by(&[&first, &second]).await;
     let elapsed = started.elapsed();
     println!("the next owner waited {elapsed:?}");
 
-    // This is far less than the remaining time of the sleeping transaction.
     assert!(elapsed < Duration::from_secs(15), "the claim took {elapsed:?}: {}", second.text());
     pipeline.wait_for_all_rows().await;
 }
@@ -146,9 +145,7 @@ async fn open_transaction_of_killed_owner_does_not_block_takeover() {
     proxy.wait_for(|seen| seen.stalls == 1).await;
     first.kill9();
 
-    let started = Instant::now();
     let second = pipeline.run();
     pipeline.wait_until_owns(&second, |owned| owned == 2).await;
-    println!("taken over after {:?}", started.elapsed());
     pipeline.wait_for_all_rows().await;
 }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use oncesink_test_support::Stopwatch;
 use oncesink_test_support::postgres::Schema;
 use tokio::task::JoinHandle;
 
@@ -23,18 +24,17 @@ impl StallMonitor {
         let schema = schema.clone();
 
         let task = tokio::spawn(async move {
-            let mut last: Vec<(i64, Instant)> = Vec::new();
+            let mut last: Vec<(i64, Stopwatch)> = Vec::new();
             let mut longest: Vec<Duration> = Vec::new();
             while !stopped.load(Ordering::Relaxed) {
                 let offsets: Vec<i64> =
                     schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
-                let now = Instant::now();
-                last.resize(offsets.len(), (-1, now));
+                last.resize_with(offsets.len(), || (-1, Stopwatch::start()));
                 longest.resize(offsets.len(), Duration::ZERO);
                 for ((offset, last), longest) in offsets.into_iter().zip(&mut last).zip(&mut longest) {
-                    *longest = now.duration_since(last.1).max(*longest);
+                    *longest = last.1.elapsed().max(*longest);
                     if offset != last.0 {
-                        *last = (offset, now);
+                        *last = (offset, Stopwatch::start());
                     }
                 }
                 tokio::time::sleep(POLL_INTERVAL).await;

@@ -60,7 +60,7 @@ async fn two_relays_cannot_share_a_name_or_an_outbox() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn relay_reports_foreign_producer_and_foreign_ledger_record() {
-    let pipeline = <RelayPipeline>::new("stranger").await;
+    let pipeline = <RelayPipeline>::new("foreign").await;
     let relay = pipeline.run();
     pipeline.write(1..=1).await;
     pipeline.assert_published_once([1]).await;

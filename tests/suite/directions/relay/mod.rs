@@ -21,7 +21,6 @@ mod undecided;
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
 use oncesink::internal::kafka::producer::{OutgoingRecord, Producer, Transaction};
 use oncesink_cli::Exit;
@@ -30,9 +29,8 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{Servers, eventually_within, unique};
 
-use crate::harness::TestDatabase;
+use crate::harness::{TIMEOUT, TestDatabase};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const PREFLIGHT: i32 = Exit::Preflight as i32;
 const FATAL: i32 = Exit::Fatal as i32;
 const REFUSED: i32 = Exit::Refused as i32;

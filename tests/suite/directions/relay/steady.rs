@@ -1,5 +1,7 @@
 //! The relay in normal operation, without failures.
 
+use std::time::Duration;
+
 use oncesink::metrics::RELAY_METRICS;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Http;

@@ -15,7 +15,7 @@ const TABLES: &str = "
     INSERT INTO totals VALUES (0, 0);
     CREATE TABLE locks (id int PRIMARY KEY, n int);
     INSERT INTO locks VALUES (1, 0), (2, 0);
-    CREATE TABLE told (n int);
+    CREATE TABLE may_continue (n int);
     CREATE TABLE filler (n int);
     INSERT INTO filler SELECT n FROM JSON_TABLE(concat('[0', repeat(',0', 4999), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) AS n";
 
@@ -23,7 +23,7 @@ const TABLES: &str = "
 /// the test holds.
 const CROSSES: &str = "
     UPDATE locks SET n = n + 1 WHERE id = 1;
-    WHILE (SELECT count(*) FROM told) = 0 DO DO SLEEP(0.02); END WHILE;
+    WHILE (SELECT count(*) FROM may_continue) = 0 DO DO SLEEP(0.02); END WHILE;
     UPDATE locks SET n = n + 1 WHERE id = 2;";
 
 struct HookPipeline {
@@ -221,7 +221,7 @@ async fn deadlocked(stem: &str, options: &str, handler: &str) {
         open.iter().any(|one| one.waits && one.statement.ends_with("locks SET n = n + 1 WHERE id = 1"))
     };
     eventually_within(TIMEOUT, blocked, |blocked| *blocked).await;
-    fixture.pipeline.schema.database.execute("INSERT INTO told VALUES (1)").await;
+    fixture.pipeline.schema.database.execute("INSERT INTO may_continue VALUES (1)").await;
     let code = running.wait_exit(TIMEOUT).await;
     crossing.await.expect("the deadlock has ended the sink's transaction, not this one");
 

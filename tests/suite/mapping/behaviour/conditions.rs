@@ -174,6 +174,7 @@ fn invalid_conditions_are_explained() {
         (r#""when":{"value.a":{"matches":"(?=a)"}}"#, "not a valid regular expression"),
         (r#""when":{"value.a":{"exists":false,"at_most":1}}"#, "excludes every other test"),
         (r#""when":{"value.a":{"matches":"*a"}}"#, "repetition operator missing expression"),
+        (r#""when":{"value.a":{"matches":"^\\w{1,255}$"}}"#, "exceeds size limit"),
         (r#""when":{"value.a":[]}"#, "the list is empty"),
         (r#""when":{"value.a":["new","gone"]},"delete_when":{"value.a":"GONE"}"#, "nothing would be deleted"),
         (r#""delete_when":{}"#, "every record would delete its row"),

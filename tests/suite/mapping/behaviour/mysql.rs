@@ -1,6 +1,6 @@
 //! Runs cases in a dedicated MySQL database.
 
-use oncesink::mysql::{Mysql as Store, MysqlConfig};
+use oncesink::mysql::Mysql as Store;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::mysql::MySqlRow;
 use oncesink::sqlx::{self, Column, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
@@ -9,6 +9,7 @@ use oncesink_test_support::mysql::Database as TestDatabaseServer;
 
 use super::case::Database;
 use super::database::CaseDatabase;
+use crate::harness::mysql_config;
 
 /// Lets the cases use the same SQL as on the other databases: double-quoted names, deep recursion and UTC.
 /// The first conditional comment is for MariaDB, and the second for MySQL.
@@ -26,7 +27,7 @@ impl CaseDatabase for Mysql {
 
     async fn new(stem: &str, ddl: &[&str]) -> Self {
         let place = Servers::shared().await.mysql().await.database(stem).await;
-        let store = Store::new(MysqlConfig::new(place.url()), "behaviour").unwrap();
+        let store = Store::new(mysql_config(place.url()), "behaviour").unwrap();
         let db = Self { place, store };
         for sql in ddl {
             db.execute(sql).await;

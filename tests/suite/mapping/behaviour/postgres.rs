@@ -1,13 +1,14 @@
 //! Runs cases in a dedicated Postgres schema.
 
 use oncesink::plan::ConfiguredTableMappings;
-use oncesink::postgres::{Postgres as Store, PostgresConfig};
+use oncesink::postgres::Postgres as Store;
 use oncesink::sqlx::{Row, ValueRef};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{Postgres as Server, Schema};
 
 use super::case::Database;
 use super::database::CaseDatabase;
+use crate::harness::postgres_config;
 
 pub(crate) struct Postgres {
     pub(crate) schema: Schema,
@@ -23,7 +24,7 @@ impl Postgres {
         }
         // No value may depend on the default time zone of a server or a role.
         let url = format!("{}%20-c%20TimeZone%3DAsia%2FTokyo", schema.url());
-        let store = Store::new(PostgresConfig::new(url), "behaviour").unwrap();
+        let store = Store::new(postgres_config(&url), "behaviour").unwrap();
         Self { schema, store }
     }
 }

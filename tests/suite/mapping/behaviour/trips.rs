@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use oncesink::mysql::{Mysql, MysqlConfig};
+use oncesink::mysql::Mysql;
 use oncesink::plan::Config;
 use oncesink::position::{Interval, StartPolicy};
-use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::postgres::Postgres;
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{Batch, Part, Sink, SliceBuilder, SliceEnd, TopicPartition};
 use oncesink_test_support::Servers;
 use oncesink_test_support::proxy::Proxy;
+
+use crate::harness::{mysql_config, postgres_config};
 
 const MOST: u64 = 7;
 
@@ -83,7 +85,7 @@ async fn round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
     let schema = Servers::shared().await.postgres().schema("trips").await;
     schema.execute("CREATE TABLE t (id bigint PRIMARY KEY, v bigint)").await;
     let proxy = Proxy::start(schema.url());
-    let store = Postgres::new(PostgresConfig::new(proxy.url()), "trips").unwrap();
+    let store = Postgres::new(postgres_config(proxy.url()), "trips").unwrap();
     store.apply(None).await.unwrap();
     let fence = claimed(&store).await;
     let (sink, mut session) = open::<_, oncesink_postgres::Tables>(&store).await;
@@ -107,15 +109,13 @@ async fn round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
     let database = Servers::shared().await.mysql().await.database("trips").await;
     database.execute("CREATE TABLE t (id bigint PRIMARY KEY, v bigint)").await;
     let proxy = Proxy::start(database.url());
-    let store = Mysql::new(MysqlConfig::new(proxy.url()), "trips").unwrap();
+    let store = Mysql::new(mysql_config(proxy.url()), "trips").unwrap();
     store.apply(None).await.unwrap();
     let fence = claimed(&store).await;
-    let (sink, _) = open::<_, oncesink_mysql::Tables>(&store).await;
+    let (sink, mut session) = open::<_, oncesink_mysql::Tables>(&store).await;
 
-    // Encoding comes before connecting. On a busy machine, it takes longer than a session may be idle.
     let sizes = [1, 1, 2, 4, 20].map(|statements| statements * ROWS);
     let batches = batches::<Mysql, _>(&sink, &sizes);
-    let mut session = store.connect().await.unwrap();
 
     let mut taken = Vec::new();
     // The first transaction prepares the statements, so it is not counted.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::eventually;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::registry::{Registry, RegistryMode};
 use oncesink_test_support::scrape::Http;
+use oncesink_test_support::{Stopwatch, eventually};
 
 use super::{PASSWORD, RegistryPipeline, new_schema, records, schema_named, section, section_with_defaults};
 use crate::harness::{TIMEOUT, TestDatabase};
@@ -145,8 +145,11 @@ async fn unresponsive_registry_delays_neither_a_rebalance_nor_a_shutdown() {
     fixture.pipeline.kafka_lines = section(registry.url());
     let _other = fixture.pipeline.run();
     fixture.pipeline.wait_for_rows(fixture.pipeline.expected_rows() - 3).await;
+
+    let shutdown = Stopwatch::start();
     waiting.terminate();
-    assert_eq!(waiting.wait_exit(Duration::from_secs(5)).await, 0);
+    assert_eq!(waiting.wait_exit(TIMEOUT).await, 0);
+    assert!(shutdown.elapsed() < Duration::from_secs(5), "{:?}", shutdown.elapsed());
     fixture.assert_all_records_are_rows().await;
 }
 

@@ -42,7 +42,7 @@ async fn sighup_loads_a_new_certificate_unless_it_is_invalid() {
     assert_eq!(replaced_clients(&process).await, 0.0, "{}", process.text());
 
     // The broker rejects this certificate, which proves that the clients have loaded it.
-    secured.client_files("reloaded", &Authority::new("nobody").issue("stranger", &[]));
+    secured.client_files("reloaded", &Authority::new("nobody").issue("untrusted", &[]));
     process.hang_up();
     wait_until_all_clients_are_replaced(&process).await;
     clients.send().await;

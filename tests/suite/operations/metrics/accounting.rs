@@ -16,7 +16,7 @@ fn record_counts(scrape: &Scrape, topic: &str) -> [f64; 5] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn record_counts_add_up_per_topic_in_mixed_batches() {
-    let mut pipeline = TestPipeline::new("books", 2).await;
+    let mut pipeline = TestPipeline::new("accounting", 2).await;
     let other = pipeline.kafka.topic("books_other", 1).await;
     pipeline.schema.execute(&format!("CREATE TABLE \"{other}\" (LIKE \"{}\")", pipeline.topic)).await;
     // With a single writer, both topics share its batches.

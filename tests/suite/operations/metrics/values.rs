@@ -62,7 +62,7 @@ async fn offset_and_lag_metrics_match_the_brokers() {
     }
 
     // The records after an open transaction count as lag, but are not readable yet.
-    let mut open = pipeline.kafka.begin(Duration::from_secs(60)).await;
+    let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
     let inside = pipeline.records(0, 3);
     let behind = pipeline.records(0, 5);
     open.produce(&pipeline.topic, inside).await;

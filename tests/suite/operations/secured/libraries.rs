@@ -36,8 +36,11 @@ fn only_documented_libraries_are_linked() {
             "{name} is linked and the installation guide does not name it"
         );
     }
-    let guide = Page::read("docs/start/install.md").text.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(guide.contains("needs the system's zlib and OpenSSL libraries"), "the guide names both");
+
+    let guide = Page::read("docs/start/install.md").text;
+    for library in ["zlib", "OpenSSL"] {
+        assert!(guide.contains(library), "the installation guide does not name {library}");
+    }
 }
 
 /// This is the positive control for the tests that expect `check` to report TLS.

@@ -18,7 +18,7 @@ use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 use super::topic_id;
 
-pub(super) const DEADLINE: Duration = Duration::from_secs(60);
+pub(super) const DEADLINE: Duration = Duration::from_secs(120);
 pub(super) const CALL: Duration = Duration::from_secs(10);
 
 /// The first and last offsets of a partition.
@@ -420,7 +420,7 @@ fn is_in_sync(kafka: &Kafka, topic: &str) -> Option<bool> {
 
 fn options() -> AdminOptions {
     // The operation timeout makes the broker answer only when the change is done.
-    AdminOptions::new().operation_timeout(Some(CALL)).request_timeout(Some(DEADLINE))
+    AdminOptions::new().operation_timeout(Some(DEADLINE)).request_timeout(Some(DEADLINE))
 }
 
 /// Calls `check` until it returns a value, and panics after [`DEADLINE`].

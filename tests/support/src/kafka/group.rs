@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::client::{CALL, Kafka, Quiet, plain_consumer, poll_until};
+use super::client::{CALL, DEADLINE, Kafka, Quiet, plain_consumer, poll_until};
 
 /// A long-lived client for polling a group's offsets.
 #[derive(Clone)]
@@ -37,7 +37,7 @@ impl GroupOffsets {
         let mut list = TopicPartitionList::new();
         list.add_partition_range(topic, 0, partitions - 1);
 
-        let request = tokio::task::spawn_blocking(move || consumer.committed_offsets(list, CALL));
+        let request = tokio::task::spawn_blocking(move || consumer.committed_offsets(list, DEADLINE));
         let list = request.await.expect("asking for offsets").ok()?;
 
         let offset = |partition| {

@@ -13,7 +13,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, DeliveryResult, Producer, Prod
 
 use super::client::Kafka;
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 /// A record to produce. By default, it has no key and no value, and its timestamp is the time of sending.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::{oneshot, watch};
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(120);
 /// How long a delayed EndTxn waits if the next transaction sends nothing after its first Produce.
 const NEXT_REQUEST_WAIT: Duration = Duration::from_secs(1);
 

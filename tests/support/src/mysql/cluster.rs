@@ -9,7 +9,7 @@ use super::MysqlServer;
 use super::installed::Installed;
 use crate::{eventually, ports};
 
-const DEADLINE: Duration = Duration::from_secs(120);
+const DEADLINE: Duration = Duration::from_secs(240);
 
 fn free_address() -> String {
     format!("127.0.0.1:{}", ports::free())

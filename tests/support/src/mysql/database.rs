@@ -5,6 +5,7 @@ use sqlx::{Executor, MySql, MySqlConnection, MySqlPool, Row, Type};
 use uuid::Uuid;
 
 use super::Mysql;
+use crate::database::TIMEOUT;
 use crate::url;
 
 const PASSWORD: &str = "ordinary";
@@ -39,7 +40,11 @@ impl Database {
         connection.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
 
         let url = url::with_account(&server.within(&name), &account, PASSWORD);
-        let pool = MySqlPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
+        let pool = MySqlPoolOptions::new()
+            .max_connections(4)
+            .acquire_timeout(TIMEOUT)
+            .connect_lazy(&url)
+            .expect("a valid URL");
         Self { server: server.clone(), name, account, url, pool }
     }
 

@@ -22,7 +22,7 @@ use crate::disk::Disk;
 use crate::ports;
 use crate::workdir::Workdir;
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(240);
 
 /// A server that the tests have started. Dropping it stops the server and removes its data.
 #[derive(Debug)]

@@ -16,7 +16,7 @@ CREATE SEQUENCE IF NOT EXISTS silent_rewinds;
 CREATE OR REPLACE FUNCTION refuse_silent_rewind() RETURNS trigger
 LANGUAGE plpgsql AS $body$
 DECLARE
-    told boolean;
+    is_recorded boolean;
 BEGIN
     EXECUTE format(
         'SELECT EXISTS (
@@ -25,8 +25,8 @@ BEGIN
               AND pg_xact_status(((pg_current_xact_id()::text::bigint >> 32 << 32)
                       + xmin::text::bigint)::text::xid8) = ''in progress'')',
         TG_TABLE_SCHEMA)
-    INTO told USING NEW.consumer_group, NEW.topic, NEW.partition_id;
-    IF NOT told THEN
+    INTO is_recorded USING NEW.consumer_group, NEW.topic, NEW.partition_id;
+    IF NOT is_recorded THEN
         PERFORM nextval(format('%I.silent_rewinds', TG_TABLE_SCHEMA));
         RAISE EXCEPTION 'silent rewind of %/% in group %: % to %',
             NEW.topic, NEW.partition_id, NEW.consumer_group, OLD.last_offset, NEW.last_offset

@@ -16,7 +16,7 @@ use crate::child::GuardedChild;
 use crate::workdir::Workdir;
 use crate::{ports, url};
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(240);
 
 /// A running PgBouncer. Dropping it stops the pooler and closes its clients' sessions.
 #[derive(Debug)]

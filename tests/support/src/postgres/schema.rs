@@ -4,6 +4,7 @@ use sqlx::postgres::{PgPoolOptions, PgRow};
 use sqlx::{Executor, PgConnection, PgPool, Postgres as Database, Row, Type};
 
 use super::{Postgres, guard};
+use crate::database::TIMEOUT;
 use crate::url;
 
 /// A schema for one test. It is not dropped afterwards, so that it can be inspected.
@@ -21,7 +22,11 @@ impl Schema {
     pub async fn new(postgres: &Postgres, prefix: &str) -> Self {
         let name = crate::unique(prefix);
         let url = url::with_search_path(postgres.url(), &name);
-        let pool = PgPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
+        let pool = PgPoolOptions::new()
+            .max_connections(4)
+            .acquire_timeout(TIMEOUT)
+            .connect_lazy(&url)
+            .expect("a valid URL");
         let schema = Self { name, url, pool };
         schema.execute(&format!("CREATE SCHEMA {}", schema.name)).await;
         schema
@@ -30,7 +35,11 @@ impl Schema {
     /// Returns the same schema on another server, which has taken over the data.
     pub fn on(&self, postgres: &Postgres) -> Self {
         let url = url::with_address(&self.url, postgres.address());
-        let pool = PgPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
+        let pool = PgPoolOptions::new()
+            .max_connections(4)
+            .acquire_timeout(TIMEOUT)
+            .connect_lazy(&url)
+            .expect("a valid URL");
         Self { name: self.name.clone(), url, pool }
     }
 

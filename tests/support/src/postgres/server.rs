@@ -22,7 +22,7 @@ use crate::disk::Disk;
 use crate::workdir::Workdir;
 use crate::{cache, conda, ports, programs};
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(240);
 
 /// A server that the tests have started. Dropping it stops the server and removes its data.
 #[derive(Debug)]

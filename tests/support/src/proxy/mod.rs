@@ -20,7 +20,7 @@ use fault::{Outgoing, Rule, Transaction};
 use crate::relay::Relay;
 use crate::{eventually_within, ports, url};
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 /// How the proxy treats everything, apart from armed faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
 use oncesink_test_support::{Servers, eventually};
 use sqlx::{Executor, MySqlConnection};
 
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 async fn setup() -> (Database, Proxy, MySqlConnection) {
     let database = Servers::shared().await.mysql().await.database("proxy").await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use oncesink_test_support::process::{Launch, Stream};
 
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 fn shell(script: &str) -> Launch {
     Launch::new("/bin/sh").file("script", script).arg("script")

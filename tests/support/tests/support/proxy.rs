@@ -7,7 +7,7 @@ use oncesink_test_support::proxy::{Action, Cut, DelayProxy, Point, Proxy};
 use oncesink_test_support::{Servers, eventually};
 use sqlx::{Connection, Executor, PgConnection};
 
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 async fn setup() -> (Schema, Proxy, PgConnection) {
     let schema = Servers::shared().await.postgres().schema("proxy").await;

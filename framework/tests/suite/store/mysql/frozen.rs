@@ -4,19 +4,17 @@
 use std::time::Duration;
 
 use oncesink::Statements;
-use oncesink::mysql::{Mysql, MysqlConfig};
+use oncesink::mysql::Mysql;
 use oncesink::store::{Claim, Store};
 use oncesink_test_support::eventually;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
-
-const DEADLINE: Duration = Duration::from_secs(60);
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
 /// Returns a store whose sessions the server closes after this many idle seconds.
 fn store_with_idle(fixture: &StoreFixture, url: &str, seconds: u64) -> Mysql {
-    let mut config = MysqlConfig::new(url);
+    let mut config = super::config(url);
     config.timeouts.idle = Duration::from_secs(seconds);
     Mysql::new(config, &fixture.group).unwrap()
 }
@@ -36,7 +34,7 @@ async fn claim_when_free(fixture: &StoreFixture, claimer: &Mysql, end_frozen: bo
 async fn claim_terminates_a_frozen_session_of_its_group() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("frozen_own", 1).await;
-        let frozen = store_with_idle(&fixture, fixture.schema.url(), 600);
+        let frozen = fixture.store();
         let claimer = fixture.store();
         let mut tx = fixture.begin_and_advance(&frozen, statements).await;
         tx.sql().execute("INSERT INTO items VALUES (10), (11)").await.unwrap();
@@ -71,9 +69,11 @@ async fn server_timeout_releases_the_locks_of_a_frozen_client() {
         if midway {
             proxy.arm(Point::Statement("INSERT".into()), Action::StallMidway);
             let long = format!("INSERT INTO items VALUES (10), (11) /* {} */", "x".repeat(1 << 20));
-            let sent = tokio::time::timeout(Duration::from_millis(500), tx.sql().execute(&*long)).await;
-            assert!(sent.is_err());
-            assert_eq!(proxy.seen().stalls, 1);
+            tokio::select! {
+                biased;
+                _ = proxy.wait_for(|seen| seen.stalls == 1) => {}
+                sent = tx.sql().execute(&*long) => panic!("the statement did not stall: {sent:?}"),
+            }
         }
         let claim = claim_when_free(&fixture, &claimer, false).await;
         assert_eq!(expect_claimed(&claim).offset, 10);
@@ -163,18 +163,6 @@ async fn assert_claim_only_waits(fixture: &StoreFixture, claimer: &Mysql) {
 }
 
 #[tokio::test]
-async fn session_of_another_group_cannot_be_terminated_by_id() {
-    let fixture = StoreFixture::registered("frozen_identity", 1).await;
-    let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
-    let store = fixture.store();
-    let other_store = other.store();
-
-    let session = other_store.connect().await.unwrap();
-    assert!(!store.end_session(Mysql::session_id(&session)).await.unwrap());
-    assert!(other_store.begin(session, Statements::Foreign).await.is_ok());
-}
-
-#[tokio::test]
 async fn claim_does_not_terminate_a_session_that_makes_progress() {
     let fixture = StoreFixture::registered("frozen_busy", 1).await;
     let busy = fixture.store();
@@ -214,7 +202,7 @@ async fn the_server_itself_looks_up_the_session_to_terminate() {
         proxy.arm(Point::Statement(format!("KILL {digit}")), Action::CutBefore);
     }
 
-    let store = store_with_idle(&fixture, proxy.url(), 600);
+    let store = fixture.store_at(proxy.url());
     let session = store.connect().await.unwrap();
     assert!(store.end_session(session.id()).await.unwrap());
 

@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
-use oncesink::mysql::{Mysql, MysqlConfig, Tx};
+use oncesink::mysql::{Mysql, Tx};
 use oncesink::store::Store;
 use oncesink::{Class, CommitFailure, Failure, Statements};
 use oncesink_test_support::eventually;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::{Executor, MySqlConnection};
 
-use super::StoreFixture;
+use super::{DEADLINE, StoreFixture};
 
 /// Runs the guard and commits, as the framework does. A failure comes with the transaction if that is still
 /// open.
@@ -233,8 +233,8 @@ async fn lock_timeout_ignored_by_connector_or_procedure_prevents_commit() {
 
 /// Returns a store whose lock timeout is long enough for the test to see a session waiting.
 fn store_with_long_lock_timeout(fixture: &StoreFixture) -> Mysql {
-    let mut config = MysqlConfig::new(fixture.schema.url());
-    config.timeouts.lock = Duration::from_secs(25);
+    let mut config = super::config(fixture.schema.url());
+    config.timeouts.lock = DEADLINE;
     Mysql::new(config, &fixture.group).unwrap()
 }
 
@@ -247,7 +247,7 @@ async fn lose_a_deadlock(fixture: &StoreFixture, tx: &mut Tx, sql: &str) -> Resu
     other.execute("INSERT INTO heavy SELECT n FROM JSON_TABLE(concat('[0', repeat(',0', 1999), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) AS n").await.unwrap();
     tx.sql().execute("UPDATE held SET n = 1 WHERE id = 1").await.unwrap();
     let complete_deadlock = async {
-        eventually(Duration::from_secs(20), || async {
+        eventually(DEADLINE, || async {
             fixture.schema.transactions().await.iter().any(|transaction| transaction.waits).then_some(())
         })
         .await;
@@ -298,7 +298,7 @@ async fn dropped_transaction_leaves_no_rows_locks_or_xa_state() {
         drop(tx);
 
         // The row is unlocked as soon as the server notices the closed connection.
-        let claim = eventually(Duration::from_secs(30), || async {
+        let claim = eventually(DEADLINE, || async {
             let claim =
                 store.claim_waiting(&fixture.identity("b"), &super::wanted("t", 0), false).await.unwrap();
             (claim != oncesink::store::Claim::Busy).then_some(claim)

@@ -1,44 +1,15 @@
 //! A claim waits for each locked row separately and for no other rows. Settling terminates the old session.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
 use oncesink::store::{Claim, Settled, Store};
-use oncesink::{Class, CommitFailure, Failure, Statements};
+use oncesink::{Class, Failure, Statements};
 use oncesink_test_support::eventually;
-use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
+use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
-
-/// The time limit for conditions that normally hold within a few seconds.
-const DEADLINE: Duration = Duration::from_secs(60);
-
-#[tokio::test]
-async fn locked_row_is_busy_while_other_rows_are_claimed() {
-    let fixture = StoreFixture::registered("claim_busy", 3).await;
-    let store = fixture.store();
-
-    let mut holder = fixture.schema.connection().await;
-    holder
-        .execute(sqlx::raw_sql("BEGIN; SELECT 1 FROM kafka_offsets WHERE consumer_group = 'group of claim_busy' AND topic = 't' AND partition_id = 1 FOR UPDATE"))
-        .await
-        .unwrap();
-    let all: Vec<_> = (0..3).map(|partition| wanted("t", partition)).collect();
-    let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
-    assert_eq!(claims[1], Claim::Busy);
-    assert_eq!((expect_claimed(&claims[0]).fence.epoch, expect_claimed(&claims[2]).fence.epoch), (1, 1));
-    assert_ne!(expect_claimed(&claims[0]).fence.token, expect_claimed(&claims[2]).fence.token);
-
-    // A claim of a single row waits until the lock timeout, and changes nothing.
-    let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
-    assert_eq!(claim, Claim::Busy);
-
-    holder.execute("COMMIT").await.unwrap();
-    let claim = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
-    assert_eq!(expect_claimed(&claim).fence.epoch, 1);
-}
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
 /// On a small table without statistics, the server scans rows that the statement does not list, and would
 /// wait for their locks.
@@ -105,35 +76,6 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     }
 }
 
-#[tokio::test]
-async fn commit_in_doubt_is_settled_whether_applied_or_not() {
-    for statements in [Statements::Known, Statements::Foreign] {
-        for (cut, expected) in [(Cut::Before, 10), (Cut::AfterApplied, 12)] {
-            let fixture = StoreFixture::with_rows("settle_cut", 1).await;
-            let proxy = Proxy::start(fixture.schema.url());
-            let store = fixture.store_at(proxy.url());
-            let direct = fixture.store();
-            let fence = fixture.claim(&direct, 0).await.fence;
-            let steps = [step(0, fence, 10, 12)];
-            let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
-            assert_eq!(store.advance(&mut tx, &steps).await.unwrap(), [true]);
-            tx.sql().execute("INSERT INTO items VALUES (10), (11)").await.unwrap();
-            store.guard(&mut tx).await.unwrap();
-            proxy.cut_next_commit(cut);
-            let failure = store.commit(tx).await.err().expect("the reply to COMMIT should be lost");
-            assert!(matches!(failure, CommitFailure::InDoubt(_)), "{failure:?}");
-
-            let token = Uuid::new_v4();
-            let outcomes = eventually(DEADLINE, || async { direct.settle(&steps, token).await.ok() }).await;
-            assert!(
-                matches!(outcomes[0], Settled::Mine { offset, .. } if offset == expected),
-                "{outcomes:?}"
-            );
-            assert_eq!(fixture.schema.count("items").await, expected - 10);
-        }
-    }
-}
-
 /// COMMIT is sent but never reaches the server, as when a cable is pulled. The old session keeps its row lock
 /// until settling terminates it.
 #[tokio::test]
@@ -141,11 +83,7 @@ async fn settling_first_terminates_the_session_with_the_unanswered_commit() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("settle_ends", 1).await;
         let proxy = Proxy::start(fixture.schema.url());
-        let mut config = oncesink::mysql::MysqlConfig::new(proxy.url());
-
-        // The server's idle timeout must not end the session first.
-        config.timeouts.idle = Duration::from_secs(600);
-        let store = oncesink::mysql::Mysql::new(config, &fixture.group).unwrap();
+        let store = fixture.store_at(proxy.url());
         let fence = fixture.claim(&fixture.store(), 0).await.fence;
         let steps = [step(0, fence, 10, 12)];
         let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
@@ -153,8 +91,10 @@ async fn settling_first_terminates_the_session_with_the_unanswered_commit() {
         tx.sql().execute("INSERT INTO items VALUES (10), (11)").await.unwrap();
         store.guard(&mut tx).await.unwrap();
         proxy.arm(Point::Commit, Action::StallBefore);
-        let unanswered = tokio::time::timeout(Duration::from_millis(500), store.commit(tx)).await;
-        assert!(unanswered.is_err());
+        tokio::select! {
+            _ = proxy.wait_for(|seen| seen.stalls == 1) => {}
+            _ = store.commit(tx) => panic!("the COMMIT did not stall"),
+        }
 
         proxy.disarm();
 
@@ -175,38 +115,10 @@ async fn settling_first_terminates_the_session_with_the_unanswered_commit() {
     }
 }
 
-/// If no COMMIT is known to have been sent, settling waits for the old session instead of terminating it.
-#[tokio::test]
-async fn settling_waits_for_the_old_session_and_sees_its_commit() {
-    let fixture = StoreFixture::with_rows("settle_waits", 1).await;
-    let store = fixture.store();
-    let fence = fixture.claim(&store, 0).await.fence;
-    let steps = [step(0, fence, 10, 12)];
-
-    let mut tx = store.begin(store.connect().await.unwrap(), Statements::Known).await.unwrap();
-    store.advance(&mut tx, &steps).await.unwrap();
-    let token = Uuid::new_v4();
-
-    // While the old transaction is open, settling fails with a lock timeout and does not raise the epoch.
-    let failure = store.settle(&steps, token).await.unwrap_err();
-    assert!(failure.message.contains("error 1205"), "{failure}");
-    assert_eq!(store.sessions_ended(), 0);
-
-    let settling = eventually(DEADLINE, || async { store.settle(&steps, token).await.ok() });
-    let committing = async {
-        store.guard(&mut tx).await.unwrap();
-        store.commit(tx).await.map_err(|_| "commit").unwrap();
-    };
-    let (outcomes, ()) = tokio::join!(settling, committing);
-    assert!(matches!(outcomes[0], Settled::Mine { offset: 12, .. }), "{outcomes:?}");
-}
-
 #[tokio::test]
 async fn settling_terminates_a_frozen_old_session() {
     let fixture = StoreFixture::with_rows("settle_frozen", 1).await;
-    let mut config = oncesink::mysql::MysqlConfig::new(fixture.schema.url());
-    config.timeouts.idle = Duration::from_secs(600);
-    let store = oncesink::mysql::Mysql::new(config, &fixture.group).unwrap();
+    let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
 

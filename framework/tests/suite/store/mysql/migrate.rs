@@ -1,5 +1,4 @@
-//! Concurrent migrations create the internal tables once, and never overwrite another application's tables.
-//! An interrupted migration can be completed.
+//! Tests migrations and preflight checks on MySQL. An interrupted migration can be completed.
 
 use std::time::Duration;
 
@@ -11,12 +10,8 @@ use oncesink::store::operator_rules::OffsetMeaning;
 use oncesink_test_support::eventually_within;
 use sqlx::{Connection, Executor};
 
-use super::{StoreFixture, starts, wanted};
-
-/// An offsets table as an application that predates oncesink would have created it.
-const LEGACY_TABLE: &str = "
-    CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
-    INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
+use super::first_migration::{LEGACY_TABLE, assert_adopted};
+use super::{DEADLINE, StoreFixture, starts};
 
 #[tokio::test]
 async fn a_migration_waits_for_the_lock_of_another() {
@@ -28,8 +23,7 @@ async fn a_migration_waits_for_the_lock_of_another() {
 
     let release = async {
         let waiting = "information_schema.PROCESSLIST WHERE DB = DATABASE() AND STATE = 'User lock'";
-        eventually_within(Duration::from_secs(10), || fixture.schema.count(waiting), |count| *count == 1)
-            .await;
+        eventually_within(DEADLINE, || fixture.schema.count(waiting), |count| *count == 1).await;
         other.close().await.unwrap();
     };
     let (applied, ()) = tokio::join!(store.apply(None), release);
@@ -59,22 +53,6 @@ async fn second_migration_does_nothing() {
 }
 
 #[tokio::test]
-async fn concurrent_migrations_create_the_tables_once() {
-    let fixture = StoreFixture::empty("migrate_race").await;
-
-    let runs = (0..8).map(|_| {
-        let store = fixture.store();
-        tokio::spawn(async move { store.apply(None).await })
-    });
-    let mut created = 0;
-    for run in futures_util::future::join_all(runs).await {
-        created += run.unwrap().unwrap().len();
-    }
-
-    assert_eq!(created, 1);
-}
-
-#[tokio::test]
 async fn printed_migration_can_be_applied_by_hand() {
     let fixture = StoreFixture::empty("migrate_print").await;
     let store = fixture.store();
@@ -101,54 +79,6 @@ async fn two_offsets_tables_can_share_a_database() {
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
     assert_eq!(fixture.schema.count("`Other offsets`").await, 1);
-}
-
-/// Asserts that the legacy offsets were adopted with these values, and that the legacy table was kept.
-async fn assert_adopted(fixture: &StoreFixture, store: &Mysql, expected: [i64; 2]) {
-    let offsets: Vec<i64> =
-        fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
-    assert_eq!(offsets, expected);
-
-    let old: Vec<i64> = fixture
-        .schema
-        .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
-        .await;
-    assert_eq!(old, [41, 0]);
-    assert_eq!(fixture.events().await, ["adopted", "adopted"]);
-    assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-}
-
-#[tokio::test]
-async fn legacy_offsets_table_is_adopted_only_on_request() {
-    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let fixture = StoreFixture::empty("migrate_adopt").await;
-        fixture.schema.execute(LEGACY_TABLE).await;
-        let store = fixture.store();
-        let failure = store.apply(None).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
-        assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
-
-        let done = store.apply(Some(meaning)).await.unwrap();
-        assert_eq!(done.len(), 3, "{done:?}");
-        assert_adopted(&fixture, &store, expected).await;
-        assert_eq!(
-            store.apply(Some(meaning)).await.unwrap_err().class,
-            Class::Fatal,
-            "a second adoption must fail"
-        );
-
-        // The adopted partitions are claimed at their offsets. Partition 2 was not in the legacy table, so
-        // the start policy applies to it.
-        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
-        let claims = store
-            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
-            .await
-            .unwrap();
-        let offsets: Vec<i64> = claims.iter().map(|claim| super::expect_claimed(claim).offset).collect();
-        assert_eq!(offsets, [expected[0], expected[1], 100]);
-    }
 }
 
 /// MySQL and MariaDB commit after each CREATE TABLE. Wherever a migration is interrupted, its partial result
@@ -185,9 +115,7 @@ async fn interrupted_migration_is_completed_by_a_second_run() {
                     false => Err(failure.to_string()),
                 })
             };
-            eventually_within(Duration::from_secs(30), retry, Result::is_ok)
-                .await
-                .expect("the migration should succeed");
+            eventually_within(DEADLINE, retry, Result::is_ok).await.expect("the migration should succeed");
         }
         match adopt {
             Some(_) => assert_adopted(&fixture, &store, [41, 0]).await,
@@ -241,18 +169,6 @@ async fn failed_adoption_blocks_startup_until_it_is_completed() {
     fixture.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
     store.apply(Some(OffsetMeaning::Next)).await.unwrap();
     assert_adopted(&fixture, &store, [41, 0]).await;
-}
-
-#[tokio::test]
-async fn unrelated_table_with_the_same_name_is_rejected() {
-    let fixture = StoreFixture::empty("migrate_stranger").await;
-    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-
-    for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = fixture.store().apply(adopt).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("choose another name"), "{failure}");
-    }
 }
 
 #[tokio::test]

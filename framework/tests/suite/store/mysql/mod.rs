@@ -13,6 +13,8 @@ mod dropped_tables;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/first_migration.rs"]
+mod first_migration;
 #[path = "../shared/fixture.rs"]
 mod fixture;
 mod frozen;
@@ -22,6 +24,8 @@ mod migrate;
 #[path = "../shared/register.rs"]
 mod register;
 mod regressions;
+#[path = "../shared/server_sessions.rs"]
+mod server_sessions;
 mod sessions;
 #[path = "../shared/settle.rs"]
 mod settle;
@@ -32,10 +36,28 @@ use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database;
 
-use super::{expect_claimed, starts, step, topic, topic_names, wanted};
+use super::{DEADLINE, IDLE_TIMEOUT, expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Mysql;
+
+/// How messages describe the value of the option `offsets`.
+const OFFSETS_NAME_FORM: &str = "database.table";
+
+/// The table that [`StoreFixture::with_rows`] creates.
+const ROWS_TABLE: &str = "items";
+
+/// Returns a configuration whose connect and idle timeouts a busy machine does not reach.
+fn config(url: &str) -> MysqlConfig {
+    let mut config = MysqlConfig::new(url);
+    config.timeouts.connect = DEADLINE;
+    config.timeouts.idle = IDLE_TIMEOUT;
+    config
+}
+
+fn is_lock_timeout(failure: &oncesink::Failure) -> bool {
+    failure.message.contains("error 1205")
+}
 
 /// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
@@ -79,8 +101,14 @@ impl StoreFixture {
         self.store()
     }
 
+    fn store_with_default_idle_timeout(&self) -> Mysql {
+        let mut config = MysqlConfig::new(self.schema.url());
+        config.timeouts.connect = DEADLINE;
+        Mysql::new(config, &self.group).unwrap()
+    }
+
     fn store_at(&self, url: &str) -> Mysql {
-        Mysql::new(MysqlConfig::new(url), &self.group).unwrap()
+        Mysql::new(config(url), &self.group).unwrap()
     }
 
     /// Begins a transaction and advances partition 0 from offset 10 to 12.

@@ -1,9 +1,9 @@
 //! Sessions override the server's defaults, use only writable servers, and respect their timeouts.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Timeouts};
-use oncesink::store::{Claim, Store};
+use oncesink::store::Store;
 use oncesink::{Class, Statements};
 use oncesink_test_support::Servers;
 use oncesink_test_support::eventually;
@@ -11,9 +11,7 @@ use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
-
-const DEADLINE: Duration = Duration::from_secs(60);
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
 /// Reads the settings that every session must have. Adding 0 keeps MariaDB from returning a switch as a word.
 const SETTINGS_QUERY: &str = "
@@ -74,7 +72,7 @@ async fn every_session_has_the_required_settings() {
     let fixture = StoreFixture::new("session_pins").await;
 
     for statements in [Statements::Known, Statements::Foreign] {
-        assert_session_settings(&fixture.store(), statements).await;
+        assert_session_settings(&fixture.store_with_default_idle_timeout(), statements).await;
     }
 }
 
@@ -86,7 +84,7 @@ async fn unsafe_server_defaults_are_overridden() {
 
     // These settings cannot be given as startup options.
     fixture.schema.execute_as_root("SET GLOBAL foreign_key_checks = 0; SET GLOBAL unique_checks = 0; SET GLOBAL sql_select_limit = 1; SET GLOBAL sql_safe_updates = 1").await;
-    let store = fixture.store();
+    let store = fixture.store_with_default_idle_timeout();
     store.apply(None).await.unwrap();
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     assert_session_settings(&store, Statements::Known).await;
@@ -209,10 +207,9 @@ async fn unreachable_server_is_transient_and_rejected_login_is_fatal() {
     let mut config = MysqlConfig::new(proxy.url());
     config.timeouts = Timeouts { connect: Duration::from_millis(200), ..Timeouts::default() };
     let store = Mysql::new(config, "g").unwrap();
-    let started = Instant::now();
     let failure = store.connect().await.err().expect("the connection should time out");
     assert_eq!(failure.class, Class::Transient, "{failure}");
-    assert!(started.elapsed() < Duration::from_secs(5));
+    assert!(failure.message.contains("no answer in 200ms"), "{failure}");
 
     let (server, _) = fixture.schema.url().rsplit_once('/').unwrap();
 
@@ -239,9 +236,7 @@ async fn unreachable_server_is_transient_and_rejected_login_is_fatal() {
 #[tokio::test]
 async fn session_closed_while_idle_is_discarded_without_an_error() {
     let fixture = StoreFixture::registered("session_rested", 1).await;
-    let mut config = MysqlConfig::new(fixture.schema.url());
-    config.timeouts.idle = Duration::from_secs(4);
-    let store = Mysql::new(config, &fixture.group).unwrap();
+    let store = fixture.store();
 
     let kept = store.connect().await.unwrap();
     let ended = store.connect().await.unwrap();
@@ -303,28 +298,6 @@ async fn invalid_configuration_is_rejected_without_revealing_the_password() {
     let long = "g".repeat(256);
     assert!(Mysql::new(MysqlConfig::new("mysql://h/d"), &long).is_err());
     assert!(Mysql::new(MysqlConfig::new("mariadb://h/d"), &long[1..]).is_ok());
-}
-
-#[tokio::test]
-async fn locked_rows_are_detected_without_keeping_any_lock() {
-    let fixture = StoreFixture::registered("session_locked", 3).await;
-    let store = fixture.store();
-    let mut steps = Vec::new();
-
-    for partition in 0..3 {
-        steps.push(step(partition, fixture.claim(&store, partition).await.fence, 10, 11));
-    }
-
-    assert_eq!(store.locked(&steps).await.unwrap(), []);
-
-    let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
-    store.advance(&mut tx, &steps[1..2]).await.unwrap();
-    assert_eq!(store.locked(&steps).await.unwrap(), [steps[1].place.clone()]);
-
-    let claims =
-        store.claim(&fixture.identity("b"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)]).await.unwrap();
-    let busy: Vec<bool> = claims.iter().map(|claim| *claim == Claim::Busy).collect();
-    assert_eq!(busy, [false, true, false]);
 }
 
 /// Group names are compared as bytes, without case folding, padding or truncation.

@@ -45,7 +45,7 @@ async fn certificates_are_verified_and_tls_failures_name_their_cause() {
     let authority = Authority::new("oncesink tests");
     let untrusted = Authority::new("somebody else");
     let ca = files.write("ca.pem", &authority.certificate());
-    let untrusted_ca = files.write("stranger.pem", &untrusted.certificate());
+    let untrusted_ca = files.write("untrusted.pem", &untrusted.certificate());
     let (certificate, key) = files.write_identity("server", &authority.issue("database", &["localhost"]));
     let server =
         MysqlServer::start_with(&[("ssl-ca", &ca), ("ssl-cert", &certificate), ("ssl-key", &key)]).await;

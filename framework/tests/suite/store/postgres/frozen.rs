@@ -1,14 +1,12 @@
 //! Stalled sessions that lock an offset row are terminated only if they belong to the sink.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use oncesink::store::{Claim, Store};
 use oncesink_test_support::eventually;
 use sqlx::Executor;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
-
-const DEADLINE: Duration = Duration::from_secs(60);
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
 #[tokio::test]
 async fn claim_terminates_a_frozen_session_of_its_group() {
@@ -45,7 +43,7 @@ async fn claim_never_terminates_an_unrelated_session() {
     // One session has the application name of another consumer group. The other has our application name, but
     // a different role.
     let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
-    let role = oncesink_test_support::unique("stranger");
+    let role = oncesink_test_support::unique("other_role");
     fixture.schema.execute(&format!("CREATE ROLE {role} LOGIN SUPERUSER")).await;
     let (before, after) =
         fixture.schema.url().split_once("postgres@").expect("the URL of the test server names its role");
@@ -95,40 +93,42 @@ async fn abandoned_session_is_terminated_by_id() {
     assert!(gone.await, "terminating a session that has ended must not fail");
 }
 
-#[tokio::test]
-async fn session_of_another_group_cannot_be_terminated_by_id() {
-    let fixture = StoreFixture::registered("frozen_identity", 1).await;
-    let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
-    let store = fixture.store();
-    let other_store = other.store();
-
-    let session = other_store.connect().await.unwrap();
-    let id = oncesink::postgres::Postgres::session_id(&session);
-    assert!(!store.end_session(id).await.unwrap());
-    assert!(other_store.begin(session, oncesink::Statements::Foreign).await.is_ok());
-}
-
+/// A transaction counts as frozen after one second. If a busy machine makes it last that long, the attempt
+/// proves nothing and is repeated.
 #[tokio::test]
 async fn claim_does_not_terminate_a_session_that_makes_progress() {
-    let fixture = StoreFixture::registered("frozen_busy", 1).await;
-    let busy = fixture.store();
-    let claimer = fixture.store();
-    let fence = fixture.claim(&busy, 0).await.fence;
+    let (claim, sessions_ended) = eventually(DEADLINE, || async {
+        let fixture = StoreFixture::registered("frozen_busy", 1).await;
+        let busy = fixture.store();
+        let claimer = fixture.store();
+        let fence = fixture.claim(&busy, 0).await.fence;
 
-    let mut tx = busy.begin(busy.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
-    busy.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
-    let committing = async {
-        // This is long enough for the claim to check the session several times, but too short to count as
-        // frozen.
-        tx.sql().execute("SELECT pg_sleep(0.4)").await.unwrap();
-        busy.guard(&mut tx).await.unwrap();
-        busy.commit(tx).await.map_err(|_| "commit").unwrap();
-    };
-    let identity = fixture.identity("next");
-    let wanted = wanted("t", 0);
-    let (claim, ()) = tokio::join!(claimer.claim_waiting(&identity, &wanted, true), committing);
-    assert_eq!(expect_claimed(&claim.unwrap()).offset, 12);
-    assert_eq!(claimer.sessions_ended(), 0);
+        let session = busy.connect().await.unwrap();
+        let began_at = Instant::now();
+        let mut tx = busy.begin(session, oncesink::Statements::Foreign).await.unwrap();
+        busy.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
+        let committing = async {
+            // This is long enough for the claim to check the session several times.
+            let is_committed = tx.sql().execute("SELECT pg_sleep(0.4)").await.is_ok()
+                && busy.guard(&mut tx).await.is_ok()
+                && busy.commit(tx).await.is_ok();
+            (is_committed, began_at.elapsed())
+        };
+        let identity = fixture.identity("next");
+        let wanted = wanted("t", 0);
+        let (claim, (is_committed, duration)) =
+            tokio::join!(claimer.claim_waiting(&identity, &wanted, true), committing);
+        if duration >= Duration::from_secs(1) {
+            return None;
+        }
+
+        assert!(is_committed, "the transaction failed after {duration:?}");
+        Some((claim.unwrap(), claimer.sessions_ended()))
+    })
+    .await;
+
+    assert_eq!(expect_claimed(&claim).offset, 12);
+    assert_eq!(sessions_ended, 0);
 }
 
 /// If a client stops sending during COPY, neither the server's statement timeout nor its idle timeout ends

@@ -1,4 +1,4 @@
-//! Concurrent migrations create the internal tables once, and never overwrite another application's tables.
+//! Tests migrations and preflight checks on Postgres.
 
 use oncesink::Class;
 use oncesink::postgres::{Postgres, PostgresConfig};
@@ -6,12 +6,8 @@ use oncesink::store::Store;
 use oncesink::store::operator_rules::OffsetMeaning;
 use sqlx::Executor;
 
-use super::{StoreFixture, starts, wanted};
-
-/// An offsets table as an application that predates oncesink would have created it.
-const LEGACY_TABLE: &str = "
-    CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
-    INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
+use super::first_migration::LEGACY_TABLE;
+use super::{StoreFixture, starts};
 
 #[tokio::test]
 async fn second_migration_does_nothing() {
@@ -32,22 +28,6 @@ async fn second_migration_does_nothing() {
     assert_eq!(after.problems, Vec::<String>::new());
     assert_eq!(after.offsets, table);
     assert!(after.server_version.starts_with(|c: char| c.is_ascii_digit()), "{after:?}");
-}
-
-#[tokio::test]
-async fn concurrent_migrations_create_the_tables_once() {
-    let fixture = StoreFixture::empty("migrate_race").await;
-
-    let runs = (0..8).map(|_| {
-        let store = fixture.store();
-        tokio::spawn(async move { store.apply(None).await })
-    });
-    let mut created = 0;
-    for run in futures_util::future::join_all(runs).await {
-        created += run.unwrap().unwrap().len();
-    }
-
-    assert_eq!(created, 1);
 }
 
 #[tokio::test]
@@ -88,50 +68,6 @@ async fn two_offsets_tables_can_share_a_schema() {
 }
 
 #[tokio::test]
-async fn legacy_offsets_table_is_adopted_only_on_request() {
-    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let fixture = StoreFixture::empty("migrate_adopt").await;
-        fixture.schema.execute(LEGACY_TABLE).await;
-        let store = fixture.store();
-        let failure = store.apply(None).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
-        assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
-
-        let done = store.apply(Some(meaning)).await.unwrap();
-        assert_eq!(done.len(), 3, "{done:?}");
-
-        let offsets: Vec<i64> =
-            fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
-        assert_eq!(offsets, expected);
-
-        let old: Vec<i64> = fixture
-            .schema
-            .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
-            .await;
-        assert_eq!(old, [41, 0]);
-        assert_eq!(fixture.events().await, ["adopted", "adopted"]);
-        assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-        assert_eq!(
-            store.apply(Some(meaning)).await.unwrap_err().class,
-            Class::Fatal,
-            "a second adoption must fail"
-        );
-
-        // The adopted partitions are claimed at their offsets. Partition 2 was not in the legacy table, so
-        // the start policy applies to it.
-        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
-        let claims = store
-            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
-            .await
-            .unwrap();
-        let offsets: Vec<i64> = claims.iter().map(|claim| super::expect_claimed(claim).offset).collect();
-        assert_eq!(offsets, [expected[0], expected[1], 100]);
-    }
-}
-
-#[tokio::test]
 async fn a_failed_adoption_leaves_everything_as_it_was() {
     let fixture = StoreFixture::empty("migrate_failed").await;
     fixture.schema.execute(LEGACY_TABLE).await;
@@ -143,18 +79,6 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
     let tables: i64 =
         fixture.schema.value("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()").await;
     assert_eq!(tables, 1);
-}
-
-#[tokio::test]
-async fn unrelated_table_with_the_same_name_is_rejected() {
-    let fixture = StoreFixture::empty("migrate_stranger").await;
-    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-
-    for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = fixture.store().apply(adopt).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("choose another name"), "{failure}");
-    }
 }
 
 #[tokio::test]

@@ -14,6 +14,8 @@ mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/first_migration.rs"]
+mod first_migration;
 #[path = "../shared/fixture.rs"]
 mod fixture;
 mod frozen;
@@ -23,6 +25,8 @@ mod migrate;
 mod pooled;
 #[path = "../shared/register.rs"]
 mod register;
+#[path = "../shared/server_sessions.rs"]
+mod server_sessions;
 mod sessions;
 #[path = "../shared/settle.rs"]
 mod settle;
@@ -34,10 +38,28 @@ use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
-use super::{expect_claimed, starts, step, topic, topic_names, wanted};
+use super::{DEADLINE, IDLE_TIMEOUT, expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Postgres;
+
+/// How messages describe the value of the option `offsets`.
+const OFFSETS_NAME_FORM: &str = "schema.table";
+
+/// The table that [`StoreFixture::with_rows`] creates.
+const ROWS_TABLE: &str = "rows";
+
+/// Returns a configuration whose connect and idle timeouts a busy machine does not reach.
+fn config(url: &str) -> PostgresConfig {
+    let mut config = PostgresConfig::new(url);
+    config.timeouts.connect = DEADLINE;
+    config.timeouts.idle_in_transaction = IDLE_TIMEOUT;
+    config
+}
+
+fn is_lock_timeout(failure: &oncesink::Failure) -> bool {
+    failure.sql_state.as_deref() == Some("55P03")
+}
 
 /// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
@@ -86,7 +108,13 @@ impl StoreFixture {
         self.store()
     }
 
+    fn store_with_default_idle_timeout(&self) -> Postgres {
+        let mut config = PostgresConfig::new(self.schema.url());
+        config.timeouts.connect = DEADLINE;
+        Postgres::new(config, &self.group).unwrap()
+    }
+
     fn store_at(&self, url: &str) -> Postgres {
-        Postgres::new(PostgresConfig::new(url), &self.group).unwrap()
+        Postgres::new(config(url), &self.group).unwrap()
     }
 }

@@ -8,7 +8,7 @@ use oncesink_test_support::postgres::Pooler;
 use sqlx::{Connection, Executor, PgConnection, Row};
 use uuid::Uuid;
 
-use super::{StoreFixture, step, wanted};
+use super::{DEADLINE, StoreFixture, step, wanted};
 
 /// Starts a pooler with this many server sessions, and returns a store that connects through it.
 async fn pooled_store(fixture: &StoreFixture, sessions: u32) -> (Postgres, Pooler) {
@@ -71,7 +71,7 @@ async fn old_transaction_is_terminated_through_the_pooler() {
     store.advance(&mut tx, &steps).await.unwrap();
     let token = Uuid::new_v4();
     let settle = || async { store.settle(&steps, token).await.ok() };
-    let outcomes = oncesink_test_support::eventually(std::time::Duration::from_secs(60), settle).await;
+    let outcomes = oncesink_test_support::eventually(DEADLINE, settle).await;
     assert!(matches!(outcomes[0], Settled::Mine { offset: 10, .. }), "{outcomes:?}");
     assert_eq!(store.sessions_ended(), 2);
 }

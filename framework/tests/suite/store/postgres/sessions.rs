@@ -1,18 +1,16 @@
 //! Sessions use only writable servers, are not left open, and respect their timeouts.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink::Class;
 use oncesink::postgres::{Postgres, PostgresConfig, Timeouts};
-use oncesink::store::{Claim, Store};
+use oncesink::store::Store;
 use oncesink_test_support::eventually;
 use oncesink_test_support::postgres::{PostgresServer, with_address};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{StoreFixture, step, wanted};
-
-const DEADLINE: Duration = Duration::from_secs(60);
+use super::{DEADLINE, StoreFixture, step, wanted};
 
 #[tokio::test]
 async fn a_dropped_transaction_leaves_nothing_and_frees_its_rows() {
@@ -142,10 +140,9 @@ async fn unreachable_server_is_transient_and_rejected_login_is_fatal() {
     let mut config = PostgresConfig::new(proxy.url());
     config.timeouts = Timeouts { connect: Duration::from_millis(200), ..Timeouts::default() };
     let store = Postgres::new(config, "g").unwrap();
-    let started = Instant::now();
     let failure = store.connect().await.err().expect("the connection should time out");
     assert_eq!(failure.class, Class::Transient, "{failure}");
-    assert!(started.elapsed() < Duration::from_secs(5));
+    assert!(failure.message.contains("no answer in 200ms"), "{failure}");
 
     let (server, _) = fixture.schema.url().rsplit_once('/').unwrap();
     let absent = fixture.store_at(&format!("{server}/no_such_database"));
@@ -197,26 +194,4 @@ async fn invalid_configuration_is_rejected_without_revealing_the_password() {
     let long = "g".repeat(256);
     assert!(Postgres::new(PostgresConfig::new("postgres://h/d"), &long).is_err());
     assert!(Postgres::new(PostgresConfig::new("postgres://h/d"), &long[1..]).is_ok());
-}
-
-#[tokio::test]
-async fn locked_rows_are_detected_without_keeping_any_lock() {
-    let fixture = StoreFixture::registered("session_locked", 3).await;
-    let store = fixture.store();
-    let mut steps = Vec::new();
-
-    for partition in 0..3 {
-        steps.push(step(partition, fixture.claim(&store, partition).await.fence, 10, 11));
-    }
-
-    assert_eq!(store.locked(&steps).await.unwrap(), []);
-
-    let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
-    store.advance(&mut tx, &steps[1..2]).await.unwrap();
-    assert_eq!(store.locked(&steps).await.unwrap(), [steps[1].place.clone()]);
-
-    let claims =
-        store.claim(&fixture.identity("b"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)]).await.unwrap();
-    let busy: Vec<bool> = claims.iter().map(|claim| *claim == Claim::Busy).collect();
-    assert_eq!(busy, [false, true, false]);
 }

@@ -1,14 +1,12 @@
 //! Tests what the status page reads from tables that are missing or are being changed.
 
-use std::time::Duration;
-
 use oncesink::internal::offsets::{SqlOperatorControls, survey};
 use oncesink::internal::store::controls::OperatorControls;
 use oncesink::internal::store::pauses::PauseScope;
 use oncesink_test_support::eventually_within;
 use sqlx::Executor;
 
-use super::StoreFixture;
+use super::{DEADLINE, StoreFixture};
 
 #[tokio::test]
 async fn a_missing_offsets_table_is_reported_with_the_command_that_creates_it() {
@@ -30,14 +28,13 @@ async fn pause_during_a_survey_is_reported_for_row_and_topic() {
     holder.execute("BEGIN; LOCK TABLE oncesink_topics").await.unwrap();
     let pausing = async {
         let waiting = "pg_locks WHERE relation = 'oncesink_topics'::regclass AND NOT granted";
-        eventually_within(Duration::from_secs(60), || fixture.schema.count(waiting), |count| *count > 0)
-            .await;
+        eventually_within(DEADLINE, || fixture.schema.count(waiting), |count| *count > 0).await;
         SqlOperatorControls(&operator).pause(&topic, &[], "migration").await.unwrap();
         holder.execute("COMMIT").await.unwrap();
     };
 
     // On a busy machine, an attempt can reach its lock timeout.
-    let reading = eventually_within(Duration::from_secs(60), || survey(&reader, None), Result::is_ok);
+    let reading = eventually_within(DEADLINE, || survey(&reader, None), Result::is_ok);
     let found = tokio::join!(reading, pausing).0.unwrap();
 
     assert_eq!(found.rows[0].state.as_deref(), Some("paused"));

@@ -11,10 +11,7 @@ use oncesink_test_support::eventually;
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
-
-/// The time limit for waits that normally take at most a few seconds.
-const DEADLINE: Duration = Duration::from_secs(60);
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
 /// Returns a transaction that is ready to commit. It has inserted two rows and advanced the offset by two.
 async fn begin_with_two_rows(store: &Sqlite, fence: Fence, from: i64) -> Tx {

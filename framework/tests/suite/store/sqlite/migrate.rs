@@ -1,4 +1,4 @@
-//! Tests that migrations create the file and the internal tables once, and never overwrite other tables.
+//! Tests migrations and preflight checks on SQLite, where a migration also creates the file.
 
 use oncesink::Class;
 use oncesink::internal::sqlite::unfit;
@@ -7,16 +7,12 @@ use oncesink::store::Store;
 use oncesink::store::operator_rules::OffsetMeaning;
 use sqlx::Executor;
 
-use super::{StoreFixture, starts, wanted};
-
-/// The offsets table of a hand-written consumer, which `migrate --adopt` can take over.
-const HAND_WRITTEN_OFFSETS: &str = "
-    CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
-    INSERT INTO kafka_offsets VALUES ('t', 0, 41), ('t', 1, 0)";
+use super::first_migration::LEGACY_TABLE;
+use super::{StoreFixture, starts};
 
 #[tokio::test]
 async fn migration_creates_the_file_and_is_idempotent() {
-    let fixture = StoreFixture::empty("migrate_again");
+    let fixture = StoreFixture::empty("migrate_again").await;
     let store = fixture.store();
     for failure in [store.preflight().await.unwrap_err(), store.connect().await.err().expect("no file")] {
         assert_eq!(failure.class, Class::Fatal);
@@ -38,23 +34,8 @@ async fn migration_creates_the_file_and_is_idempotent() {
 }
 
 #[tokio::test]
-async fn concurrent_migrations_create_the_tables_once() {
-    let fixture = StoreFixture::empty("migrate_race");
-    let runs = (0..8).map(|_| {
-        let store = fixture.store();
-        tokio::spawn(async move { store.apply(None).await })
-    });
-
-    let mut created = 0;
-    for run in futures_util::future::join_all(runs).await {
-        created += run.unwrap().unwrap().len();
-    }
-    assert_eq!(created, 1);
-}
-
-#[tokio::test]
 async fn printed_ddl_can_be_applied_by_hand() {
-    let fixture = StoreFixture::empty("migrate_print");
+    let fixture = StoreFixture::empty("migrate_print").await;
     let store = fixture.store();
     let text = store.print();
     assert!(text.contains("CREATE TABLE IF NOT EXISTS \"main\".\"kafka_offsets\""), "{text}");
@@ -86,50 +67,9 @@ async fn one_file_can_hold_two_offsets_tables() {
 }
 
 #[tokio::test]
-async fn hand_written_offsets_table_is_adopted_only_on_request() {
-    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let fixture = StoreFixture::empty("migrate_adopt");
-        fixture.schema.execute(HAND_WRITTEN_OFFSETS).await;
-        let store = fixture.store();
-
-        let failure = store.apply(None).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
-        assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
-
-        let changes = store.apply(Some(meaning)).await.unwrap();
-        assert_eq!(changes.len(), 3, "{changes:?}");
-        let offsets: Vec<i64> =
-            fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
-        assert_eq!(offsets, expected);
-        let old: Vec<i64> = fixture
-            .schema
-            .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
-            .await;
-        assert_eq!(old, [41, 0]);
-        assert_eq!(fixture.events().await, ["adopted", "adopted"]);
-        assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-        assert_eq!(
-            store.apply(Some(meaning)).await.unwrap_err().class,
-            Class::Fatal,
-            "a second adoption must fail"
-        );
-
-        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
-        let claims = store
-            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
-            .await
-            .unwrap();
-        let offsets: Vec<i64> = claims.iter().map(|claim| super::expect_claimed(claim).offset).collect();
-        assert_eq!(offsets, [expected[0], expected[1], 100]);
-    }
-}
-
-#[tokio::test]
 async fn offsets_table_with_special_characters_in_name_is_adopted() {
-    let fixture = StoreFixture::empty("migrate_adopt_name");
-    fixture.schema.execute(&HAND_WRITTEN_OFFSETS.replace("kafka_offsets", "\"the@old$1\"")).await;
+    let fixture = StoreFixture::empty("migrate_adopt_name").await;
+    fixture.schema.execute(&LEGACY_TABLE.replace("kafka_offsets", "\"the@old$1\"")).await;
 
     let config = SqliteConfig::new(fixture.schema.url()).with_offsets("the@old$1");
     let changes =
@@ -144,27 +84,14 @@ async fn offsets_table_with_special_characters_in_name_is_adopted() {
 async fn failed_adoption_changes_nothing() {
     // The first offset is negative. The second is text, which SQLite allows in an integer column.
     for invalid in ["('t', 2, -1)", "('t', 2, 'abc')"] {
-        let fixture = StoreFixture::empty("migrate_failed");
-        fixture.schema.execute(HAND_WRITTEN_OFFSETS).await;
+        let fixture = StoreFixture::empty("migrate_failed").await;
+        fixture.schema.execute(LEGACY_TABLE).await;
         fixture.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {invalid}")).await;
 
         fixture.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
         assert_eq!(fixture.schema.count("kafka_offsets").await, 3);
         assert_eq!(fixture.schema.count("sqlite_schema WHERE type = 'table'").await, 1);
     }
-}
-
-#[tokio::test]
-async fn unrelated_table_with_the_same_name_is_rejected() {
-    let fixture = StoreFixture::empty("migrate_stranger");
-    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-
-    for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = fixture.store().apply(adopt).await.unwrap_err();
-        assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("choose another name with offsets = \"table\""), "{failure}");
-    }
-    assert!(fixture.store().preflight().await.unwrap().problems[0].contains("choose another name"));
 }
 
 #[tokio::test]
@@ -187,7 +114,7 @@ async fn preflight_reports_missing_tables_and_newer_schema_version() {
 
 #[tokio::test]
 async fn invalid_path_or_configuration_is_rejected_with_a_fix() {
-    let fixture = StoreFixture::empty("migrate_place");
+    let fixture = StoreFixture::empty("migrate_place").await;
     let store_at = |name: &str| {
         let path = fixture.schema.folder().join(name);
         Sqlite::new(SqliteConfig::new(format!("sqlite://{}", path.display())), "g").unwrap()

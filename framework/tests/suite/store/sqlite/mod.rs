@@ -15,6 +15,8 @@ mod durable;
 mod errors;
 #[path = "../shared/fence.rs"]
 mod fence;
+#[path = "../shared/first_migration.rs"]
+mod first_migration;
 #[path = "../shared/fixture.rs"]
 mod fixture;
 mod guard;
@@ -26,15 +28,16 @@ mod register;
 #[path = "../shared/settle.rs"]
 mod settle;
 
-use std::time::Duration;
-
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink_test_support::sqlite::File;
 
-use super::{expect_claimed, starts, step, topic, topic_names, wanted};
+use super::{DEADLINE, expect_claimed, starts, step, topic, topic_names, wanted};
 
 /// The store that the shared tests run on.
 type Db = Sqlite;
+
+/// How messages describe the value of the option `offsets`.
+const OFFSETS_NAME_FORM: &str = "table";
 
 /// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
@@ -44,13 +47,13 @@ struct StoreFixture {
 
 impl StoreFixture {
     /// Chooses a path without creating the file.
-    fn empty(name: &str) -> Self {
+    async fn empty(name: &str) -> Self {
         Self { schema: File::new(name), group: format!("group of {name}") }
     }
 
     /// Creates the internal tables and the trigger that guards the offsets.
     async fn new(name: &str) -> Self {
-        let fixture = Self::empty(name);
+        let fixture = Self::empty(name).await;
         fixture.store().apply(None).await.unwrap();
         fixture.schema.guard_offsets().await;
         fixture
@@ -70,7 +73,7 @@ impl StoreFixture {
     /// Returns a store whose lock timeout is long enough for many concurrent callers.
     fn patient_store(&self) -> Sqlite {
         let mut config = SqliteConfig::new(self.schema.url());
-        config.lock = Duration::from_secs(20);
+        config.lock = DEADLINE;
         Sqlite::new(config, &self.group).unwrap()
     }
 }

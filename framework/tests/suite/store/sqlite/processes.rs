@@ -15,9 +15,8 @@ use oncesink::store::{Claim, EventRow, Store};
 use oncesink_test_support::eventually;
 use sqlx::Executor;
 
-use super::{StoreFixture, expect_claimed, step, wanted};
+use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
-const DEADLINE: Duration = Duration::from_secs(60);
 /// The environment variable that passes `action|group|url` to the child process.
 const CHILD_VARIABLE: &str = "ONCESINK_TEST_SQLITE_CHILD";
 

@@ -126,9 +126,9 @@ async fn a_schema_with_a_rule_that_transforms_on_reading_is_refused_by_the_name_
         settings.ignore_rules = vec![ignored.to_owned()];
         let refusal = seven(&Schemas::registry(settings).unwrap(), "t").await.unwrap().err();
         assert_eq!(refusal.is_some(), is_refused, "{rules}");
-        let says_all =
+        let is_complete =
             |why: String| why.starts_with("invalid_record") && why.contains("ignore_rules = [\"pii\"]");
-        assert!(refusal.is_none_or(says_all), "{rules}");
+        assert!(refusal.is_none_or(is_complete), "{rules}");
     }
 }
 

@@ -130,8 +130,8 @@ fn a_sink_is_not_ready_where_nothing_of_it_moves_and_says_why() {
     assert_eq!(live.ready_at(soon), Ok(()), "the other one flows");
     assert_eq!(live.stall_lines_at(soon), ["t/0: no table t"]);
     live.stall_table().raise_stall((&place(1)).into(), StallCause::Stopped, "", "stopped: field n", now);
-    let told = live.ready_at(soon).unwrap_err();
-    assert_eq!(told, "t/0: no table t\nt/1: stopped: field n");
+    let reasons = live.ready_at(soon).unwrap_err();
+    assert_eq!(reasons, "t/0: no table t\nt/1: stopped: field n");
     live.stall_table().clear_stall(&(&place(0)).into(), StallCause::Table, soon);
     assert_eq!(live.ready_at(soon), Ok(()));
     live.stall_table().raise_stall(StallScope::Sink, StallCause::Group, "", "group g: full", now);
