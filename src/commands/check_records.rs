@@ -39,15 +39,15 @@ pub(super) async fn event_ids(
     let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
     let (all, good) = (records.len(), records.len() - bad.len());
     let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
-    let mut said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    let mut text = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
     let unlike = dedupe.unlike_copies(&records);
     if unlike > 0 {
-        said += &format!(
+        text += &format!(
             "; {unlike} would be dropped as duplicates although their values differ. Check that this \
              id identifies a single event"
         );
     }
-    let finding = CheckFinding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
+    let finding = CheckFinding::new("dedupe", topic, if good == 0 && all > 0 { Err(text) } else { Ok(text) });
     Some(finding.warning_if(good < all || unlike > 0))
 }
 
@@ -107,15 +107,15 @@ pub(super) async fn mapping(
     let has_warnings = !takeover.is_empty() || !previewed.account.misread.is_empty();
     let records = match sampled {
         0 => {
-            let said = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
-            return Some(CheckFinding::new("mapping", subject, Ok(said.join("; "))).warning_if(has_warnings));
+            let text = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
+            return Some(CheckFinding::new("mapping", subject, Ok(text.join("; "))).warning_if(has_warnings));
         }
         some => counted(some, "record"),
     };
 
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
     let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
-    let said = match bad.first() {
+    let text = match bad.first() {
         None => {
             let usage = describe_fields(context, sink, &previewed.account, known, fields);
             [format!("{records} sampled"), usage, outlook.way].join("; ")
@@ -142,14 +142,14 @@ pub(super) async fn mapping(
 
     let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
     let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
-    let summary = [vec![said], Vec::from_iter(stops)].concat();
+    let summary = [vec![text], Vec::from_iter(stops)].concat();
 
     // The line begins with the cause of its verdict.
     let is_due_to_bad_records = cannot_write || (!bad.is_empty() && !has_wrong_option);
     let findings = if is_due_to_bad_records { [summary, remarks] } else { [remarks, summary] };
-    let said = [findings.concat(), statements, after_statements].concat().join("; ");
+    let text = [findings.concat(), statements, after_statements].concat().join("; ");
     Some(
-        CheckFinding::new("mapping", subject, if is_wrong { Err(said) } else { Ok(said) })
+        CheckFinding::new("mapping", subject, if is_wrong { Err(text) } else { Ok(text) })
             .warning_if(is_doubtful || has_warnings),
     )
 }

@@ -269,12 +269,12 @@ fn text(shown: &PreviewReport) -> String {
     let mut text = String::new();
     for record in &shown.records {
         let RecordPreview { topic, partition, offset, target, .. } = record;
-        let said = |what: Option<&String>| what.map_or("none", String::as_str).to_owned();
+        let or_none = |what: Option<&String>| what.map_or("none", String::as_str).to_owned();
         let key = record.decoded_key.as_ref().or(record.key.as_ref());
         let value = record.decoded_value.as_deref().or(record.value.as_deref());
-        text.push_str(&format!("{topic}/{partition}@{offset}  key {}", said(key)));
+        text.push_str(&format!("{topic}/{partition}@{offset}  key {}", or_none(key)));
         for (name, value) in &record.headers {
-            text.push_str(&format!("  header {name} {}", said(value.as_ref())));
+            text.push_str(&format!("  header {name} {}", or_none(value.as_ref())));
         }
         text.push_str(&format!("\n  {}\n", value.unwrap_or("no value")));
         text.push_str(&lines(target, &record.becomes, &record.adds));

@@ -28,11 +28,11 @@ impl ConsumerProgress {
         self.inside.store(killed.inside, Ordering::Relaxed);
     }
 
-    fn text(&self, name: &str, orders: i64, says: &str) -> String {
+    fn text(&self, name: &str, orders: i64, status: &str) -> String {
         let rows = self.rows.load(Ordering::Relaxed);
         let full = (rows * CELLS / orders.max(1)).clamp(0, CELLS);
         let cells: String = (0..CELLS).map(|cell| if cell < full { '█' } else { '░' }).collect();
-        format!("{name:<9} {cells}  {}/{}   {says}", grouped(rows), grouped(orders))
+        format!("{name:<9} {cells}  {}/{}   {status}", grouped(rows), grouped(orders))
     }
 }
 

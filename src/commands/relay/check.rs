@@ -115,8 +115,8 @@ async fn check_offsets(context: &CommandContext, sink: &SinkSection) -> Result<S
             return Err(format!("the last attempt failed: {}", row.state_reason.unwrap_or_default()));
         }
     }
-    let said = [Some(found.server_version), found.encryption, Some(format!("offsets in {}", found.offsets))];
-    Ok(said.into_iter().flatten().collect::<Vec<_>>().join("; "))
+    let facts = [Some(found.server_version), found.encryption, Some(format!("offsets in {}", found.offsets))];
+    Ok(facts.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
 /// Checks that the sampled events can be published, and adds their topics to `topics`.

@@ -238,11 +238,11 @@ mod tests {
             ("SET @x = 'it''s \\' INSERT INTO a', @y = (SELECT n FROM log FOR UPDATE)", ""),
             ("SET NEW.n = INSERT(NEW.s, 1, 2, 'x')", ""),
         ] {
-            let told = |action: &TriggerAction| {
+            let describe = |action: &TriggerAction| {
                 let schema = action.schema.as_ref().map(|schema| format!("{schema}.")).unwrap_or_default();
                 format!("{:?} {schema}{}", action.operation, action.name)
             };
-            let found: Vec<String> = actions(body).iter().map(told).collect();
+            let found: Vec<String> = actions(body).iter().map(describe).collect();
             assert_eq!(found.join(", "), expected, "{body}");
         }
     }

@@ -134,9 +134,9 @@ impl SqlExecutor {
     /// Returns a failure if the connector ignored an error or left a result unread.
     pub(super) async fn flaw(&mut self) -> Option<Failure> {
         if let Some(failure) = self.unrecovered_error().await {
-            let said = failure.to_string();
+            let message = failure.to_string();
             let mut flaw = Failure::fatal(format!(
-                "the connector swallowed an error of a statement and continued: {said}"
+                "the connector swallowed an error of a statement and continued: {message}"
             ));
             flaw.sql_state = None;
             flaw.session_alive = failure.session_alive;

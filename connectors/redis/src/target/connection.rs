@@ -149,7 +149,7 @@ fn classify(code: &str, details: &str) -> Failure {
     };
     // The server quotes keys and arguments, which can be a record's content or a password.
     let unquoted = details.split(['\'', '`', '"']).next().unwrap_or_default();
-    let said =
+    let message =
         format!("Redis answered: {code} {}", unquoted.split(" script: ").next().unwrap_or_default().trim());
     match code {
         "NOCOMMAND" => denied(details.split(' ').next().unwrap_or_default()),
@@ -160,15 +160,17 @@ fn classify(code: &str, details: &str) -> Failure {
                  operations with ACL SETUSER",
             ),
         },
-        "NOAUTH" | "WRONGPASS" => refused(format!("{said} Check the user in url, and the option password")),
+        "NOAUTH" | "WRONGPASS" => {
+            refused(format!("{message} Check the user in url, and the option password"))
+        }
         "OOM" => Failure::new(
             Class::Transient,
             "Redis is out of memory; raise maxmemory, or delete keys or dead letters. The event IDs of dedupe \
              expire only after their sink has caught up",
         ),
-        "READONLY" | "MASTERDOWN" => Failure::new(Class::WrongServer, said),
-        "LOADING" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Failure::new(Class::Transient, said),
-        _ if details.starts_with("max number of clients") => Failure::new(Class::Transient, said),
-        _ => refused(said),
+        "READONLY" | "MASTERDOWN" => Failure::new(Class::WrongServer, message),
+        "LOADING" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Failure::new(Class::Transient, message),
+        _ if details.starts_with("max number of clients") => Failure::new(Class::Transient, message),
+        _ => refused(message),
     }
 }

@@ -78,7 +78,7 @@ impl ModelWorld {
             InjectedFault::Killed { owner } => self.begin_anew(scenario, owner),
             InjectedFault::Stopped { owner } => {
                 self.owners[owner].is_ending = true;
-                self.tell(scenario, owner, partitions::PartitionEvent::Shutdown);
+                self.send_event(scenario, owner, partitions::PartitionEvent::Shutdown);
             }
             InjectedFault::Renewed { owner } => {
                 let flight = self.owners[owner].flight.take()?;
@@ -182,7 +182,7 @@ impl ModelWorld {
         for owner in 0..OWNERS {
             for partition in 0..PARTITIONS {
                 let halt = PartitionHalt::stopped("the topic was created again");
-                self.tell(
+                self.send_event(
                     scenario,
                     owner,
                     partitions::PartitionEvent::Halt { place: place(partition), halt },

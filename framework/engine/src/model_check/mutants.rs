@@ -145,7 +145,7 @@ fn removing_any_safeguard_violates_an_invariant() {
     for ModelMutant { name, scenario, shows } in MUTANTS {
         let found = search(Scenario { name, ..*scenario }, 1);
         match found.broken {
-            Some(broken) if broken.starts_with(shows) => say(&format!("{}: found, {shows}", found.told)),
+            Some(broken) if broken.starts_with(shows) => say(&format!("{}: found, {shows}", found.summary)),
             other => unseen
                 .push(format!("{name}: {}", other.unwrap_or_else(|| "no violation was found".to_owned()))),
         }

@@ -159,7 +159,7 @@ impl ModelProcess {
     }
 
     /// Sends an event to the partition state machine.
-    pub(super) fn tell(
+    pub(super) fn send_event(
         &mut self,
         event: partitions::PartitionEvent,
         loop_bugs: LoopBugs,
@@ -372,7 +372,7 @@ impl ModelProcess {
         if loop_bugs.position_remembered {
             start.offset = *self.remembered[partition].get_or_insert(offset);
         }
-        self.tell(partitions::PartitionEvent::Claimed { place, claim, fence, start }, loop_bugs)
+        self.send_event(partitions::PartitionEvent::Claimed { place, claim, fence, start }, loop_bugs)
     }
 
     /// Passes the result of a claim that found a reason to halt to the state machine.
@@ -386,7 +386,7 @@ impl ModelProcess {
     ) -> Vec<ProcessOutput> {
         let place = place(partition);
         self.machine.learn(&place, claim, found);
-        self.tell(partitions::PartitionEvent::ClaimHalted { place, claim, halt }, loop_bugs)
+        self.send_event(partitions::PartitionEvent::ClaimHalted { place, claim, halt }, loop_bugs)
     }
 }
 

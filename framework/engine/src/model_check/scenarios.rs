@@ -140,7 +140,7 @@ fn holds(scenario: Scenario) {
             search(Scenario { batch: 1, budget: 3, ..scenario }, threads)
         }
     };
-    say(&found.told);
+    say(&found.summary);
     assert!(found.broken.is_none(), "{}", found.broken.unwrap_or_default());
 }
 

@@ -135,7 +135,7 @@ impl Model for ScenarioModel {
 /// The result of a search.
 pub(super) struct SearchResult {
     /// A line with the statistics of the search.
-    pub(super) told: String,
+    pub(super) summary: String,
     /// The violated property, with the steps that lead to the violation.
     pub(super) broken: Option<String>,
 }
@@ -160,11 +160,11 @@ pub(super) fn search(scenario: Scenario, threads: usize) -> SearchResult {
         Some(format!("nothing leads on to the end, after{}", listed(&stuck)))
     });
     let Scenario { name, budget, .. } = scenario;
-    let told = format!(
+    let summary = format!(
         "model: {name}: {states} states, {steps} steps, up to {budget} faults a run, {:.1} s",
         began.elapsed().as_secs_f64()
     );
-    SearchResult { told, broken }
+    SearchResult { summary, broken }
 }
 
 fn listed(steps: &[ModelAction]) -> String {

@@ -50,7 +50,7 @@ impl ModelWorld {
 
             // A process notices a change, or something arrives late.
             ModelAction::Look { owner, partition } => {
-                self.tell(
+                self.send_event(
                     scenario,
                     owner,
                     partitions::PartitionEvent::RowChangedExternally(place(partition)),
@@ -79,10 +79,10 @@ impl ModelWorld {
 
             // A deadline passes.
             ModelAction::Overdue { owner } => {
-                self.tell(scenario, owner, partitions::PartitionEvent::RevokeOverdue)
+                self.send_event(scenario, owner, partitions::PartitionEvent::RevokeOverdue)
             }
             ModelAction::DrainOverdue { owner } => {
-                self.tell(scenario, owner, partitions::PartitionEvent::DrainOverdue)
+                self.send_event(scenario, owner, partitions::PartitionEvent::DrainOverdue)
             }
 
             ModelAction::Start { partition } => self.reset(partition),
@@ -91,8 +91,13 @@ impl ModelWorld {
         Some(())
     }
 
-    pub(super) fn tell(&mut self, scenario: &Scenario, owner: usize, event: partitions::PartitionEvent) {
-        let outputs = self.owners[owner].tell(event, scenario.loop_bugs);
+    pub(super) fn send_event(
+        &mut self,
+        scenario: &Scenario,
+        owner: usize,
+        event: partitions::PartitionEvent,
+    ) {
+        let outputs = self.owners[owner].send_event(event, scenario.loop_bugs);
         self.apply_outputs(scenario, owner, outputs);
     }
 

@@ -149,10 +149,10 @@ impl ModelStore {
             if !self.store_bugs.claim_keeps_fence {
                 row.fence = fence;
             }
-            let told = |told: &Arc<str>| Some(told).filter(|told| !told.is_empty()).cloned();
+            let known = |id: &Arc<str>| Some(id).filter(|id| !id.is_empty()).cloned();
             row.row_identity = Arc::new(RowIdentity {
-                cluster_id: told(&identity.cluster_id).or_else(|| row.row_identity.cluster_id.clone()),
-                topic_id: told(&want.topic.id).or_else(|| row.row_identity.topic_id.clone()),
+                cluster_id: known(&identity.cluster_id).or_else(|| row.row_identity.cluster_id.clone()),
+                topic_id: known(&want.topic.id).or_else(|| row.row_identity.topic_id.clone()),
                 sink: Some(want.topic.target.clone()),
                 owner: Some(identity.owner.clone()),
             });

@@ -34,7 +34,7 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(
         )?;
         let fences = [owner.fence(0), owner.fence(1)];
         let stored = if doubt == CommitFault::Committed { to } else { from };
-        let said = if doubt == CommitFault::Committed {
+        let problem = if doubt == CommitFault::Committed {
             "a COMMIT that succeeded"
         } else {
             "a COMMIT that never arrived"
@@ -54,7 +54,7 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(
             ensure(
                 right,
                 format!(
-                    "after {said}: settle{again} to return Mine with offset {stored} for both partitions"
+                    "after {problem}: settle{again} to return Mine with offset {stored} for both partitions"
                 ),
                 || format!("{settled:?}"),
             )?;

@@ -92,22 +92,22 @@ pub(crate) enum ConnectionErrorCause {
 
 impl ConnectionErrorCause {
     pub(crate) fn from_error(error_text: &str) -> Option<Self> {
-        let says = |part: &str| error_text.contains(part);
+        let mentions = |part: &str| error_text.contains(part);
         Some(if is_login_unanswered(error_text) {
             return None;
-        } else if says("certificate verify failed") || says("Failed to verify broker certificate") {
+        } else if mentions("certificate verify failed") || mentions("Failed to verify broker certificate") {
             Self::ServerCertificate
         } else if diagnose::refuses_a_certificate(error_text)
-            || says("client SSL authentication might be required")
+            || mentions("client SSL authentication might be required")
         {
             Self::ClientCertificate
-        } else if says("Unsupported SASL mechanism") {
+        } else if mentions("Unsupported SASL mechanism") {
             Self::Mechanism
-        } else if says("current SASL state") {
+        } else if mentions("current SASL state") {
             Self::NoSasl
-        } else if says("SASL authentication error") || says("Authentication failed") {
+        } else if mentions("SASL authentication error") || mentions("Authentication failed") {
             Self::Password
-        } else if says("Disconnected") {
+        } else if mentions("Disconnected") {
             Self::Closed
         } else {
             return None;
@@ -133,14 +133,15 @@ pub(crate) fn plain(error_text: &str) -> &str {
 /// `None` if no broker is known to refuse. This can block for a few seconds.
 pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option<String> {
     let error_text = error_text.map(plain).unwrap_or_default();
-    let told = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
+    let with_address = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
     let (Some(hint), Some((host, port))) = (ConnectionErrorCause::from_error(error_text), place(error_text))
     else {
         // librdkafka logs nothing when a listener that requires a login closes the connection of a client
         // without one.
         let brokers = config.get("bootstrap.servers").unwrap_or_default().split(',');
         let mut brokers = brokers.filter_map(|broker| address(broker.trim()));
-        return brokers.find_map(|(host, port)| Some(told(host, port, listener(host, port, config)?)));
+        return brokers
+            .find_map(|(host, port)| Some(with_address(host, port, listener(host, port, config)?)));
     };
     let what = match hint {
         ConnectionErrorCause::ServerCertificate | ConnectionErrorCause::ClientCertificate => {
@@ -167,7 +168,7 @@ pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option
         }
         ConnectionErrorCause::Closed => listener(host, port, config)?,
     };
-    Some(told(host, port, what))
+    Some(with_address(host, port, what))
 }
 
 fn refused_token(error_text: &str, config: &ClientConfig) -> String {

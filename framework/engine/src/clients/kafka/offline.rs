@@ -25,9 +25,9 @@ pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
         ConnectionErrorCause::from_error(words),
         Some(ConnectionErrorCause::Password | ConnectionErrorCause::Mechanism | ConnectionErrorCause::NoSasl)
     );
-    let told =
+    let description =
         if certain && place(words).is_some() { refusal(Some(&kept), &ClientConfig::new()) } else { None };
-    Some((kept, told))
+    Some((kept, description))
 }
 
 /// Returns the SASL mechanisms that a broker's response lists.

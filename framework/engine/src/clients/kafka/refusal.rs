@@ -14,7 +14,7 @@ type Properties = BTreeMap<String, String>;
 /// Explains why a consumer group rejects us and how to fix it. Returns `None` if the code is not a rejection.
 pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) -> Option<String> {
     let get = |key: &str, default: &'static str| properties.get(key).map_or(default, String::as_str);
-    let told = match code {
+    let explanation = match code {
         ErrorCode::GroupAuthorizationFailed => {
             let (user, grant) = grant(properties, "Read", "group", group);
             format!("the broker refuses {user}. Grant READ on the group: {grant}")
@@ -38,7 +38,7 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
         ),
         _ => return None,
     };
-    Some(format!("group {group}: {told}"))
+    Some(format!("group {group}: {explanation}"))
 }
 
 /// Returns whether only a change of our own configuration can fix this error.
@@ -195,7 +195,7 @@ mod tests {
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .into();
         let message_for = |code| of_group(code, "g 1", &properties);
-        for (code, says) in [
+        for (code, expected) in [
             (
                 ErrorCode::GroupAuthorizationFailed,
                 "refuses user app. Grant READ on the group: kafka-acls.sh --bootstrap-server k1:9092,k2:9092 --add --allow-principal User:app --operation Read --group 'g 1'",
@@ -207,7 +207,10 @@ mod tests {
             (ErrorCode::UnsupportedAssignor, "no assignor \"nope\""),
         ] {
             let message_for = message_for(code).expect("a refusal");
-            assert!(message_for.starts_with("group g 1: ") && message_for.contains(says), "{message_for}");
+            assert!(
+                message_for.starts_with("group g 1: ") && message_for.contains(expected),
+                "{message_for}"
+            );
             assert!(!message_for.contains("hunter2"), "{message_for}");
         }
         assert_eq!(message_for(ErrorCode::AllBrokersDown), None);

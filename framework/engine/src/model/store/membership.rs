@@ -59,10 +59,10 @@ impl SharedGroupMembership {
         places: &[TopicPartition],
         patience: Duration,
     ) -> Option<Arc<GroupMembership>> {
-        let mut told = self.0.subscribe();
+        let mut receiver = self.0.subscribe();
         let has_all =
             |membership: &Arc<GroupMembership>| places.iter().all(|place| membership.places.contains(place));
-        let waiting = told.wait_for(|membership| membership.as_ref().is_some_and(has_all));
+        let waiting = receiver.wait_for(|membership| membership.as_ref().is_some_and(has_all));
         tokio::time::timeout(patience, waiting).await.ok()?.ok()?.clone()
     }
 }

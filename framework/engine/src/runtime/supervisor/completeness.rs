@@ -22,7 +22,7 @@ const EVERY: Duration = Duration::from_millis(2500);
 /// The timeout of one round. A round that hangs is abandoned, and the next one tries again.
 const ROUND_MAX: Duration = Duration::from_secs(10);
 /// A warning is logged once the rounds have failed for this long.
-const TOLD_AFTER: Duration = Duration::from_secs(60);
+const WARN_AFTER: Duration = Duration::from_secs(60);
 /// The maximum number of unreached marks that are kept for one topic.
 const MARKS_MAX: usize = 64;
 
@@ -50,7 +50,7 @@ impl CompletenessTracker {
     /// Runs rounds until the task is aborted. If there are several processes, the one that has partition 0 of
     /// a topic reports for the whole topic.
     pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, watch_list: SharedWatchList) {
-        let (mut last, mut told) = (Instant::now(), false);
+        let (mut last, mut has_warned) = (Instant::now(), false);
         loop {
             watch_list.next_query(EVERY).await;
             super::watch::next_poll().await;
@@ -58,9 +58,9 @@ impl CompletenessTracker {
             let first = ours.keys().filter(|place| place.partition == 0);
             let topics: Vec<Arc<str>> = first.map(|place| Arc::clone(&place.topic)).collect();
             match self.note(&*store, &topics, ours).await {
-                Ok(()) => (last, told) = (Instant::now(), false),
-                Err(failure) if !told && last.elapsed() > TOLD_AFTER => {
-                    told = true;
+                Ok(()) => (last, has_warned) = (Instant::now(), false),
+                Err(failure) if !has_warned && last.elapsed() > WARN_AFTER => {
+                    has_warned = true;
                     tracing::warn!("oncesink_complete_until is not advancing: {failure}; trying again");
                 }
                 Err(failure) => tracing::debug!("oncesink_complete_until was not updated: {failure}"),
@@ -115,9 +115,9 @@ impl CompletenessTracker {
     /// yet.
     async fn with_ends(&self, marks: Vec<Mark>) -> Result<Vec<Mark>, Failure> {
         let places: Vec<TopicPartition> = marks.iter().flat_map(Mark::places).collect();
-        let mut told = self.monitor.poll_ends(&places).await.map_err(from_kafka)?.into_iter();
+        let mut reported_ends = self.monitor.poll_ends(&places).await.map_err(from_kafka)?.into_iter();
         let whole = marks.into_iter().filter_map(|mark| {
-            let of_topic = told.by_ref().take(mark.ends.len()).flatten();
+            let of_topic = reported_ends.by_ref().take(mark.ends.len()).flatten();
             let ends: Vec<i64> = of_topic.map(|ends| ends.high_watermark).collect();
             (ends.len() == mark.ends.len()).then_some(Mark { ends, ..mark })
         });

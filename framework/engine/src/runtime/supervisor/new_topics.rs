@@ -55,7 +55,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
         let every = self.settings.metadata_every();
         // The last logged problem of each topic whose target cannot be written, so that it is logged only
         // once.
-        let mut said = self.checked.left_out.clone();
+        let mut logged = self.checked.left_out.clone();
         let mut rest = every;
         while !self.to_supervisor.is_closed() {
             tokio::time::sleep(rest).await;
@@ -68,7 +68,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
                 .collect();
 
             // A topic that is being read by now, or that was deleted, is not waiting any more.
-            said.retain(|topic, _| {
+            logged.retain(|topic, _| {
                 let is_waiting = new.iter().any(|(other, _)| other == topic);
                 if !is_waiting {
                     self.live.stall_table().clear_stall(
@@ -87,14 +87,14 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
             for (topic, failure) in troubled {
                 rest = rest.max(AGAIN_AFTER.min(every.saturating_mul(10)));
                 let words = failure.to_string();
-                if said.get(&topic) != Some(&words) {
+                if logged.get(&topic) != Some(&words) {
                     warn_not_read(&self.settings.name, &topic, &words);
-                    said.insert(topic, words);
+                    logged.insert(topic, words);
                 }
             }
 
             for arrival in &arrived {
-                said.remove(&arrival.topic);
+                logged.remove(&arrival.topic);
                 self.live.clear_stall(&StallScope::Topic(Arc::clone(&arrival.topic)), StallCause::Table);
                 let pattern =
                     self.topics.pattern_of(&arrival.topic).map(|pattern| Arc::clone(pattern.text()));

@@ -140,7 +140,7 @@ async fn poll_topics(
     to_supervisor: &UnboundedSender<BackgroundTaskResult>,
     live: &LiveSink,
 ) {
-    let (mut answered, mut last, mut said) = (Instant::now(), Instant::now(), false);
+    let (mut answered, mut last, mut has_warned) = (Instant::now(), Instant::now(), false);
     let mut identified = HashSet::new();
     while !to_supervisor.is_closed() {
         next_poll().await;
@@ -161,18 +161,18 @@ async fn poll_topics(
         }
 
         let topics = answer.ok().and_then(Result::ok);
-        let told = topics.as_deref().is_some_and(|topics| all_ids_reported(topics, &mut identified));
+        let has_all_ids = topics.as_deref().is_some_and(|topics| all_ids_reported(topics, &mut identified));
         if let Some(topics) = topics {
             let _ = to_supervisor.send(BackgroundTaskResult::Topics(topics));
         }
 
-        if told {
-            if std::mem::take(&mut said) {
+        if has_all_ids {
+            if std::mem::take(&mut has_warned) {
                 tracing::info!("the brokers report topic ids again");
             }
             last = Instant::now();
-        } else if last.elapsed() > BLIND_AFTER && answered.elapsed() < BLIND_AFTER && !said {
-            said = true;
+        } else if last.elapsed() > BLIND_AFTER && answered.elapsed() < BLIND_AFTER && !has_warned {
+            has_warned = true;
             tracing::warn!(
                 "the brokers have sent no topic ids for {} s; until they do, the sink cannot detect when a \
                  topic is deleted and created again",

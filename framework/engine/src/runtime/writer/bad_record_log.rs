@@ -31,7 +31,7 @@ struct FieldWarnings {
     /// When a small and a large batch were last sampled. They are timed separately, so that sampling a single
     /// record does not delay sampling a large batch, which reveals more.
     looked: [Option<Instant>; 2],
-    told: BTreeSet<String>,
+    logged_remarks: BTreeSet<String>,
     fields: BTreeSet<String>,
 }
 
@@ -71,8 +71,12 @@ impl BadRecordLog {
 
     /// Logs a warning about a topic's records, unless one with this name was logged before.
     pub(crate) fn remark(&self, topic: &str, name: &str, text: &str) {
-        let is_news =
-            self.1.lock().unwrap_or_else(PoisonError::into_inner).told.insert(format!("{topic} {name}"));
+        let is_news = self
+            .1
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .logged_remarks
+            .insert(format!("{topic} {name}"));
         if is_news {
             tracing::warn!(topic, "{topic}: {text}");
         }
@@ -164,7 +168,7 @@ mod tests {
         assert_eq!((0..999).filter(|n| log.is_new_field("u", &n.to_string())).count(), FIELDS_MAX - 1);
         log.remark("t", "a", "one");
         log.remark("t", "a", "another");
-        assert_eq!(log.1.lock().unwrap().told.len(), 1);
+        assert_eq!(log.1.lock().unwrap().logged_remarks.len(), 1);
     }
 
     #[test]

@@ -269,11 +269,11 @@ mod tests {
     }
 
     fn closed(batch_builder: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {
-        let told = |part: &Part| {
+        let describe = |part: &Part| {
             let interval = part.interval();
             (part.topic_partition().partition, interval.from, interval.to, part.len())
         };
-        batch_builder.take_parts(Instant::now()).iter().map(told).collect()
+        batch_builder.take_parts(Instant::now()).iter().map(describe).collect()
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub(super) struct SchemaWait {
     since: Instant,
     logged: Vec<String>,
     /// When the wait was last reported to the supervisor.
-    told: Option<Instant>,
+    reported_at: Option<Instant>,
 }
 
 pub(super) enum SchemaWaitStatus {
@@ -29,7 +29,7 @@ pub(super) enum SchemaWaitStatus {
 
 impl SchemaWait {
     pub(super) fn new(parts: Vec<Part>) -> Self {
-        Self { parts, since: Instant::now(), logged: Vec::new(), told: None }
+        Self { parts, since: Instant::now(), logged: Vec::new(), reported_at: None }
     }
 
     pub(super) fn discard(&mut self, place: &TopicPartition) {
@@ -39,7 +39,7 @@ impl SchemaWait {
     pub(super) fn poll(&mut self, schemas: &Schemas) -> SchemaWaitStatus {
         let why = match schemas.poll(&Vec::from_iter(self.parts.iter().map(Part::lookups))) {
             FetchProgress::Done => {
-                if self.told.is_some() {
+                if self.reported_at.is_some() {
                     tracing::info!(
                         "the schemas are available after a wait of {:.1} s",
                         self.since.elapsed().as_secs_f64()
@@ -52,14 +52,14 @@ impl SchemaWait {
             }
             FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
         };
-        if self.told.is_some_and(|told| told.elapsed() < USUAL) {
+        if self.reported_at.is_some_and(|reported_at| reported_at.elapsed() < USUAL) {
             return SchemaWaitStatus::Continues(None);
         }
         if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
             tracing::warn!("{why}; the records that need the schema are waiting");
             self.logged.push(why.clone());
         }
-        self.told = Some(Instant::now());
+        self.reported_at = Some(Instant::now());
         SchemaWaitStatus::Continues(Some(why))
     }
 }

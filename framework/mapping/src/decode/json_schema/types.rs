@@ -30,7 +30,7 @@ type NamedType = (String, Arc<Schema>);
 /// Returns the type that the first file describes. An error is the rest of a sentence that begins with "the
 /// schema".
 pub(super) fn of<'f>(files: &'f [SchemaDocument<'f>]) -> Result<Arc<Schema>, String> {
-    TypeResolver { targets: RefTargets::of(files), said: HashMap::new(), open: Vec::new(), work: 0 }
+    TypeResolver { targets: RefTargets::of(files), resolved: HashMap::new(), open: Vec::new(), work: 0 }
         .schema(Some(&files[0].top))
 }
 
@@ -38,7 +38,7 @@ struct TypeResolver<'f> {
     targets: RefTargets<'f>,
     /// The types found so far. The key includes the depth at which a part was reached, so that no type
     /// exceeds the limit on depth.
-    said: HashMap<(*const SchemaTree<'f>, usize), PartType>,
+    resolved: HashMap<(*const SchemaTree<'f>, usize), PartType>,
     open: Vec<*const SchemaTree<'f>>,
     work: usize,
 }
@@ -61,15 +61,15 @@ impl<'f> TypeResolver<'f> {
         if self.open.contains(&place.0) || self.open.len() == LEVELS_MAX {
             return Ok(PartType::Nothing);
         }
-        if let Some(said) = self.said.get(&place) {
-            return Ok(said.clone());
+        if let Some(resolved) = self.resolved.get(&place) {
+            return Ok(resolved.clone());
         }
         self.spend(1 + tree.members.len())?;
         self.open.push(place.0);
-        let said = self.all_of(tree)?;
+        let resolved = self.all_of(tree)?;
         self.open.pop();
-        self.said.insert(place, said.clone());
-        Ok(said)
+        self.resolved.insert(place, resolved.clone());
+        Ok(resolved)
     }
 
     /// Returns the type of a part, combining its own keywords with those of the parts that it includes.

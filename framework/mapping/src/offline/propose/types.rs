@@ -115,10 +115,10 @@ fn widen<T: Table>(
     writer: ValueProducerKind<'_, '_>,
 ) -> (ColumnType, Option<String>) {
     let dialect = table_factory.dialect;
-    let told = field.values.iter().filter_map(|node| by_schema(node, writer));
+    let declared = field.values.iter().filter_map(|node| by_schema(node, writer));
     let seen =
         field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
-    let Some(wanted) = told.chain(seen).reduce(common_type) else {
+    let Some(wanted) = declared.chain(seen).reduce(common_type) else {
         // A JSON column would accept any later value, but would store strings with their quotes.
         return (ColumnType::Text, Some("null in every record that was read".to_owned()));
     };

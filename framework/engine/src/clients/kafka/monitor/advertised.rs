@@ -43,7 +43,7 @@ mod tests {
                 "{name}: Connect to ipv4#127.0.0.1:9192 failed: Connection refused (after 0ms in state CONNECT)"
             )
         };
-        for (words, brokers, said) in [
+        for (words, brokers, expected) in [
             (
                 refused("localhost:9192/1"),
                 "localhost:9092",
@@ -60,8 +60,8 @@ mod tests {
             ("the answer took too long".to_owned(), "localhost:9092", None),
         ] {
             let found = unreachable_advertised_address(&words, brokers);
-            assert_eq!(found.is_some(), said.is_some(), "{words}: {found:?}");
-            assert!(found.unwrap_or_default().starts_with(said.unwrap_or_default()), "{words}");
+            assert_eq!(found.is_some(), expected.is_some(), "{words}: {found:?}");
+            assert!(found.unwrap_or_default().starts_with(expected.unwrap_or_default()), "{words}");
         }
     }
 }

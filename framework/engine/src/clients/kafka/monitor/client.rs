@@ -164,7 +164,7 @@ impl MonitorState {
 
     /// Explains an unanswered request with the last connection error.
     fn explained(&self, error: MonitorError, listener: &MonitorContext) -> MonitorError {
-        let MonitorError::Transient(said) = &error else { return error };
+        let MonitorError::Transient(message) = &error else { return error };
         let words = listener.words.get();
         // Once the brokers have answered, every error is transient, because a running sink keeps retrying.
         let refusal = if listener.answered.load(Ordering::Relaxed) {
@@ -174,7 +174,7 @@ impl MonitorState {
         };
         match refusal {
             Some(refusal) => MonitorError::Authentication(refusal),
-            None => MonitorError::Transient(brokers::plain(words.as_ref().unwrap_or(said)).to_owned()),
+            None => MonitorError::Transient(brokers::plain(words.as_ref().unwrap_or(message)).to_owned()),
         }
     }
 

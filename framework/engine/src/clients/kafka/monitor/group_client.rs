@@ -143,9 +143,10 @@ impl GroupClient {
         answer: Result<T, ProducerError>,
     ) -> Result<T, ProducerError> {
         let refusal = ErrorCode::GroupAuthorizationFailed;
-        let mut said =
+        let mut reported_codes =
             (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
-        let was_refused = said.any(|code| code == refusal) || self.is_refused.load(Ordering::Relaxed);
+        let was_refused =
+            reported_codes.any(|code| code == refusal) || self.is_refused.load(Ordering::Relaxed);
         self.is_refused.store(was_refused && answer.is_err(), Ordering::Relaxed);
         answer.map_err(|trouble| if was_refused { refusal.into() } else { trouble })
     }

@@ -9,8 +9,8 @@ impl PartitionMachine {
             let Some(partition) = self.map.get_mut(place) else { continue };
             // The release is also sent during a shutdown, so that the writer stops waiting for its
             // transaction to finish.
-            let told = matches!(partition.lifecycle, PartitionState::Releasing { .. });
-            if let Some(writer) = partition.held_by().filter(|_| !told) {
+            let is_releasing = matches!(partition.lifecycle, PartitionState::Releasing { .. });
+            if let Some(writer) = partition.held_by().filter(|_| !is_releasing) {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
             }
