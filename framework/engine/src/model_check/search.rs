@@ -4,6 +4,12 @@
 //! Safety must hold in every state. Liveness means that from every state, one in which everything is stored
 //! can be reached without another fault. The checker's own `eventually` does not detect cycles, so liveness
 //! is checked by walking back from the final states.
+//!
+//! Safety has three parts:
+//! - Each record below the stored offset is in the database exactly once, unless it was skipped, was passed
+//!   over by a reset, or has expired. No record at or above that offset is in the database.
+//! - Only the process that most recently took ownership of a partition advances its offset.
+//! - The outcome of an unconfirmed commit is determined correctly, and its batch is not retried until then.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write as _;

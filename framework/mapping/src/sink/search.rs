@@ -2,6 +2,8 @@
 //!
 //! Invariant: a record is reported only if it fails after the good records before it were written, and without
 //! the bad ones. Where that is not certain, the batch fails as a whole, and the engine splits it.
+//!
+//! The search sets no savepoint for each record, because that would use up transaction IDs.
 
 use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::{BadRecord, Batch, DataError, Failure, Reason, SinkError, Written};

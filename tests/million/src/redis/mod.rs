@@ -2,6 +2,9 @@
 //!
 //! The control writes to Redis and then commits its offsets to Kafka. It suffers the same faults, and the run
 //! fails unless its counters come out wrong.
+//!
+//! In half of the server crashes, the end of the append-only file is lost too. `redis-check-aof` then
+//! repairs the file.
 
 pub(crate) mod control;
 mod counters;

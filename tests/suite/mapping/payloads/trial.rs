@@ -3,6 +3,8 @@
 //!
 //! The first process runs only the variant `killed`, and is killed after half of the records. The second runs
 //! all three variants, and starts when the topics contain all records.
+//!
+//! On Postgres and MySQL, the kill comes when further rows have been written but not committed.
 
 use std::collections::BTreeMap;
 

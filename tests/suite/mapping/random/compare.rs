@@ -1,5 +1,9 @@
 //! Writes a scenario with oncesink, and compares the tables, the order of the writes and the dead letters with
 //! the reference.
+//!
+//! A record that violates a constraint may be accepted if a later record of the same transaction removes the
+//! violation. For inserts, this applies only to foreign keys. It never applies to `sql`. A batch of valid
+//! records must commit at the first attempt, apart from the exceptions in `may_fail_when_valid`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,7 @@
 //! The features of an application's tables that make the order and the form of a write visible: generated IDs,
 //! triggers, rules over a whole row, and privileges. This module describes them and turns them into SQL.
+//!
+//! The family `application` uses them, adds row-level security, and writes with only the documented grants.
 
 use std::collections::BTreeSet;
 

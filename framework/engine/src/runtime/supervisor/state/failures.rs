@@ -1,4 +1,7 @@
 //! Decides whether a partition that has failed is claimed again or halted.
+//!
+//! A partition that is retried is released, unassigned, and claimed again after a back-off. It then gets
+//! transactions of its own until one commits.
 
 use super::*;
 
