@@ -99,8 +99,8 @@ pub(crate) fn run(
     let file = path.display().to_string();
     let steps = [
         command("verify --before-takeover"),
+        "stop the connector, and repeat that command".to_owned(),
         command("migrate"),
-        "stop the connector".to_owned(),
         command("check"),
     ];
     let commands = settings.commands();

@@ -144,7 +144,10 @@ pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Res
         summary.result = summary.result.max(report.result);
         summary.counts += report.counts;
     }
-    let render = |report| text::render(report, text::next_step(report, arguments.repair));
+    let render = |report: &SinkReport| match &report.predecessor {
+        Some(group) => text::render(report, takeover::advice(report, group, context.config.kafka.brokers())),
+        None => text::render(report, text::next_step(report, arguments.repair)),
+    };
     context.output.print(&summary, &Vec::from_iter(reports.iter().map(render)).join("\n"))?;
     let is_accepted = arguments.allow_unverified && !reports.iter().any(SinkReport::needs_attention);
     Ok(match summary.result {

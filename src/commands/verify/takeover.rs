@@ -6,14 +6,14 @@ use oncesink::internal::verify::{PredecessorReport, SinkReport, UncommittedParti
 use crate::output::counted;
 
 /// Returns the steps to take before the sink starts.
-pub(super) fn advice(report: &SinkReport, predecessor: &PredecessorReport) -> Vec<String> {
+pub(super) fn advice(report: &SinkReport, predecessor: &PredecessorReport, brokers: &str) -> Vec<String> {
     let group = &predecessor.group;
     let mut lines = Vec::new();
     let mut uncommitted_rows = 0;
     for table in &report.tables {
         for partition in &table.uncommitted {
             uncommitted_rows += partition.rows;
-            lines.push(repeated_inserts(group, &table.table, partition));
+            lines.push(repeated_inserts(brokers, group, &table.table, partition));
         }
     }
 
@@ -34,21 +34,28 @@ pub(super) fn advice(report: &SinkReport, predecessor: &PredecessorReport) -> Ve
     lines
 }
 
-fn repeated_inserts(group: &str, table: &str, uncommitted: &UncommittedPartition) -> String {
+fn repeated_inserts(brokers: &str, group: &str, table: &str, uncommitted: &UncommittedPartition) -> String {
     let UncommittedPartition { topic, partition, committed, rows, written_until, .. } = uncommitted;
     let fix = match written_until {
         Some(offset) => format!(
-            "To start after them, run: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
+            "To start after them, run: kafka-consumer-groups.sh --bootstrap-server {} --group {} --topic \
              {topic}:{partition} --reset-offsets --to-offset {offset} --execute",
+            quoted(brokers),
             quoted(group)
         ),
         None => "Moving the offset could lose other changes, so delete these rows before you start the sink"
             .to_owned(),
     };
+    let caution = if uncommitted.assumes_distinct_records {
+        "The rows have no key, and the table may have older rows with the same content. If two records can be \
+         identical, check the rows first, because the next step could lose one. "
+    } else {
+        ""
+    };
 
     format!(
         "{table} has {} from {topic}/{partition} beyond the committed offset {committed}, which a takeover \
-         would insert again. {fix}",
+         would insert again. {caution}{fix}",
         counted(rows, "row")
     )
 }

@@ -8,7 +8,6 @@ use oncesink::internal::verify::{
     VerifyOutcome,
 };
 
-use super::takeover;
 use crate::output::counted;
 
 /// The number of characters that are shown of a value. The JSON has whole values.
@@ -20,7 +19,7 @@ const REPAIR_WARNING: &str = "a deliberate change looks the same as damage. A re
     with another mapping. Use --table and --offsets to limit it, and --sql to review it";
 
 /// Returns the lines for one sink. The last line has its verdict.
-pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
+pub(super) fn render(report: &SinkReport, next_steps: impl IntoIterator<Item = String>) -> String {
     let mut lines: Vec<String> = report.tables.iter().flat_map(table).collect();
     lines.extend(report.not_verified.iter().map(|one| format!("sink {}: {}", report.sink, limit(one))));
     let notes = [
@@ -31,11 +30,9 @@ pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
             .as_ref()
             .map(|path| format!("nothing was changed. The SQL of the repair is in {path}")),
         report.reverse_script.as_ref().map(|path| format!("the SQL that reverses the repair is in {path}")),
-        next_step,
     ];
-    let advice = report.predecessor.iter().flat_map(|predecessor| takeover::advice(report, predecessor));
     lines.extend(
-        notes.into_iter().flatten().chain(advice).map(|line| format!("sink {}: {line}", report.sink)),
+        notes.into_iter().flatten().chain(next_steps).map(|line| format!("sink {}: {line}", report.sink)),
     );
 
     let verdict = verdict(report.result, report.counts);
@@ -46,10 +43,7 @@ pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
 
 /// Says what to do about the differences, if there are any.
 pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> {
-    if report.result != VerifyOutcome::Different
-        || report.repair_script.is_some()
-        || report.predecessor.is_some()
-    {
+    if report.result != VerifyOutcome::Different || report.repair_script.is_some() {
         return None;
     }
     if !is_repair {

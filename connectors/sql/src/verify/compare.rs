@@ -275,6 +275,10 @@ impl<'c, T: Table> TableComparison<'c, T> {
                     false => ambiguity.or_else(|| self.restraint_on_delete(group, &found)),
                 },
             };
+            if let Some(uncommitted) = &mut self.uncommitted {
+                uncommitted.other_rows += finding.count;
+            }
+
             let skipped = Doubts::when(group.keys == 0 && group.expected.is_empty(), self.of_skipped_rows);
             self.tally.add(&finding, self.doubts_about_extra(group, &found) | of_group | skipped);
         }

@@ -32,8 +32,8 @@ pub(super) enum Cause {
     RowSecurity,
     SkippedOffsets,
     OmittedField,
-    Uncommitted,
     UncommittedTotal,
+    Uncommitted,
     OpenTransaction,
     /// The database or another program chooses the value. Any value is correct, so this is never reported.
     NotOurs,
@@ -65,7 +65,8 @@ impl Cause {
             Self::RowSecurity => "row_security",
             Self::SkippedOffsets => "skipped_offsets",
             Self::OmittedField => "omitted_field",
-            Self::Uncommitted | Self::UncommittedTotal | Self::OpenTransaction => "uncommitted",
+            Self::Uncommitted | Self::OpenTransaction => "uncommitted",
+            Self::UncommittedTotal => "uncommitted_total",
         }
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use oncesink_engine::Failure;
 
 use super::model::TableModel;
-use super::values::{ColumnMatchRule, number};
+use super::values::{ColumnMatchRule, RowValues, number};
 use super::{RowVisitor, VerifiableDatabase};
 use crate::plan::capability::Class;
 use crate::plan::{AcceptedValueKind, Table};
@@ -117,29 +117,42 @@ pub(super) fn layout<D: VerifiableDatabase>(
     }
 }
 
-/// Returns those of some columns that are NULL in all rows, or that have a default and only one value.
+/// Returns those of some unwritten columns that have their default in all rows, as they do in the scratch table.
 pub(super) async fn empty_columns<D: VerifiableDatabase>(
     tx: &mut D::Tx,
-    model: &TableModel<D::Table>,
+    [real, scratch]: [&D::Table; 2],
     columns: &[usize],
 ) -> Result<Vec<usize>, Failure> {
     if columns.is_empty() {
         return Ok(Vec::new());
     }
-    let texts = columns.iter().map(|column| D::text(model.table(), *column));
-    let extremes = Vec::from_iter(texts.map(|text| format!("min({text}), max({text})")));
 
-    let mut empty = Vec::new();
-    let with_default = &model.rules.constant_defaults;
+    let stored = value_ranges::<D>(tx, real, columns).await?;
+    let defaults = value_ranges::<D>(tx, scratch, columns).await?;
+    let is_empty = |nth: &usize| stored[*nth] == defaults[*nth] || stored[*nth].iter().all(Option::is_none);
+    Ok((0..columns.len()).filter(is_empty).map(|nth| columns[nth]).collect())
+}
+
+/// Returns the least and the greatest value of each column, and a mark if it has a NULL.
+async fn value_ranges<D: VerifiableDatabase>(
+    tx: &mut D::Tx,
+    table: &D::Table,
+    columns: &[usize],
+) -> Result<Vec<RowValues>, Failure> {
+    let texts = columns.iter().map(|column| D::text(table, *column));
+    let aggregates =
+        Vec::from_iter(texts.map(|text| {
+            format!("min({text}), max({text}), max(CASE WHEN ({text}) IS NULL THEN 'null' END)")
+        }));
+
+    let mut ranges = vec![RowValues::new(); columns.len()];
     let visit: &mut RowVisitor<'_> = &mut |row| {
-        for (column, extremes) in columns.iter().zip(row.chunks_exact(2)) {
-            if extremes[0].is_none() || (extremes[0] == extremes[1] && with_default.contains(column)) {
-                empty.push(*column);
-            }
+        for (range, cells) in ranges.iter_mut().zip(row.chunks_exact(3)) {
+            range.extend(cells.iter().map(|cell| cell.map(Vec::from)));
         }
     };
-    D::scan(tx, &format!("SELECT {} FROM {}", extremes.join(", "), model.table().sql()), visit).await?;
-    Ok(empty)
+    D::scan(tx, &format!("SELECT {} FROM {}", aggregates.join(", "), table.sql()), visit).await?;
+    Ok(ranges)
 }
 
 /// Returns what identifies a row in the comparison, and the columns of that identity.

@@ -165,7 +165,7 @@ pub struct TableReport {
     pub columns: Vec<String>,
     /// The columns that were not compared, because no record writes them.
     pub unwritten_columns: Vec<String>,
-    /// Those of the unwritten columns that are known to hold no data.
+    /// Those of the unwritten columns that are known to hold only their default.
     #[serde(skip)]
     pub empty_columns: Vec<String>,
     /// The partitions from which a stopped predecessor has inserted rows beyond its offsets.
@@ -199,6 +199,8 @@ pub struct UncommittedPartition {
     pub rows: u64,
     /// The offset that separates the written records from the unwritten ones, if that is certain.
     pub written_until: Option<i64>,
+    /// Whether the rows may instead come from identical records that Kafka has removed, or from another writer.
+    pub assumes_distinct_records: bool,
 }
 
 /// The consumer group whose rows were compared before a takeover.
@@ -295,11 +297,14 @@ impl SinkReport {
             "unsupported_target",
             "unreadable_log",
         ];
-        let mut of_tables = self.tables.iter().flat_map(|table| &table.not_verified);
-        let has_unfit_mapping =
-            self.predecessor.is_some() && of_tables.any(|gap| gap.code == Cause::RejectedRecords.code());
+        let has_cause = |cause: Cause| {
+            self.tables.iter().flat_map(|table| &table.not_verified).any(|gap| gap.code == cause.code())
+        };
+        let endangers_takeover = self.predecessor.as_ref().is_some_and(|predecessor| {
+            has_cause(Cause::RejectedRecords) || (!predecessor.active && has_cause(Cause::UncommittedTotal))
+        });
 
-        has_unfit_mapping || self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
+        endangers_takeover || self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
     }
 
     /// Returns whether a repair would change any row.

@@ -69,7 +69,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         }
         let examined = self.columns_to_examine(model);
         // If the role cannot read these columns, removing the scratch table makes the transaction usable again.
-        let empty = match query::empty_columns::<D>(tx, model, &examined).await {
+        let empty = match query::empty_columns::<D>(tx, [model.table(), &scratch.table], &examined).await {
             Err(failure) if is_outage(&failure) => return Err(failure),
             found => found.unwrap_or_default(),
         };
@@ -102,6 +102,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         }
 
         let uncommitted = comparison.uncommitted.unwrap_or_default();
+        let has_other_effects = |topic: &str| self.has_several_targets(topic);
         let report = TableReport {
             table: model.table().display(),
             result: VerifyOutcome::from_counts(counts, &gaps),
@@ -110,7 +111,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             columns: names(&|column| model.is_compared(column)),
             unwritten_columns: names(&|column| !model.is_compared(column) && !is_computed(column)),
             empty_columns: names(&|column| empty.contains(&column)),
-            uncommitted: uncommitted.finish(model, &self.sources, |topic| self.has_several_targets(topic)),
+            uncommitted: uncommitted.finish(model, layout.identity, causes, &self.sources, has_other_effects),
             examples,
             unverified_examples,
             not_verified: gaps,

@@ -1,14 +1,16 @@
 //! Works out how far a stopped consumer has inserted rows beyond its committed offsets.
 //!
 //! Invariant: an offset is recommended only if the table has the rows of all uncommitted records before it, and
-//! those records do nothing else. Starting there then neither loses nor duplicates a row.
+//! those records do nothing else. Starting there then neither loses nor duplicates a row. If a row was recognized
+//! only by its content and may have another origin, the report says so.
 
 use std::collections::BTreeMap;
 
 use oncesink_engine::position::after;
 
-use super::doubts::Cause;
+use super::doubts::{Cause, Causes, Scope};
 use super::model::{RecordId, TableModel};
+use super::query::Identity;
 use super::report::UncommittedPartition;
 use super::sources::Sources;
 use crate::plan::Table;
@@ -19,6 +21,8 @@ pub(super) struct UncommittedRows {
     partitions: BTreeMap<usize, Progress>,
     /// Whether some of the rows could also belong to other records.
     pub(super) is_ambiguous: bool,
+    /// The number of stored rows that no replayed record explains.
+    pub(super) other_rows: u64,
 }
 
 #[derive(Default)]
@@ -45,12 +49,18 @@ impl UncommittedRows {
     pub(super) fn finish<T: Table>(
         self,
         model: &TableModel<T>,
+        identity: Identity,
+        causes: &Causes,
         sources: &Sources,
         has_other_effects: impl Fn(&str) -> bool,
     ) -> Vec<UncommittedPartition> {
         let is_exact = !self.is_ambiguous
             && model.destination.only_creates
             && !model.causes.0.contains_key(&Cause::RejectedRecords);
+
+        // Unless each row of a removed record has been found elsewhere, it may be one of the counted rows.
+        let removed_rows = causes.rows_max(causes.select(|reach| reach.scope >= Scope::OtherRows));
+        let assumes_distinct_records = identity == Identity::Content && removed_rows != Some(self.other_rows);
 
         let mut report = Vec::new();
         for (source, progress) in self.partitions.into_iter().filter(|(_, progress)| progress.rows > 0) {
@@ -63,6 +73,7 @@ impl UncommittedRows {
                 committed: source.history.stored,
                 rows: progress.rows,
                 written_until: can_skip.then(|| after(progress.last_written)),
+                assumes_distinct_records,
             });
         }
         report

@@ -12,6 +12,7 @@ use crate::harness::{Mysql, Sqlite, on_all};
 
 on_all!(
     differences_below_the_offsets_are_reported,
+    a_column_is_unwritten_unless_every_row_has_its_default,
     the_advised_offset_neither_loses_nor_duplicates_a_row,
     #[ignore = "slow"]
     random_stops_of_a_consumer_agree_with_a_reference
@@ -70,7 +71,9 @@ async fn the_advised_offset_neither_loses_nor_duplicates_a_row<P: TestDatabase>(
     let pipeline = successor::<P>(1, KEYLESS, INSERT).await;
     consume(&pipeline, 4, 7).await;
     let report = compare(&pipeline, "exit 1, extra 3").await;
-    let expected = json!([{ "topic": "T", "partition": 0, "committed": 4, "rows": 3, "written_until": 7 }]);
+    let expected = json!([{
+        "topic": "T", "partition": 0, "committed": 4, "rows": 3, "written_until": 7, "assumes_distinct_records": false
+    }]);
     assert_eq!(report["tables"][0]["uncommitted"], expected);
     pipeline.cli("verify --before-takeover").await.assert_failure(1, ":0 --reset-offsets --to-offset 7 ");
 
@@ -161,7 +164,64 @@ async fn totals_with_uncommitted_records_are_not_equal() {
     )
     .await;
     consume(&pipeline, 8, 10).await;
-    compare(&pipeline, "exit 4, unverified 2, uncommitted").await;
+    compare(&pipeline, "exit 4, unverified 2, uncommitted_total").await;
+    pipeline.cli("verify --before-takeover --allow-unverified").await.assert_failure(4, "add it again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_advice_warns_if_a_row_may_come_from_an_expired_record() {
+    const WARNING: &str = "If two records can be identical";
+    let pipeline = successor::<Sqlite>(1, KEYLESS, INSERT).await;
+    pipeline.kafka.produce(&pipeline.topic, [1, 2, 3, 4, 1, 5].map(|id| numbered(0, id, id))).await;
+    insert(&pipeline, (1..=4).map(|id| (id, id))).await;
+    commit(&pipeline, 0, 4).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
+    pipeline.cli("verify --before-takeover").await.assert_failure(1, WARNING);
+
+    // Both expired records now have a row of their own.
+    insert(&pipeline, [(1, 1)]).await;
+    let report = compare(&pipeline, "exit 1, extra 1, unverified 2, retention").await;
+    assert_eq!(report["tables"][0]["uncommitted"][0]["assumes_distinct_records"], false);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn insert_ignore_prevents_duplicates_only_with_a_key_from_the_records() {
+    for (table, expected) in [
+        ("CREATE TABLE t (pk serial PRIMARY KEY, id integer, n integer)", "exit 1, extra 3"),
+        ("CREATE TABLE t (pk serial PRIMARY KEY, id integer UNIQUE, n integer)", EQUAL),
+    ] {
+        let pipeline = successor::<Schema>(1, table, "table = { table = 't', mode = 'insert-ignore' }").await;
+        consume(&pipeline, 4, 7).await;
+        compare(&pipeline, expected).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uncommitted_records_that_the_sink_would_skip_are_reported() {
+    let pipeline = successor::<Sqlite>(1, KEYED, &format!("on_bad_record = 'skip'\n{UPSERT}")).await;
+    consume(&pipeline, 10, 10).await;
+    pipeline.kafka.produce(&pipeline.topic, [keyed(json!({ "id": 10, "n": 10, "new": 1 }))]).await;
+    pipeline
+        .cli("verify --before-takeover --allow-unverified")
+        .await
+        .assert_failure(4, "0@10 (unknown_field)");
+
+    // The old group has skipped the record too.
+    commit(&pipeline, 0, 11).await;
+    compare(&pipeline, EQUAL).await;
+}
+
+async fn a_column_is_unwritten_unless_every_row_has_its_default<P: TestDatabase>() {
+    let table =
+        "CREATE TABLE t (id integer PRIMARY KEY, n integer, unused text, code varchar(3) DEFAULT 'USD')";
+    let pipeline = successor::<P>(1, table, INSERT).await;
+    consume(&pipeline, 10, 10).await;
+    compare(&pipeline, EQUAL).await;
+
+    for value in ["'EUR'", "NULL", "CASE WHEN id > 0 THEN 'USD' END"] {
+        pipeline.schema.execute(&format!("UPDATE t SET code = {value}")).await;
+        compare(&pipeline, "exit 4, unwritten_column").await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -206,7 +206,7 @@ async fn an_imported_login_with_opaque_tokens_is_accepted() {
 async fn import_advises_a_comparison_before_the_connector_is_stopped() {
     let (process, _) = import("bootstrap.servers=k:1").await;
 
-    let steps = "next: oncesink verify --before-takeover\nthen: oncesink migrate\nthen: stop the connector";
+    let steps = "next: oncesink verify --before-takeover\nthen: stop the connector, and repeat that command";
     assert!(process.text().contains(steps), "{}", process.text());
 }
 

@@ -68,6 +68,9 @@ pub(crate) fn apply_records<T: Table>(
         let keys = keys.by_ref().take(found.changes.len());
         let id = RecordId { source: source.index, offset: record.offset() };
 
+        if source.history.is_of_predecessor {
+            note_rejection_before_takeover(tables, &record, &found, skips, &mut fate);
+        }
         if skips && (found.rejection.is_some() || found.has_unknown_fields) {
             keys.for_each(drop);
             counts.bad += 1;
@@ -78,9 +81,6 @@ pub(crate) fn apply_records<T: Table>(
             continue;
         }
 
-        if source.history.is_of_predecessor {
-            note_rejection_before_takeover(tables, &record, &found, &mut fate);
-        }
         if let Some(code) = found.rejection {
             let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
             let description = format!("{}@{} ({code})", source.place, record.offset());
@@ -125,10 +125,17 @@ fn note_rejection_before_takeover<T: Table>(
     tables: &mut [&mut TableModel<T>],
     record: &Record<'_>,
     found: &RecordChanges,
+    skips: bool,
     fate: &mut RecordFate,
 ) {
-    // The column for a field of an uncommitted record may still be added.
-    let lacks_column = found.has_unknown_fields && fate.uncertain.is_none();
+    // The predecessor may have skipped a committed record too. If it has not, its row is reported as extra.
+    let is_committed = fate.uncertain.is_none();
+    if skips && is_committed {
+        return;
+    }
+
+    // The column for a field of an uncommitted record may still be added, unless the sink would skip the record.
+    let lacks_column = found.has_unknown_fields && (is_committed || skips);
     let Some(code) = found.rejection.or(lacks_column.then(|| Reason::UnknownField.code())) else { return };
 
     // A rejected record explains a limited number of rows, whether or not it is committed.
@@ -182,6 +189,19 @@ impl<T: Table> TableModel<T> {
             || !self.claimed_indexes.is_empty()
     }
 
+    /// Returns whether a unique index would make the sink ignore a second copy of an insert.
+    fn ignores_repetition(&self, change: &RowChange) -> bool {
+        let cells = Vec::from_iter(change.row.cells());
+        let is_fixed = |column: &usize| match cells[*column] {
+            EncodedCell::Value(_) => true,
+            EncodedCell::Omitted => self.rules.constant_defaults.contains(column),
+            _ => false,
+        };
+
+        change.action == ChangeAction::InsertIgnore
+            && self.rules.unique_indexes.iter().any(|index| index.iter().all(is_fixed))
+    }
+
     /// Applies one change, and returns whether it had an effect.
     fn apply(
         &mut self,
@@ -219,10 +239,9 @@ impl<T: Table> TableModel<T> {
                     self.note_untraced_conflicts(Evidence::Possible);
                 }
                 let doubts = uncertain.map_or(Doubts::NONE, Doubts::from);
-                let may_be_ignored =
-                    change.action == ChangeAction::InsertIgnore && !self.rules.unique_indexes.is_empty();
                 appended.push(AppendedRow {
-                    is_uncommitted_insert: doubts.has(Cause::Uncommitted) && !may_be_ignored,
+                    is_uncommitted_insert: doubts.has(Cause::Uncommitted)
+                        && !self.ignores_repetition(&change),
                     row: change.row,
                     record: origin.id,
                     doubts,

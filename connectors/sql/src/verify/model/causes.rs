@@ -111,7 +111,8 @@ impl<T: Table> TableModel<T> {
     /// Notes a record of the sink's predecessor that would be a bad record for the sink.
     pub(super) fn note_unfit_mapping(&mut self, record: &str, code: &str) {
         let message = format!(
-            "the mappings reject some of the group's records, first {record} ({code}). To see why, run: {}",
+            "the mappings reject some of the group's records, first {record} ({code}). To see why, run this with the \
+             role of the sink: {}",
             command(format_args!("preview {record}"))
         );
         self.causes.add(Cause::RejectedRecords, Scope::MarkedRows, Untraceable, Some(0), &message);

@@ -40,27 +40,7 @@ pub(super) fn record(name: &str, tree: &Value) -> Option<Schema> {
 
 /// Returns whether an array of this record type stands for a map.
 pub(super) fn is_entry(name: &str, tree: &Value) -> bool {
-    match name {
-        _ if tree["connect.internal.type"] == "MapEntry" => true,
-        "io.confluent.connect.avro.MapEntry" => true,
-        // A JSON object cannot have other keys, so such a map stays an array of entries.
-        "com.amazonaws.services.schemaregistry.kafkaconnect.avrodata.MapEntry" => {
-            is_primitive(&tree["fields"][0]["type"])
-        }
-        _ => false,
-    }
-}
-
-/// Returns whether a type is primitive, or a union of such types.
-fn is_primitive(tree: &Value) -> bool {
-    match tree {
-        Value::Array(branches) => branches.iter().all(is_primitive),
-        Value::Object(_) => is_primitive(&tree["type"]),
-        _ => matches!(
-            tree.as_str(),
-            Some("null" | "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string")
-        ),
-    }
+    name == "io.confluent.connect.avro.MapEntry" || tree["connect.internal.type"] == "MapEntry"
 }
 
 fn variable_decimal() -> Schema {
