@@ -171,7 +171,8 @@ fn describe_fields(
     let mut parts = vec![format!("{known} of {fields} fields {used}")];
 
     let found = account.places.iter().filter(|path| path.found > 0);
-    let found: Vec<String> = found.map(ToString::to_string).collect();
+    let mut seen = BTreeSet::new();
+    let found = Vec::from_iter(found.map(ToString::to_string).filter(|text| seen.insert(text.clone())));
     if !found.is_empty() {
         parts.push(found.join(", "));
     }

@@ -113,12 +113,8 @@ fn unknown_label() -> ConversionError {
     )
 }
 
-/// Returns whether a string is a date or timestamp whose month or day is zero, which only MySQL allows.
+/// Returns whether a string is MySQL's zero date, or a timestamp with that date.
 pub(crate) fn is_zero_date(value: Value<'_>) -> bool {
-    let text = value.as_text().unwrap_or_default();
-    let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, ref time @ ..] = *text.as_bytes() else { return false };
-
-    ([m1, m2] == *b"00" || [d1, d2] == *b"00")
-        && [y1, y2, y3, y4, m1, m2, d1, d2].iter().all(u8::is_ascii_digit)
-        && matches!(time.first(), None | Some(b' ' | b'T'))
+    let time = value.as_text().and_then(|text| text.strip_prefix("0000-00-00"));
+    time.is_some_and(|time| time.is_empty() || time.starts_with([' ', 'T']))
 }

@@ -75,13 +75,9 @@ impl ColumnConverter {
             Ok(format!("{}:{}", json::string(name), self.nested(raw, schema, arena)?))
         };
 
-        let parts: Result<Vec<String>, ConversionError> = match encoding {
-            Encoding::Array(element) => json::elements(raw)
-                .map_err(schema_mismatch)?
-                .into_iter()
-                .map(|raw| Ok(self.nested(raw, Some(element), arena)?.into_owned()))
-                .collect(),
-            Encoding::Map(keys, values) if raw.starts_with('[') => {
+        let map_types = encoding.map_types();
+        let parts: Result<Vec<String>, ConversionError> = match (map_types, encoding) {
+            (Some((keys, values)), _) if raw.starts_with('[') => {
                 let pair = |raw| match map_entry(raw).map_err(schema_mismatch)?[..] {
                     [key, value] => {
                         let key = convert_for_document(key, Some(keys), arena)?;
@@ -92,12 +88,17 @@ impl ColumnConverter {
                                 "a map whose keys are objects or arrays",
                             ));
                         }
-                        field(&value::text(&key).unwrap_or(Cow::Borrowed(&key)), value, Some(&**values))
+                        field(&value::text(&key).unwrap_or(Cow::Borrowed(&key)), value, Some(values))
                     }
                     _ => Err(ConversionError::new(Reason::WrongType, "a map that is not a list of pairs")),
                 };
                 json::elements(raw).map_err(schema_mismatch)?.into_iter().map(pair).collect()
             }
+            (None, Encoding::Array(element)) => json::elements(raw)
+                .map_err(schema_mismatch)?
+                .into_iter()
+                .map(|raw| Ok(self.nested(raw, Some(element), arena)?.into_owned()))
+                .collect(),
             _ => {
                 let members = json::members(raw).map_err(schema_mismatch)?;
                 members.iter().map(|(name, raw)| field(name, raw, encoding.field(name))).collect()
@@ -105,11 +106,12 @@ impl ColumnConverter {
         };
 
         let parts = parts?.join(",");
-        Ok(if matches!(encoding, Encoding::Array(_)) { format!("[{parts}]") } else { format!("{{{parts}}}") })
+        let is_array = map_types.is_none() && matches!(encoding, Encoding::Array(_));
+        Ok(if is_array { format!("[{parts}]") } else { format!("{{{parts}}}") })
     }
 }
 
-/// Returns the key and the value of a map's entry. The entry is a pair, or with JSON Schema an object.
+/// Returns the key and the value of a map's entry. The entry is a pair, or an object.
 pub(crate) fn map_entry(raw: &str) -> Result<Vec<&str>, RecordError> {
     match json::fields(raw) {
         Ok(members) if members.len() == 2 => {

@@ -14,6 +14,7 @@ use crate::decode::json;
 use crate::decode::text::TextFormat;
 use crate::dialect::capability::Class;
 use crate::map::row::RowBuilder;
+use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 use crate::value;
@@ -123,6 +124,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
         let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
         let may_be_position = is_count && converter.class == Class::Enum;
+        let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && BinlogReader::of(self).is_some();
         let set = |purpose: &str, option: &str| {
             Some(format!("{purpose}, set {option} for {}", mapping.table.columns()[index].name))
         };
@@ -131,6 +133,9 @@ impl<T: Table> RowStep<'_, '_, T> {
             _ if may_be_marker => Some(NULL_MARKER.to_owned()),
             (_, Reason::Inexact) if converter.can_round() && !converter.rounds => {
                 set("round the number", "round = true")
+            }
+            (Class::Text | Class::FoldedText, Reason::WrongType) if may_be_set => {
+                set("store the members of a MySQL set", "as = \"set\"")
             }
             (Class::Text | Class::FoldedText, Reason::WrongType)
                 if raw.starts_with(['{', '[']) && converter.detail.element.is_none() =>
@@ -166,7 +171,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
 
         let option = option.or_else(|| mapping.table_factory.map(|_| DEAD_LETTERS.to_owned()))?;
-        let is_other_kind = !(may_be_marker || may_be_position || is_timestamp || reason == Reason::Inexact);
+        let is_other_kind =
+            !(may_be_marker || may_be_position || may_be_set || is_timestamp || reason == Reason::Inexact);
         let conversion = self.conversion(row, index).filter(|_| is_other_kind);
         Some(ColumnAdvice { widening, options: [option].into(), conversion })
     }

@@ -116,6 +116,24 @@ impl Encoding {
         self.shared_field(name).map(|schema| &**schema)
     }
 
+    /// Returns the types of the keys and values, if a list of this type is a map in a document.
+    ///
+    /// Amazon's Avro converter writes some maps as arrays of entries. Their type stays an array, so that
+    /// `rows` and array columns receive the entries.
+    pub(crate) fn map_types(&self) -> Option<(&Schema, &Schema)> {
+        const AMAZON_ENTRY: &str = "com.amazonaws.services.schemaregistry.kafkaconnect.avrodata.MapEntry";
+
+        match self {
+            Self::Map(keys, values) => Some((keys, values)),
+            Self::Array(entry) if entry.name.as_deref() == Some(AMAZON_ENTRY) => {
+                let keys = entry.field("key")?;
+                let is_scalar = !matches!(keys.logical_type, LogicalType::Document | LogicalType::Array);
+                is_scalar.then_some((keys, entry.field("value")?))
+            }
+            _ => None,
+        }
+    }
+
     /// Like [`Encoding::field`], for a caller that builds another schema from the result.
     pub(super) fn shared_field(&self, name: &str) -> Option<&Arc<Schema>> {
         match self {

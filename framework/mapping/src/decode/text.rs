@@ -34,8 +34,6 @@ pub(crate) struct TextDecoder<'t> {
     pub(crate) skips_by_value: bool,
     /// The number of values that may be absent at the end of a CSV line.
     pub(crate) optional_values: usize,
-    /// A table mapping has the mode `replace`, in which a stray empty line must not delete rows.
-    pub(crate) replaces_rows: bool,
 }
 
 impl TextDecoder<'_> {
@@ -49,7 +47,7 @@ impl TextDecoder<'_> {
         let bytes = record.value()?;
         let raw = match record.framed_value() {
             _ if self.is_binary => Ok("\"\""),
-            Ok(None) => self.json(bytes, decoder),
+            Ok(None) => self.json(record, bytes, decoder),
             _ => return decoder.decoded_value_of(record),
         };
         Some(raw.map(|raw| decoder.document(JsonNode { raw, schema: None })))
@@ -78,14 +76,23 @@ impl TextDecoder<'_> {
         }
     }
 
-    fn json<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> Result<&'b str, RecordError> {
+    fn json<'b>(
+        &self,
+        record: &Record<'b>,
+        bytes: &'b [u8],
+        decoder: &mut DocumentDecoder<'b>,
+    ) -> Result<&'b str, RecordError> {
         let text = json::utf8(bytes)
             .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
         let out = &mut decoder.registry.out;
         match self.format {
-            TextFormat::Csv(csv) if self.replaces_rows && csv.is_blank(text) => {
+            // Such a record may be meant as a delete, or may carry the ID of an event.
+            TextFormat::Csv(csv)
+                if csv.is_blank(text)
+                    && (record.key().is_some() || record.headers().iter().next().is_some()) =>
+            {
                 Err(RecordError::invalid_record(
-                    "the CSV is empty; to delete the rows of a key in the mode replace, send a tombstone",
+                    "the CSV is empty, but the record has a key or a header; to delete a row, send a tombstone",
                 ))
             }
             TextFormat::Csv(csv) => csv

@@ -15,6 +15,7 @@ use super::notations::NotationDetector;
 use crate::batch::encode::TopicMappings;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
+use crate::decode::change_tools::change_tool;
 use crate::decode::json::{below, fields};
 use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
@@ -23,7 +24,7 @@ use crate::map::source::ColumnSource;
 use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
-use crate::route::topic::RecordRouter;
+use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::table::column::Table;
 use crate::value;
 use oncesink_engine::internal::path::Path;
@@ -60,6 +61,10 @@ impl<T: Table> TopicMappings<T> {
         let mut known = BTreeMap::new();
         let mut router = RecordRouter::new(topic, &arena);
 
+        let mut values = records.iter().take(RECORDS_FOR_FIELDS).filter_map(Record::value);
+        let are_change_events =
+            values.any(|value| str::from_utf8(value).ok().and_then(change_tool).is_some());
+
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
         for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
@@ -74,7 +79,7 @@ impl<T: Table> TopicMappings<T> {
                 seen[step.section].readings.note(step, &arena);
                 seen[step.section].notations.note(step, &arena);
                 seen[step.section].changes.note(step);
-                collect_dropped_fields(step, &mut left);
+                collect_dropped_fields(step, are_change_events, &mut left);
                 Ok(())
             });
         }
@@ -107,15 +112,6 @@ impl<T: Table> TopicMappings<T> {
             }));
         }
 
-        // If the last mapping skips all other records, a mistake in a `when` drops records without any error.
-        let unmet = (1..)
-            .zip(topic.sections.iter().zip(&seen))
-            .filter(|(_, (_, seen))| !records.is_empty() && seen.headers.is_empty());
-        let unmet = unmet.filter_map(|(nth, (section, _))| {
-            let mapping = section.mapping().filter(|mapping| !mapping.section.when.is_empty())?;
-            Some(format!("section {nth} ({})", mapping.table.display()))
-        });
-
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
         account.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
@@ -135,7 +131,9 @@ impl<T: Table> TopicMappings<T> {
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.misread.extend(super::incomplete::warnings(topic, records));
-        account.unmet = unmet.collect();
+        if !records.is_empty() {
+            account.unmet = unmatched_mappings(topic, &seen, are_change_events);
+        }
         account.without_schema = topic.without_schema(records);
         Some(account)
     }
@@ -301,9 +299,34 @@ fn describe_fields(place: &str, there: &[String], wanted: Option<&String>) -> St
     format!("{} has {}{near}", names::kept(place), names::list(there.iter().map(String::as_str)))
 }
 
+/// Names the mappings whose `when` no record has met. A mistake there can drop records without any error.
+fn unmatched_mappings<T: Table>(
+    topic: &TopicRoutes<T>,
+    seen: &[SamplesByPathRoot<'_>],
+    are_change_events: bool,
+) -> Vec<String> {
+    let mappings = topic.sections.iter().zip(seen).zip(1..);
+    let (matched, unmatched): (Vec<_>, Vec<_>) = mappings
+        .filter_map(|((section, seen), nth)| Some((nth, section.mapping()?, seen)))
+        .partition(|(_, _, seen)| !seen.headers.is_empty());
+
+    let mut names = Vec::new();
+    for (nth, mapping, _) in unmatched {
+        let table = mapping.table.display();
+        // Many source tables and kinds of change are rare. Unless all others are skipped, a mistake is an error.
+        let is_expected = are_change_events
+            && (!topic.skips_the_rest()
+                || matched.iter().any(|(_, other, _)| other.table.display() == table));
+        if !mapping.section.when.is_empty() && !is_expected {
+            names.push(format!("section {nth} ({table})"));
+        }
+    }
+    names
+}
+
 /// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
-/// configuration does not say what to do with them.
-fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, out: &mut Vec<String>) {
+/// configuration does not say what to do with them. The fields around the row of a change event are only metadata.
+fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, is_change_event: bool, out: &mut Vec<String>) {
     let mapping = step.mapping;
     if mapping.checks_nested_fields
         || mapping.absent.is_some()
@@ -323,6 +346,7 @@ fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, out: &mut Vec<Str
     }
     if let (Some(used), Some(Ok(members))) =
         (step.input.outer_projection(), step.input.value.map(|value| value.members()))
+        && !is_change_event
     {
         paths(&used.unmapped_of(members).unwrap_or_default())
             .iter()

@@ -37,8 +37,8 @@ pub(super) struct NotationDetector {
     findings: BTreeMap<usize, String>,
     /// The JSON columns that have received an object or an array in a string.
     with_documents: BTreeSet<usize>,
-    /// The JSON columns that have received a value which `as = "json"` would not read.
-    with_plain_strings: BTreeSet<usize>,
+    /// The JSON columns that have received a real document, or a string that holds none.
+    with_other_values: BTreeSet<usize>,
 }
 
 impl NotationDetector {
@@ -79,11 +79,15 @@ impl NotationDetector {
     }
 
     fn note_string(&mut self, column: usize, node: JsonNode<'_>) {
+        if node.raw.starts_with(['{', '[']) {
+            self.with_other_values.insert(column);
+        }
+
         let is_plain = node.schema.is_none_or(|schema| matches!(schema.encoding, Encoding::Plain));
         let Some(text) = value::text(node.raw).ok().filter(|_| is_plain) else { return };
 
         if !json::is_value(&text) {
-            self.with_plain_strings.insert(column);
+            self.with_other_values.insert(column);
         } else if text.trim_ascii_start().starts_with(['{', '[']) {
             self.with_documents.insert(column);
         }
@@ -92,7 +96,7 @@ impl NotationDetector {
     /// Returns a warning for each affected column, with a name that identifies the warning.
     pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<(String, String)> {
         let documents =
-            self.with_documents.difference(&self.with_plain_strings).map(|column| (column, DOCUMENTS));
+            self.with_documents.difference(&self.with_other_values).map(|column| (column, DOCUMENTS));
         let findings = self.findings.iter().map(|(column, text)| (column, text.as_str()));
 
         let warning = |(column, text): (&usize, &str)| {
@@ -113,7 +117,7 @@ fn is_computed<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
 fn from_maxwell(converter: &ColumnConverter, raw: &str, is_key: bool) -> Option<String> {
     match converter.class {
         Class::Bytes if is_key && converter.pad_to().is_none() => Some(SHORT_KEY.to_owned()),
-        Class::Set => None,
+        Class::Set | Class::Json => None,
         _ => (raw == "[\"\"]" && converter.conversion.is_none()).then(|| EMPTY_SET.to_owned()),
     }
 }

@@ -5,7 +5,7 @@ use crate::decode::json;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::route::topic::{TableRoute, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 const IF_KEYS_ARE_FIXED: &str = "If these keys never change, remove the mapping with rows = \"value.old\"";
@@ -81,8 +81,7 @@ impl SampledChanges {
             warn("changed keys", text);
         }
 
-        let skips_the_rest = matches!(topic.sections.last(), Some(TableRoute::Skip(when)) if when.is_empty());
-        if reader == BinlogReader::Canal && skips_the_rest {
+        if reader == BinlogReader::Canal && topic.skips_the_rest() {
             let text = "the last mapping also skips a TRUNCATE of its source, so the table would keep its rows. \
                         Give that mapping a when that names the other tables";
             warn("truncation", text);
@@ -128,7 +127,8 @@ impl<T: Table> TopicMappings<T> {
         let child = mappings.find(|child| child.table.behaviour().may_refer_to(&*parent.table))?;
         Some(format!(
             "a changed key is a delete and an insert, so the foreign key of {} can delete that table's rows or \
-             stop the sink. Drop that foreign key. {IF_KEYS_ARE_FIXED}",
+             stop the sink. Drop that foreign key, and do not rely on cascades in the source, because the binary \
+             log omits their changes. {IF_KEYS_ARE_FIXED}",
             child.table.display()
         ))
     }

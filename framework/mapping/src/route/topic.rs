@@ -112,6 +112,11 @@ impl<T: Table> TopicRoutes<T> {
         is_raw && !self.has_condition_on_key()
     }
 
+    /// Returns whether the last mapping skips every record that no other one takes.
+    pub(crate) fn skips_the_rest(&self) -> bool {
+        matches!(self.sections.last(), Some(TableRoute::Skip(when)) if when.is_empty())
+    }
+
     /// Returns the decoder for values that are text or opaque bytes. Returns `None` if they reveal their
     /// format.
     fn text_decoder(&self) -> Option<TextDecoder<'_>> {
@@ -128,8 +133,7 @@ impl<T: Table> TopicRoutes<T> {
             *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
         let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
         let optional_values = CsvFormat::optional_values(csv_formats);
-        let replaces_rows = self.mappings().any(Mapping::replaces);
-        Some(TextDecoder { format, is_binary, skips_by_value, optional_values, replaces_rows })
+        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
     }
 
     /// Returns the decoder for values that are not JSON, if nothing reads a field of the value.
@@ -139,7 +143,6 @@ impl<T: Table> TopicRoutes<T> {
             && !self.filters().any(RecordFilter::reads_value);
         reads_no_field.then(|| TextDecoder {
             optional_values: 0,
-            replaces_rows: false,
             format: &TextFormat::Whole,
             is_binary: !self.mappings().any(needs_value_as_text),
             skips_by_value: false,

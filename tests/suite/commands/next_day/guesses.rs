@@ -188,7 +188,10 @@ async fn a_note_about_strings_claims_only_what_the_sample_shows() {
     let notes = GeneratedPipeline::<Sqlite>::with_sample(1, &sample).await.create_with_notes().await;
 
     let both = r#""M/d/yyyy" } to the mapping. The sample also fits "d/M/yyyy""#;
-    assert!(matches!(&notes[..], [note] if note.contains(both)), "{notes:?}");
+    assert!(
+        matches!(&notes[..], [note, how] if note.contains(both) && how.contains("drop the column")),
+        "{notes:?}"
+    );
 }
 
 #[tokio::test]
@@ -204,16 +207,12 @@ async fn csv_with_blank_records_and_local_times_is_loaded() {
 }
 
 #[tokio::test]
-async fn a_blank_csv_record_does_not_replace_the_rows_of_its_key() {
-    let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[]).await;
-    let records = ["1,a\n2,b", "\n"].map(|value| Record::to(0).key("k").value(value));
-    Servers::shared().await.kafka().produce(&pipeline.topic, records).await;
-    pipeline.create_with_notes().await;
-    pipeline.edit(
-        "mode = \"insert\"",
-        "mode = 'replace'\nrows = 'value'\nkey = ['kafka_key']\ndelete = 'tombstone'",
-    );
+async fn a_blank_csv_record_with_a_key_or_a_header_is_bad() {
+    for blank in [Record::to(0).key("1"), Record::to(0).header("op", Some(b"delete"))] {
+        let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &["1,a", "2,b"]).await;
+        pipeline.create_with_notes().await;
+        Servers::shared().await.kafka().produce(&pipeline.topic, [blank.value("")]).await;
 
-    pipeline.folder.assert_output(RUN, 4, "the CSV is empty").await;
-    assert_eq!(pipeline.rows_where("kafka_key = 'k'").await, 2);
+        pipeline.folder.assert_output(RUN, 4, "the CSV is empty").await;
+    }
 }

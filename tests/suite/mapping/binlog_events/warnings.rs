@@ -5,7 +5,7 @@ use oncesink_test_support::postgres::Schema;
 
 use super::Tool::{Canal, Maxwell};
 use super::{pipeline_with, run};
-use crate::harness::{TestDatabase, TestPipeline, on_all};
+use crate::harness::{CommandOutput, TestDatabase, TestPipeline, on_all};
 
 on_all!(changed_keys_are_reported_with_several_partitions_or_a_foreign_key);
 
@@ -60,8 +60,29 @@ async fn maxwells_binary_keys_and_empty_sets_are_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn documents_in_strings_are_reported_unless_the_column_has_other_strings() {
-    let records = [r#"{"a":"[1]","b":"[1]","c":"1"}"#, r#"{"a":null,"b":"word","c":[1]}"#];
+async fn a_set_for_a_text_column_gets_only_the_advice_for_sets() {
+    let event = Maxwell.event("insert", r#"{"id":1,"gear":["oar"]}"#, "");
+    let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY, gear text", &[event]).await;
+
+    let CommandOutput { out, .. } = run(&pipeline, &Maxwell.recipe(""), "preview").await;
+    assert!(out.contains("set as = \"set\" for gear") && !out.contains("json"), "{}", out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_table_without_events_is_reported_only_if_other_events_are_skipped() {
+    let event = Maxwell.event("insert", r#"{"id":1}"#, "");
+    let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY", &[event]).await;
+    pipeline.schema.execute("CREATE TABLE crew (id integer)").await;
+
+    let crew = "[[sinks.ledger.table]]\ntable = 'crew'\nwhen.'value.table' = 'crwe'\nrows = 'value.data'\n";
+    let strict = Maxwell.recipe("") + crew;
+    let skipping = format!("{strict}[[sinks.ledger.table]]\nmode = 'skip'");
+    assert_warnings(&pipeline, &skipping, &strict, &["no sampled record matches section 5 ("]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn documents_in_strings_are_reported_unless_the_column_has_other_values() {
+    let records = [r#"{"a":"[1]","b":"[1]","c":"[1]"}"#, r#"{"a":null,"b":"word","c":[1]}"#];
     let pipeline = pipeline_with::<Schema>("a jsonb, b jsonb, c jsonb", &records.map(str::to_owned)).await;
 
     let wrong = "table.table = 'boats'\n";

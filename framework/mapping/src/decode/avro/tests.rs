@@ -108,7 +108,7 @@ fn map_from_amazons_converter_is_an_object_if_its_keys_allow_that() {
         (record("a.Id", &[("id", json!("int"))]), "020e0200", r#"[{"key":{"id":7},"value":1}]"#),
     ] {
         let map = array(record(ENTRY, &[("key", key), ("value", json!("int"))]));
-        assert_eq!(field(&map, digits).unwrap().0, text);
+        assert_eq!(field(&map, digits).unwrap(), (text.to_owned(), LogicalType::Array));
     }
 }
 

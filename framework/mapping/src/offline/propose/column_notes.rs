@@ -6,6 +6,9 @@ use super::{ProposalBuilder, ProposedColumn};
 use crate::dialect::epoch_columns::EpochColumn;
 use crate::dialect::types::ColumnType;
 
+const CHANGING_A_TYPE: &str = "to change the type of a column, edit the CREATE TABLE statement. If the table exists \
+    and is still empty, drop the column and add it again";
+
 impl<T> ProposalBuilder<'_, '_, T> {
     /// Adds the notes, after all columns have their names. `new_table` is `None` if the table exists, in which
     /// case its columns may have other types than the proposed ones.
@@ -21,10 +24,15 @@ impl<T> ProposalBuilder<'_, '_, T> {
         }
 
         self.add_epoch_notes(new_table);
+
+        let earlier_notes = self.notes.len();
         self.add_time_format_notes();
         // CSV has its own note about numbers in quotes.
         if new_table.is_some() && self.sample.csv.is_none() {
             self.add_number_note();
+        }
+        if self.notes.len() > earlier_notes {
+            self.notes.push(CHANGING_A_TYPE.to_owned());
         }
     }
 

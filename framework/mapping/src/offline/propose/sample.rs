@@ -53,13 +53,8 @@ impl<'b> RecordSample<'b> {
 
     fn read_csv(csv: CsvFormat, records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
         let format = TextFormat::Csv(csv.clone());
-        let text = TextDecoder {
-            format: &format,
-            is_binary: false,
-            skips_by_value: false,
-            optional_values: 0,
-            replaces_rows: false,
-        };
+        let text =
+            TextDecoder { format: &format, is_binary: false, skips_by_value: false, optional_values: 0 };
         let mut decoder = DocumentDecoder::new(false, arena);
         let mut rows = Vec::new();
         for value in records.iter().filter_map(|record| text.value_of(record, &mut decoder)?.ok()) {
