@@ -33,8 +33,8 @@ pub(super) fn translate_zone(
     if vendor == ConnectorVendor::Debezium {
         let line = draft.rows.set("zone", "UTC");
         if !zone.is_utc() {
-            let says = "in a worker that runs in UTC, version 3.5 of this sink stores the same times with any \
-                        zone. Otherwise, compare the output of preview with existing rows";
+            let says = "in a worker that runs in UTC, versions 3.5 and 3.6 of this sink store the same times \
+                        with any zone. Otherwise, verify --before-takeover shows the difference";
             settings.replace(key, format!("{line}: {says}"));
         }
         return settings.take(key, line);

@@ -61,7 +61,8 @@ impl ColumnConverter {
                     && rules.has_intervals
                     && value::micros(arena.json(value), *unit).ok()? % 1_000_000 != 0 =>
             {
-                "the connector drops the fraction of a second from a duration, but oncesink keeps it"
+                "before version 3.6, the connector drops the fraction of a second from a duration, but oncesink \
+                 keeps it"
             }
             Encoding::Bits(length) if self.class != Class::Bits || (!is_known && *length > 8) => {
                 "the connector may store a bit string in another form or byte order than oncesink"

@@ -265,6 +265,8 @@ pub(crate) const CASES: &[Case] = &[
         settings: "collection.name.format=boats",
         ..MYSQL
     },
+    Case { name: "time_zone", settings: "use.time.zone=Asia/Bangkok", ..USUAL },
+    Case { name: "mysql_time_zone", settings: "use.time.zone=Asia/Bangkok", ..MYSQL },
     Case { name: "omitted_fields", ..OMITTED },
     Case { name: "mysql_omitted_fields", kind: Kind::Mysql, ..OMITTED },
     Case { name: "nulls_kept", settings: sparse::NULLS_KEPT, ..OMITTED },
