@@ -85,13 +85,14 @@ impl Peers<'_> {
             _ => (json!({ "type": "struct", "fields": data::flat_fields() }), String::new()),
         };
 
+        // Without its schema, the connector can mistake the table for that of an earlier benchmark.
         let Insert { schema, topic, .. } = &self.insert;
         let connector = format!(
             "name={}
              connector.class=io.debezium.connector.jdbc.JdbcSinkConnector
              topics={topic}
-             collection.name.format=orders
-             connection.url=jdbc:postgresql://{}/postgres?currentSchema={}
+             collection.name.format={}.orders
+             connection.url=jdbc:postgresql://{}/postgres
              connection.username=postgres
              connection.password=none
              tasks.max={WRITERS}
@@ -102,8 +103,8 @@ impl Peers<'_> {
              value.converter.schema.content={value_schema}
              {upsert}",
             self.insert.group(),
-            address(schema.url()),
             schema.name(),
+            address(schema.url()),
         );
         Connect::tuned_for_throughput(self.kafka, &[connector])
     }
