@@ -1,8 +1,8 @@
 //! Works out how far a stopped consumer has inserted rows beyond its committed offsets.
 //!
 //! Invariant: an offset is recommended only if the table has the rows of all uncommitted records before it, and
-//! those records do nothing else. Starting there then neither loses nor duplicates a row. If a row was recognized
-//! only by its content and may have another origin, the report says so.
+//! those records do nothing else. Starting there then neither loses nor duplicates a row. If a row was
+//! recognized only by its content and may have another origin, the report says so.
 
 use std::collections::BTreeMap;
 

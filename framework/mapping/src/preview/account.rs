@@ -325,7 +325,8 @@ fn unmatched_mappings<T: Table>(
 }
 
 /// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
-/// configuration does not say what to do with them. The fields around the row of a change event are only metadata.
+/// configuration does not say what to do with them. The fields around the row of a change event are only
+/// metadata.
 fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, is_change_event: bool, out: &mut Vec<String>) {
     let mapping = step.mapping;
     if mapping.checks_nested_fields

@@ -10,9 +10,9 @@ on_both!(
     binary_key_that_ends_in_zero_has_one_row
 );
 
-/// Each line has the column types for MySQL and Postgres, the JSON from Maxwell and Canal, the stored value in the
-/// SQL of both databases, and the row of the manual's table. An empty cell repeats its left neighbour, in quotes
-/// for Canal. A dash means that the line does not apply to a tool.
+/// Each line has the column types for MySQL and Postgres, the JSON from Maxwell and Canal, the stored value
+/// in the SQL of both databases, and the row of the manual's table. An empty cell repeats its left neighbour,
+/// in quotes for Canal. A dash means that the line does not apply to a tool.
 const VALUES: &str = r#"
 tinyint | smallint | -128 | | -128 | |
 tinyint unsigned | smallint | 255 | | 255 | |

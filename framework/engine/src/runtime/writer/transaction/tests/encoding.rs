@@ -35,7 +35,8 @@ impl Sink<ScriptedStore> for RejectingSink {
     }
 }
 
-/// Encodes a batch with a new sink. Returns the bad offsets, and the sizes of the batches that the sink has seen.
+/// Encodes a batch with a new sink. Returns the bad offsets, and the sizes of the batches that the sink has
+/// seen.
 fn encode(batch: &mut Batch, number: u64, is_built_in: bool, rejected: &[i64]) -> (Vec<i64>, Vec<usize>) {
     let sink = Arc::new(RejectingSink { rejected: rejected.to_vec(), sizes: Default::default() });
     let opened = OpenedSink { sink, topics: Arc::default(), number, kind: "rejecting", is_built_in };
