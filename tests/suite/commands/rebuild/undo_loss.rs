@@ -287,10 +287,12 @@ async fn rows_of_compacted_records_are_kept_after_compaction_is_switched_off() {
     assert_undone(&pipeline, 1, 5).await;
 }
 
+/// Uses SQLite, which has no idle timeout. On a busy machine, an unoptimized build can exceed that of a server
+/// while it reads the rows of one window.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_long_range_is_checked_to_its_end() {
-    let pipeline = pipeline::<Schema>().await;
+    let pipeline = pipeline::<Sqlite>().await;
     for start in (0..300_000).step_by(50_000) {
         pipeline.kafka.produce(&pipeline.topic, records(start..start + 50_000)).await;
     }
