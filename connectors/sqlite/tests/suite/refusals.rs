@@ -92,8 +92,8 @@ async fn unsupported_type_is_reported_only_if_a_record_has_a_value_on_sqlite() {
     assert_eq!(
         messages,
         [
-            "field \"s\": column t.s STRING is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
-            "field \"a\": column t.a ANY is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
+            "field \"s\": column t.s STRING is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type, or as ANY in a STRICT table",
+            "field \"a\": column t.a ANY is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type, or as ANY in a STRICT table",
             "field \"p\": column t.p POINT is of a type that this version does not write",
         ]
     );

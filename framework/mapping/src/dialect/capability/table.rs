@@ -268,7 +268,7 @@ pub const fn written(class: Class) -> CapabilityRow {
             Absent("use a text column"),
             Absent("use a text column"),
             No("in such a column, SQLite converts numeric text to a number, so \"007\" would be stored \
-                 as 7. Declare the column as TEXT or without a type"),
+                 as 7. Declare the column as TEXT or without a type, or as ANY in a STRICT table"),
         ),
     }
 }
