@@ -21,7 +21,9 @@ async fn load(copies: i64, document: &str) {
     frame[1] = 5;
     pipeline.kafka.produce(&pipeline.topic, (0..copies).map(|_| Record::to(0).value(frame.clone()))).await;
 
-    let process = aws::with_credentials(pipeline.command(&["run"])).start();
+    // Otherwise, glibc keeps a freed document for each thread that happened to decompress one.
+    let command = pipeline.command(&["run"]).env("MALLOC_MMAP_THRESHOLD_", "131072");
+    let process = aws::with_credentials(command).start();
     eventually_within(5 * TIMEOUT, || pipeline.count(), |rows| *rows == copies).await;
 
     let peak = process.peak_mb().expect("a running process");
