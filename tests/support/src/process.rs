@@ -52,6 +52,22 @@ pub struct Process {
     folder: Workdir,
 }
 
+impl Drop for Process {
+    /// Prints the end of the output if the test has failed.
+    fn drop(&mut self) {
+        const LINES_SHOWN: usize = 60;
+
+        if std::thread::panicking()
+            && let Ok(captured) = self.lines.state.lock()
+        {
+            eprintln!("the last output of process {}:", self.pid());
+            for line in &captured.lines[captured.lines.len().saturating_sub(LINES_SHOWN)..] {
+                eprintln!("    {}", line.text);
+            }
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct Lines {
     state: Mutex<Captured>,
