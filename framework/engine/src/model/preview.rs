@@ -155,6 +155,9 @@ pub enum Touches {
     Everything,
     /// The sink cannot tell, so the record's Kafka key is used instead.
     Unknown,
+    /// The record writes versions of rows, and the target keeps the highest one. Each item identifies a row
+    /// and a version. The order matters only relative to a record with the same item, or to a truncate.
+    Versions(Vec<Vec<u8>>),
 }
 
 /// A topic's table, and the columns that identify the source record of each row. All names are quoted for use

@@ -62,23 +62,30 @@ impl<T: Table> TopicMappings<T> {
     /// Returns the rows whose final state depends on when this record is written relative to other records.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
-        let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
+        let mut keys = Vec::new();
+        let mut versions = Vec::new();
+        let mut only_adds = true;
+        let mut whole = None;
+
         let arena = RecordArena::default();
         let outcome = RecordReader::new(topic, &arena).read(record, |step, row| {
             let mapping = step.mapping;
+            let row_identity = || row.key(step).map(|key| [mapping.table.sql().into_bytes(), key].concat());
+
             if step.action == RowAction::Truncate {
                 whole = Some(Touches::Everything);
             } else if mapping.is_statement() {
                 whole.get_or_insert(Touches::Unknown);
-            } else if row.version.is_some()
+            } else if let Some(version) = &row.version
                 && !mapping.has_source_version()
                 && !mapping.section.has_deleting_records()
                 && topic.sections.len() == 1
             {
-                // The order does not matter, because the stored version decides and no delete or snapshot can
-                // remove that version.
+                // The stored version decides, and no delete or snapshot can remove it. The order matters
+                // only between equal versions.
+                versions.push([row_identity()?, version.identity().into_bytes()].concat());
             } else if !mapping.key.is_empty() {
-                keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
+                keys.push(row_identity()?);
                 let sets = |column: usize| {
                     row.carries(column)
                         && !mapping.key.contains(&column)
@@ -90,10 +97,12 @@ impl<T: Table> TopicMappings<T> {
             }
             Ok(())
         });
+
         keys.dedup();
         match (outcome, whole) {
             (Err(_), _) => Touches::Unknown,
             (_, Some(whole)) => whole,
+            _ if keys.is_empty() && !versions.is_empty() => Touches::Versions(versions),
             _ if only_adds && !keys.is_empty() => Touches::Sums(keys),
             _ => Touches::Keys(keys),
         }

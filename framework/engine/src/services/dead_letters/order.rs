@@ -3,9 +3,11 @@
 //!
 //! Invariant: a dead letter whose order matters is safe to replay only if its own record was found in the
 //! log. Retention, compaction or a recreated topic may have removed it, and then the later records are
-//! unknown too. Memory use must not grow with the records that are not dead letters.
+//! unknown too. A dead letter with versions is the exception. The target protects its higher versions, so
+//! what remains of the log is searched only for an equal one. Memory use must not grow with the records that
+//! are not dead letters.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
 use super::NotReplayedReason;
@@ -16,8 +18,8 @@ use crate::model::record::Record;
 #[derive(Default)]
 pub(super) struct ReplayOrder {
     letters: BTreeMap<i64, LetterOrderState>,
-    /// The dead letters whose records were found, indexed by the effects that would supersede them.
-    watched: HashMap<RecordEffect, Vec<i64>>,
+    /// The dead letters that are free, indexed by the effects that would supersede them.
+    watched: HashMap<RecordEffect, BTreeSet<i64>>,
     hasher: RandomState,
 }
 
@@ -35,6 +37,7 @@ enum RecordEffect {
     Everything,
     Overwrites(Vec<u8>),
     Adds(Vec<u8>),
+    WritesVersion(Vec<u8>),
     /// A change to known rows by a record with this Kafka key.
     Known(Vec<u8>),
     /// A change to unknown rows by a record with this Kafka key.
@@ -51,6 +54,7 @@ fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
         Touches::Sums(rows) => {
             rows.iter().cloned().map(RecordEffect::Adds).chain(key.map(RecordEffect::Known)).collect()
         }
+        Touches::Versions(versions) => versions.iter().cloned().map(RecordEffect::WritesVersion).collect(),
         Touches::Everything => vec![RecordEffect::Everything],
         Touches::Unknown => key.map(RecordEffect::Unknown).into_iter().collect(),
     };
@@ -66,6 +70,7 @@ fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
         RecordEffect::Everything => vec![RecordEffect::Anything],
         RecordEffect::Overwrites(row) => vec![RecordEffect::Overwrites(row.clone()), RecordEffect::Adds(row)],
         RecordEffect::Adds(row) => vec![RecordEffect::Overwrites(row)],
+        RecordEffect::WritesVersion(version) => vec![RecordEffect::WritesVersion(version)],
         RecordEffect::Known(key) => vec![RecordEffect::Unknown(key)],
         RecordEffect::Unknown(key) => vec![RecordEffect::Unknown(key.clone()), RecordEffect::Known(key)],
     };
@@ -79,14 +84,28 @@ fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
 impl ReplayOrder {
     /// Starts to track a dead letter, if its order matters.
     pub(super) fn expect(&mut self, letter: &Record<'_>, touches: &Touches) {
-        if !conflicts(touches, letter.key()).is_empty() {
+        if conflicts(touches, letter.key()).is_empty() {
+            return;
+        }
+
+        if matches!(touches, Touches::Versions(_)) {
+            self.watch(letter, touches);
+        } else {
             self.letters.insert(letter.offset(), LetterOrderState::Expected(self.hash(letter)));
         }
     }
 
-    /// Returns the offset of the first tracked dead letter at or after this offset.
-    pub(super) fn first_from(&self, offset: i64) -> Option<i64> {
-        self.letters.range(offset..).next().map(|(offset, _)| *offset)
+    /// Returns the first offset to read from a log that begins at `log_start`, or `None` if it is not needed.
+    pub(super) fn first_from(&self, log_start: i64) -> Option<i64> {
+        if self.free_before(log_start) > 0 {
+            return Some(log_start);
+        }
+        self.letters.range(log_start..).next().map(|(offset, _)| *offset)
+    }
+
+    /// Counts the dead letters before this offset that nothing prevents from being replayed.
+    pub(super) fn free_before(&self, offset: i64) -> usize {
+        self.letters.range(..offset).filter(|(_, state)| matches!(state, LetterOrderState::Free)).count()
     }
 
     /// Processes the next record of the log.
@@ -94,16 +113,22 @@ impl ReplayOrder {
         let offset = record.offset();
         if was_applied {
             for effect in record_effects(touches, record.key()) {
-                let letters = self.watched.remove(&effect).into_iter().flatten();
-                self.letters.extend(letters.map(|letter| (letter, LetterOrderState::Superseded(offset))));
+                let Some(letters) = self.watched.get_mut(&effect) else { continue };
+                let earlier = letters.extract_if(..offset, |_| true);
+                self.letters.extend(earlier.map(|letter| (letter, LetterOrderState::Superseded(offset))));
             }
         }
         if matches!(self.letters.get(&offset), Some(LetterOrderState::Expected(hash)) if *hash == self.hash(record))
         {
-            self.letters.insert(offset, LetterOrderState::Free);
-            for effect in conflicts(touches, record.key()) {
-                self.watched.entry(effect).or_default().push(offset);
-            }
+            self.watch(record, touches);
+        }
+    }
+
+    /// Lets a dead letter be replayed unless a later record supersedes it.
+    fn watch(&mut self, letter: &Record<'_>, touches: &Touches) {
+        self.letters.insert(letter.offset(), LetterOrderState::Free);
+        for effect in conflicts(touches, letter.key()) {
+            self.watched.entry(effect).or_default().insert(letter.offset());
         }
     }
 
@@ -124,7 +149,7 @@ impl ReplayOrder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Touches::{Everything, Keys, Sums, Unknown};
+    use crate::Touches::{Everything, Keys, Sums, Unknown, Versions};
     use crate::{Slice, SliceBuilder, TopicPartition};
 
     fn log(keys: &[&str]) -> Slice {
@@ -158,6 +183,10 @@ mod tests {
             (Unknown, Unknown, same, true),
             (Unknown, Unknown, other, false),
             (Unknown, Unknown, none, false),
+            (Versions(rows("ab")), Versions(rows("bc")), other, true),
+            (Versions(rows("a")), Versions(rows("b")), same, false),
+            (Versions(rows("a")), Everything, none, true),
+            (Versions(rows("a")), Unknown, same, false),
         ] {
             for was_applied in [true, false] {
                 let (log, mut order) = (log(&keys), ReplayOrder::default());
@@ -168,6 +197,22 @@ mod tests {
                 assert_eq!(order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
             }
         }
+    }
+
+    #[test]
+    fn dead_letter_with_a_version_is_compared_with_the_later_records_that_remain() {
+        let log = log(&["k", "k", "k", "k"]);
+        let record = |offset| log.record(offset).unwrap();
+        let version = Versions(rows("a"));
+        let mut order = ReplayOrder::default();
+        order.expect(&record(0), &version);
+        order.expect(&record(3), &version);
+        assert_eq!((order.first_from(2), order.free_before(2)), (Some(2), 1));
+
+        order.observe(&record(2), &version, true);
+        order.observe(&record(3), &version, false);
+
+        assert_eq!([order.obstacle(0), order.obstacle(3)], [Some(NotReplayedReason::Superseded(2)), None]);
     }
 
     #[test]

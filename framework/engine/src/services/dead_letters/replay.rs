@@ -191,7 +191,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             }
             pass.log = self.log(&pass).await?;
             let stored = pass.history.offset;
+            let first_read = pass.log.as_ref().map_or(stored, |(_, first)| *first);
             self.read_log(&mut pass, stored).await?;
+            warn_about_unchecked_versions(place, pass.order.free_before(first_read));
         }
 
         for offsets in &batches {
@@ -380,6 +382,17 @@ fn duplication_risk(letter: &DeadLetterMetadata, history: &OffsetHistory) -> Opt
         return Some(NotReplayedReason::Ahead(history.offset));
     }
     history.went_back_before(letter).then_some(NotReplayedReason::ReadAgain)
+}
+
+fn warn_about_unchecked_versions(place: &TopicPartition, letters: usize) {
+    if letters > 0 {
+        log_partition!(
+            warn,
+            place,
+            "{place}: {letters} of the dead letters are no longer in the topic. They cannot overwrite a higher \
+             version, but they can overwrite a later record with the same version if that is gone too"
+        );
+    }
 }
 
 fn log_read_failure(why: impl std::fmt::Display) -> Failure {

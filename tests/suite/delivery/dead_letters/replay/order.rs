@@ -1,16 +1,19 @@
 //! Tests replays after newer records, after a reset, and after the topic was truncated or recreated.
 
+use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
 use super::{
-    UPSERT, good_record, key_only_record, ready_for_replay, record_with_extra, replay, run_json,
-    table_contents,
+    UPSERT, good_record, key_only_record, pipeline_with_columns, ready_for_replay, record_with_extra, replay,
+    run_json, start_command, summarize, table_contents, wait_for_json,
 };
-use crate::harness::{TestDatabase, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
     superseded_dead_letter_is_not_replayed_unless_forced,
+    #[slow_on(mysql, sqlite)]
+    dead_letter_does_not_overwrite_a_later_record_with_the_same_version,
     #[slow_on(mysql, sqlite)]
     dead_letter_read_again_after_reset_is_not_duplicated,
 );
@@ -37,6 +40,54 @@ async fn superseded_dead_letter_is_not_replayed_unless_forced<P: TestDatabase>()
 
     assert_eq!(replay(&pipeline, "T/0@0 --force", 0).await, "1 replayed");
     assert_eq!(table_contents(&pipeline).await, "0=1 2=2 3=2 4=1");
+}
+
+/// Builds a record with a version. With `is_bad`, it has the field `extra`.
+fn versioned_record(id: i64, v: i64, version: &str, is_bad: bool) -> Record {
+    let extra = if is_bad { r#","extra":1"# } else { "" };
+    key_only_record(id).value(format!(r#"{{"id":{id},"v":{v},"version":{version}{extra}}}"#))
+}
+
+/// Like [`ready_for_replay`], for a table mapping with `newer`.
+async fn ready_with_versions<P: TestDatabase>(records: impl IntoIterator<Item = Record>) -> TestPipeline<P> {
+    let columns = "id bigint PRIMARY KEY, v bigint, version bigint";
+    let mapping = "table = { newer = 'version' }";
+    let pipeline = pipeline_with_columns::<P>("versions", 1, columns, mapping).await;
+
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.run_until_end().await;
+
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN extra bigint", pipeline.topic)).await;
+    pipeline
+}
+
+async fn dead_letter_does_not_overwrite_a_later_record_with_the_same_version<P: TestDatabase>() {
+    let earlier = [versioned_record(4, 2, "5", false)];
+    let letters = (0..5).map(|id| versioned_record(id, 1, "5", true));
+    let later = [(0, "5"), (1, "5.0"), (2, "6"), (3, "4")];
+    let later = later.map(|(id, version)| versioned_record(id, 2, version, false));
+    let pipeline = ready_with_versions::<P>(earlier.into_iter().chain(letters).chain(later)).await;
+
+    assert_eq!(replay(&pipeline, "", 4).await, "3 replayed, 1 superseded, 2 superseded");
+    assert_eq!(table_contents(&pipeline).await, "0=2 1=2 2=2 3=1 4=1");
+
+    assert_eq!(replay(&pipeline, "T/0@1 --force", 0).await, "1 replayed");
+    assert_eq!(table_contents(&pipeline).await, "0=1 1=2 2=2 3=1 4=1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn expired_dead_letter_with_a_version_is_replayed_unless_the_topic_has_an_equal_one() {
+    let letters = (0..2).map(|id| versioned_record(id, 1, "5", true));
+    let later = [versioned_record(0, 2, "5", false)];
+    let pipeline = ready_with_versions::<Schema>(letters.chain(later)).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
+
+    let process = start_command(&pipeline, "--json dead-letters replay");
+    let warning = "1 of the dead letters are no longer in the topic";
+    process.wait_for_line(move |line| line.text.contains(warning), TIMEOUT).await;
+
+    assert_eq!(summarize(&wait_for_json(process, 4).await), "1 replayed, 0 superseded");
+    assert_eq!(table_contents(&pipeline).await, "0=2 1=1");
 }
 
 async fn dead_letter_read_again_after_reset_is_not_duplicated<P: TestDatabase>() {
