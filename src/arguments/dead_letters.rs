@@ -96,7 +96,7 @@ pub(crate) struct DeleteArgs {
     #[arg(long)]
     pub(crate) dry_run: bool,
 
-    /// An explanation, which is recorded in the table oncesink_events
+    /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
     #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
@@ -106,7 +106,7 @@ pub(crate) struct DiscardArgs {
     #[command(flatten)]
     pub(crate) filter: DeadLetterFilterArgs,
 
-    /// An explanation, which is recorded in the table oncesink_events
+    /// An explanation, which is recorded in the table oncesink_events. Required, unless you give --why
     ///
     /// This flag has a second meaning for compatibility. If you also give `--why`, then `--why` is the
     /// explanation, and this option works like `--code`.

@@ -26,7 +26,7 @@ pub(crate) struct SkipArgs {
     #[arg(long)]
     pub(crate) dry_run: bool,
 
-    /// An explanation, which is recorded in the table oncesink_events
+    /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct ResetArgs {
     #[arg(long)]
     pub(crate) dry_run: bool,
 
-    /// An explanation, which is recorded in the table oncesink_events
+    /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }

@@ -28,7 +28,10 @@ pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapp
     }
     let first = match mapping.section.config.by_name {
         Some(false) => "map it in columns".to_owned(),
-        _ => format!("{} prints the ALTER TABLE statement", command_hints::command("check")),
+        _ => format!(
+            "{} prints the ALTER TABLE statement for waiting records",
+            command_hints::command("check")
+        ),
     };
     format!("{message} ({first}; the option unknown_fields can also keep or ignore such fields)")
 }
