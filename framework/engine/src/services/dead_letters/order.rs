@@ -18,7 +18,7 @@ use crate::model::record::Record;
 #[derive(Default)]
 pub(super) struct ReplayOrder {
     letters: BTreeMap<i64, LetterOrderState>,
-    /// The dead letters that are free, indexed by the effects that would supersede them.
+    /// The dead letters that may be replayed so far, indexed by the effects that would supersede them.
     watched: HashMap<RecordEffect, BTreeSet<i64>>,
     hasher: RandomState,
 }
@@ -26,6 +26,8 @@ pub(super) struct ReplayOrder {
 enum LetterOrderState {
     /// The dead letter's record has not been found yet. The value is the hash of its key and value.
     Expected(u64),
+    /// The same for a dead letter with versions, which may be replayed nevertheless.
+    Unconfirmed(u64),
     Free,
     Superseded(i64),
 }
@@ -70,7 +72,10 @@ fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
         RecordEffect::Everything => vec![RecordEffect::Anything],
         RecordEffect::Overwrites(row) => vec![RecordEffect::Overwrites(row.clone()), RecordEffect::Adds(row)],
         RecordEffect::Adds(row) => vec![RecordEffect::Overwrites(row)],
-        RecordEffect::WritesVersion(version) => vec![RecordEffect::WritesVersion(version)],
+        RecordEffect::WritesVersion(version) => {
+            let unknown = key.map(|key| RecordEffect::Unknown(key.to_vec()));
+            unknown.into_iter().chain([RecordEffect::WritesVersion(version)]).collect()
+        }
         RecordEffect::Known(key) => vec![RecordEffect::Unknown(key)],
         RecordEffect::Unknown(key) => vec![RecordEffect::Unknown(key.clone()), RecordEffect::Known(key)],
     };
@@ -88,24 +93,29 @@ impl ReplayOrder {
             return;
         }
 
+        let hash = self.hash(letter);
         if matches!(touches, Touches::Versions(_)) {
+            self.letters.insert(letter.offset(), LetterOrderState::Unconfirmed(hash));
             self.watch(letter, touches);
         } else {
-            self.letters.insert(letter.offset(), LetterOrderState::Expected(self.hash(letter)));
+            self.letters.insert(letter.offset(), LetterOrderState::Expected(hash));
         }
     }
 
     /// Returns the first offset to read from a log that begins at `log_start`, or `None` if it is not needed.
     pub(super) fn first_from(&self, log_start: i64) -> Option<i64> {
-        if self.free_before(log_start) > 0 {
+        if self.unconfirmed().next().is_some_and(|offset| offset < log_start) {
             return Some(log_start);
         }
         self.letters.range(log_start..).next().map(|(offset, _)| *offset)
     }
 
-    /// Counts the dead letters before this offset that nothing prevents from being replayed.
-    pub(super) fn free_before(&self, offset: i64) -> usize {
-        self.letters.range(..offset).filter(|(_, state)| matches!(state, LetterOrderState::Free)).count()
+    /// Returns the offsets of the dead letters that may be replayed although their records were not found.
+    pub(super) fn unconfirmed(&self) -> impl Iterator<Item = i64> {
+        let letters = self.letters.iter();
+        letters
+            .filter(|(_, state)| matches!(state, LetterOrderState::Unconfirmed(_)))
+            .map(|(offset, _)| *offset)
     }
 
     /// Processes the next record of the log.
@@ -118,15 +128,18 @@ impl ReplayOrder {
                 self.letters.extend(earlier.map(|letter| (letter, LetterOrderState::Superseded(offset))));
             }
         }
-        if matches!(self.letters.get(&offset), Some(LetterOrderState::Expected(hash)) if *hash == self.hash(record))
+
+        if let Some(LetterOrderState::Expected(hash) | LetterOrderState::Unconfirmed(hash)) =
+            self.letters.get(&offset)
+            && *hash == self.hash(record)
         {
+            self.letters.insert(offset, LetterOrderState::Free);
             self.watch(record, touches);
         }
     }
 
-    /// Lets a dead letter be replayed unless a later record supersedes it.
+    /// Starts to look for later records that supersede a dead letter.
     fn watch(&mut self, letter: &Record<'_>, touches: &Touches) {
-        self.letters.insert(letter.offset(), LetterOrderState::Free);
         for effect in conflicts(touches, letter.key()) {
             self.watched.entry(effect).or_default().insert(letter.offset());
         }
@@ -135,7 +148,7 @@ impl ReplayOrder {
     /// Returns what prevents the replay of a dead letter, according to the records processed so far.
     pub(super) fn obstacle(&self, offset: i64) -> Option<NotReplayedReason> {
         match self.letters.get(&offset)? {
-            LetterOrderState::Free => None,
+            LetterOrderState::Free | LetterOrderState::Unconfirmed(_) => None,
             LetterOrderState::Expected(_) => Some(NotReplayedReason::LogGone),
             LetterOrderState::Superseded(by) => Some(NotReplayedReason::Superseded(*by)),
         }
@@ -186,7 +199,8 @@ mod tests {
             (Versions(rows("ab")), Versions(rows("bc")), other, true),
             (Versions(rows("a")), Versions(rows("b")), same, false),
             (Versions(rows("a")), Everything, none, true),
-            (Versions(rows("a")), Unknown, same, false),
+            (Versions(rows("a")), Unknown, same, true),
+            (Versions(rows("a")), Unknown, other, false),
         ] {
             for was_applied in [true, false] {
                 let (log, mut order) = (log(&keys), ReplayOrder::default());
@@ -206,13 +220,16 @@ mod tests {
         let version = Versions(rows("a"));
         let mut order = ReplayOrder::default();
         order.expect(&record(0), &version);
+        order.expect(&record(1), &Versions(rows("b")));
         order.expect(&record(3), &version);
-        assert_eq!((order.first_from(2), order.free_before(2)), (Some(2), 1));
+        assert_eq!(order.first_from(2), Some(2));
 
         order.observe(&record(2), &version, true);
         order.observe(&record(3), &version, false);
 
-        assert_eq!([order.obstacle(0), order.obstacle(3)], [Some(NotReplayedReason::Superseded(2)), None]);
+        let obstacles = [0, 1, 3].map(|offset| order.obstacle(offset));
+        assert_eq!(obstacles, [Some(NotReplayedReason::Superseded(2)), None, None]);
+        assert_eq!(Vec::from_iter(order.unconfirmed()), [1]);
     }
 
     #[test]

@@ -191,9 +191,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             }
             pass.log = self.log(&pass).await?;
             let stored = pass.history.offset;
-            let first_read = pass.log.as_ref().map_or(stored, |(_, first)| *first);
             self.read_log(&mut pass, stored).await?;
-            warn_about_unchecked_versions(place, pass.order.free_before(first_read));
+            warn_about_unchecked_versions(place, pass.order.unconfirmed().count());
         }
 
         for offsets in &batches {
@@ -389,12 +388,14 @@ fn warn_about_unchecked_versions(place: &TopicPartition, letters: usize) {
         log_partition!(
             warn,
             place,
-            "{place}: {letters} of the dead letters are no longer in the topic. They cannot overwrite a higher \
-             version, but they can overwrite a later record with the same version if that is gone too"
+            "{place}: {letters} of the dead letters were corrected or are no longer in the topic. They cannot \
+             overwrite a higher version, but a later record with the same version may have gone unnoticed"
         );
     }
 }
 
 fn log_read_failure(why: impl std::fmt::Display) -> Failure {
-    Failure::fatal(format!("the topic cannot be read to check for newer records with the same keys: {why}"))
+    Failure::fatal(format!(
+        "the topic cannot be read to check for newer records with the same keys, which --force would skip: {why}"
+    ))
 }

@@ -76,8 +76,8 @@ impl fmt::Display for NotReplayedReason {
             }
             Self::LogGone => write!(
                 f,
-                "this record is no longer in the topic, so a newer one with the same key may have been \
-                 applied. {FORCE}"
+                "this record was corrected or is no longer in the topic, so a newer one with the same key may \
+                 have been applied unnoticed. {FORCE}"
             ),
             Self::Ahead(stored) => write!(
                 f,

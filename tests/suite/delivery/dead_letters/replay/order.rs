@@ -83,7 +83,7 @@ async fn expired_dead_letter_with_a_version_is_replayed_unless_the_topic_has_an_
     pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
 
     let process = start_command(&pipeline, "--json dead-letters replay");
-    let warning = "1 of the dead letters are no longer in the topic";
+    let warning = "1 of the dead letters were corrected or are no longer in the topic";
     process.wait_for_line(move |line| line.text.contains(warning), TIMEOUT).await;
 
     assert_eq!(summarize(&wait_for_json(process, 4).await), "1 replayed, 0 superseded");
