@@ -156,7 +156,8 @@ pub enum Touches {
     /// The sink cannot tell, so the record's Kafka key is used instead.
     Unknown,
     /// The record writes versions of rows, and the target keeps the highest one. Each item identifies a row
-    /// and a version. The order matters only relative to a record with the same item, or to a truncate.
+    /// and a version. The order matters only relative to a record with the same item, a truncate, or an
+    /// unknown change with the same Kafka key.
     Versions(Vec<Vec<u8>>),
 }
 

@@ -3,9 +3,9 @@
 //!
 //! Invariant: a dead letter whose order matters is safe to replay only if its own record was found in the
 //! log. Retention, compaction or a recreated topic may have removed it, and then the later records are
-//! unknown too. A dead letter with versions is the exception. The target protects its higher versions, so
-//! what remains of the log is searched only for an equal one. Memory use must not grow with the records that
-//! are not dead letters.
+//! unknown too. A dead letter with versions is the exception, because it cannot overwrite a higher version.
+//! It is compared with the later records that remain. Memory use must not grow with the records that are not
+//! dead letters.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
