@@ -95,6 +95,7 @@ async fn answers_about_dead_letters_the_inbox_and_the_relay_stay() {
     let awaited = [
         "oncesink_group_dead_letters",
         "oncesink_group_lag_seconds",
+        "oncesink_group_log_start_offset",
         "oncesink_group_members",
         "oncesink_group_outbox_seconds",
     ];

@@ -6,7 +6,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::answers::ask;
+use crate::answers::{ask, output};
 use crate::command::compare;
 use crate::programs::program;
 
@@ -45,6 +45,13 @@ async fn answers_of_init_import_and_test_stay() {
     ask(&mut said, launch(line), line, 0).await;
     let line = "import connector.json --brokers @brokers@";
     ask(&mut said, launch(line).file("connector.json", CONNECTOR), line, 0).await;
+
+    let line = "import connector.json --brokers @brokers@ --draft";
+    let unsupported =
+        CONNECTOR.replace(r#""name""#, r#""transforms": "own", "transforms.own.type": "Own", "name""#);
+    output(launch(line).file("connector.json", &unsupported), line, 2).await;
+    said.insert("import --draft, with an unsupported setting: exit 2".to_owned());
+
     for (line, code) in [
         ("preview --ddl", 0),
         ("test --records records --print", 0),

@@ -56,7 +56,12 @@ const ALL: [&str; 4] = ["migrate", "check", "run --until-end", "status"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connector_on_sqlite_with_a_kafka_inside() {
-    let (code, lines) = Launch::new(program("custom_connector")).run(PATIENCE).await;
+    custom_connector("custom_connector").await;
+    custom_connector("custom_connector_e4f16d8a").await;
+}
+
+async fn custom_connector(name: &str) {
+    let (code, lines) = Launch::new(program(name)).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
     assert!(lines.iter().any(|line| line.text.starts_with("ledger: Reached: 60000 movements")), "{lines:?}");
 }

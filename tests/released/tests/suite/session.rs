@@ -128,7 +128,7 @@ impl Session {
     async fn served(&mut self, offsets: i64, stopped: i64) {
         let process = self.launch("run --json").start();
         let http = Http::of(&process).await;
-        for route in ["/metrics", "/healthz", "/readyz"] {
+        for route in ["/metrics", "/healthz", "/readyz", "/startedz"] {
             let status = || async { http.get(route).await.0 };
             eventually_within(PATIENCE, status, |status| *status == 200).await;
             self.said.insert(format!("GET {route}: 200"));
