@@ -31,6 +31,7 @@ mod panics;
 mod ports;
 pub mod postgres;
 pub mod process;
+pub mod production;
 pub mod programs;
 pub mod prometheus;
 pub mod proxy;

@@ -7,4 +7,5 @@ mod mysql_proxy;
 mod network;
 mod postgres;
 mod process;
+mod production;
 mod proxy;
