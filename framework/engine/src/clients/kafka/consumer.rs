@@ -181,7 +181,7 @@ pub(crate) fn start_mirrored(
     let queues: Result<Vec<_>, _> =
         (0..writers).map(|_| WriterQueue::new(&client, Arc::clone(&wake)).map(Arc::new)).collect();
     let queues = queues.map_err(|error| ClientError::new(&error))?;
-    let fetch_size = fetch_size(settings, &client);
+    let fetch_size = fetch_size(settings, writers, &client);
     let drains = queues
         .iter()
         .map(|shared| {
@@ -219,14 +219,15 @@ pub(crate) fn start_mirrored(
 }
 
 /// Connects the choice of the fetch size to a client, unless its size is fixed.
-fn fetch_size(settings: &ConsumerSettings, client: &SharedClient) -> Arc<Mutex<FetchSize>> {
+fn fetch_size(settings: &ConsumerSettings, writers: usize, client: &SharedClient) -> Arc<Mutex<FetchSize>> {
+    let limits = settings.queue_limits(writers);
     let is_fixed = settings.properties.contains_key("fetch.max.bytes") || !ffi::can_set_fetch_max_bytes();
     if is_fixed {
-        return FetchSize::fixed(settings.queue_limits(), &settings.group_id);
+        return FetchSize::fixed(limits, &settings.group_id);
     }
 
     let client = Arc::downgrade(client);
-    FetchSize::shared(settings.queue_limits(), move |bytes| {
+    FetchSize::shared(limits, move |bytes| {
         if let Some(client) = client.upgrade() {
             tracing::debug!("fetching up to {bytes} bytes at a time");
             ffi::set_fetch_max_bytes(&client, bytes);

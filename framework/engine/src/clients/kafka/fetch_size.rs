@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use super::monitor::locked;
-use super::settings::{FETCH_MAX, RECORD_OVERHEAD};
+use super::settings::RECORD_OVERHEAD;
 
 const SIZE_MIN: usize = 8192;
 /// The first response fits into a queue if its records are compressed by up to this factor.
@@ -42,6 +42,8 @@ const WARNS_ABOVE_BYTES: usize = 32 << 20;
 pub(super) struct QueueLimits {
     pub(super) records: usize,
     pub(super) value_bytes: usize,
+    /// The largest response that the sink's memory allows.
+    pub(super) fetch_max: usize,
 }
 
 impl QueueLimits {
@@ -54,7 +56,7 @@ impl QueueLimits {
     }
 
     fn largest_fetch(self) -> usize {
-        (self.value_bytes / RESPONSES_PER_QUEUE).clamp(SIZE_MIN, FETCH_MAX as usize)
+        (self.value_bytes / RESPONSES_PER_QUEUE).clamp(SIZE_MIN, self.fetch_max)
     }
 }
 
@@ -206,6 +208,7 @@ impl QueueMeter {
         self.limits = QueueLimits {
             value_bytes,
             records: self.native_limits.records.max(value_bytes / RECORD_OVERHEAD as usize),
+            ..self.native_limits
         };
 
         let mut size = locked(&self.size);
@@ -295,7 +298,7 @@ impl QueueMeter {
 mod tests {
     use super::*;
 
-    const LIMITS: QueueLimits = QueueLimits { records: 9000, value_bytes: 3_600_000 };
+    const LIMITS: QueueLimits = QueueLimits { records: 9000, value_bytes: 3_600_000, fetch_max: 1 << 20 };
     const INITIAL: usize = LIMITS.value_bytes / INITIAL_COMPRESSION;
     const RECORD: usize = 10_000;
 
@@ -334,7 +337,7 @@ mod tests {
         let start = Instant::now();
         read_backlog(&mut meter, 1, start);
         receive(&mut meter, LIMITS.value_bytes, 0, start);
-        assert_eq!(size(&meter), FETCH_MAX as usize);
+        assert_eq!(size(&meter), LIMITS.fetch_max);
         receive(&mut meter, LIMITS.value_bytes, 0, start + BACKLOG_REMEMBERED);
         assert_eq!(size(&meter), INITIAL);
     }
@@ -349,7 +352,7 @@ mod tests {
 
     #[test]
     fn small_queue_gets_large_fetches_within_a_few_responses_while_memory_is_free() {
-        let small = QueueLimits { records: 1000, value_bytes: 120_000 };
+        let small = QueueLimits { records: 1000, value_bytes: 120_000, ..LIMITS };
         let mut meter = QueueMeter::new(&FetchSize::shared(small, drop));
 
         meter.allow(LIMITS.value_bytes);
@@ -357,7 +360,7 @@ mod tests {
             let bytes = size(&meter).max(RECORD);
             receive(&mut meter, bytes, usize::MAX, Instant::now());
         }
-        assert_eq!(size(&meter), FETCH_MAX as usize);
+        assert_eq!(size(&meter), LIMITS.fetch_max);
 
         meter.allow(small.value_bytes);
         assert_eq!(size(&meter), small.largest_fetch());

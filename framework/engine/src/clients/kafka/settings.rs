@@ -86,14 +86,20 @@ impl fmt::Debug for ConsumerSettings {
     }
 }
 
-/// The upper and lower limit for one partition's share of a fetch response. A larger record batch arrives
-/// truncated and is discarded, unless it is first in the response. With the lower limit, at least a quarter
-/// of each response is useful.
-const FETCH_SHARE_MAX: usize = 1_048_576;
+/// The lower limit for one partition's share of a fetch response. A larger record batch arrives truncated
+/// and is discarded, unless it is first in the response. With this limit, at least a quarter of each
+/// response is useful.
 const FETCH_SHARE_MIN: usize = 262_144;
-/// The maximum size of a fetch response. It is small, because a response can exceed the queue's limit by its
-/// whole size. A running sink [chooses](super::fetch_size) a size up to this one.
+/// The maximum size of a fetch response with the default memory. It is small, because a response can exceed
+/// the queue's limit by its whole size. A running sink [chooses](super::fetch_size) a size up to this one.
 pub(super) const FETCH_MAX: u64 = 1_048_576;
+/// The maximum size of a fetch response with any amount of memory.
+const LARGE_FETCH_MAX: usize = 8 << 20;
+/// Queues allow a response above [`FETCH_MAX`] if they are this many times larger.
+const QUEUE_BYTES_PER_FETCHED_BYTE: usize = 8;
+/// The bytes that librdkafka reserves for the framing of a fetch response.
+const RESPONSE_OVERHEAD: u64 = 512;
+const RECEIVE_MAX_DEFAULT: u64 = 100_000_000;
 /// The size of a fetch response with a version of librdkafka in which it cannot be changed later.
 const FETCH_FIXED: u64 = 262_144;
 /// The largest queue size that librdkafka accepts.
@@ -174,8 +180,8 @@ impl ConsumerSettings {
             config.set("fetch.message.max.bytes", self.fetch_share().to_string());
         }
         let fetch_max = self.number("fetch.max.bytes", fetch_max);
-        if fetch_max + 512 > 100_000_000 {
-            config.set("receive.message.max.bytes", (fetch_max + 512).to_string());
+        if fetch_max + RESPONSE_OVERHEAD > RECEIVE_MAX_DEFAULT {
+            config.set("receive.message.max.bytes", (fetch_max + RESPONSE_OVERHEAD).to_string());
         }
     }
 
@@ -187,11 +193,27 @@ impl ConsumerSettings {
         Duration::from_millis(self.number("socket.timeout.ms", ANSWER_MAX))
     }
 
-    pub(super) fn queue_limits(&self) -> QueueLimits {
+    /// Returns the limits for each queue of a consumer with this many writers.
+    pub(super) fn queue_limits(&self, writers: usize) -> QueueLimits {
         QueueLimits {
             records: self.number("queued.min.messages", self.queue_records()) as usize,
-            value_bytes: self.queue_kilobytes as usize * 1000,
+            value_bytes: self.queue_bytes(),
+            fetch_max: self.fetch_max_for(self.queue_bytes().saturating_mul(writers)),
         }
+    }
+
+    fn queue_bytes(&self) -> usize {
+        usize::try_from(self.queue_kilobytes).unwrap_or(usize::MAX).saturating_mul(1000)
+    }
+
+    /// Returns the most that may be fetched at once for queues of this size. A broker delivers one response
+    /// in each round trip, so this limits the throughput from a distant one.
+    fn fetch_max_for(&self, queue_bytes: usize) -> usize {
+        let receive_max = self.number("receive.message.max.bytes", RECEIVE_MAX_DEFAULT);
+        let receivable = receive_max.saturating_sub(RESPONSE_OVERHEAD) as usize;
+
+        let affordable = queue_bytes / QUEUE_BYTES_PER_FETCHED_BYTE;
+        affordable.min(receivable).clamp(FETCH_MAX as usize, LARGE_FETCH_MAX)
     }
 
     /// Returns the limit on the number of queued records. The limit in bytes counts only values, so small
@@ -203,8 +225,8 @@ impl ConsumerSettings {
     /// Returns how much one partition may fetch at once. If these shares add up to more than the queue, some
     /// partitions starve.
     fn fetch_share(&self) -> usize {
-        let queue = usize::try_from(self.queue_kilobytes).unwrap_or(usize::MAX).saturating_mul(1000);
-        (queue / self.partitions_per_writer.max(1)).clamp(FETCH_SHARE_MIN, FETCH_SHARE_MAX)
+        let queue = self.queue_bytes();
+        (queue / self.partitions_per_writer.max(1)).clamp(FETCH_SHARE_MIN, self.fetch_max_for(queue))
     }
 
     /// Lets a partition fetch as much as with a larger queue, for the times when the sink uses the memory of
@@ -364,10 +386,27 @@ mod tests {
         let share = |queue_kilobytes, partitions_per_writer| {
             ConsumerSettings { queue_kilobytes, partitions_per_writer, ..settings() }.fetch_share()
         };
-        assert_eq!(share(8192, 1), FETCH_SHARE_MAX);
+        assert_eq!(share(8192, 1), FETCH_MAX as usize);
+        assert_eq!(share(60_000, 1), 7_500_000);
         assert_eq!(share(8192, 16), 512_000);
         assert_eq!(share(1024, 1000), FETCH_SHARE_MIN);
         assert_eq!(share(1024, 0), 1_024_000);
+    }
+
+    #[test]
+    fn only_more_than_the_default_memory_allows_larger_responses() {
+        let fetch_max = |memory_mib: u32, writers: u32, receive_max: &str| {
+            let mut settings = settings();
+            settings.queue_kilobytes = (memory_mib << 20) / writers / 9 / 1000;
+            settings.properties.insert("receive.message.max.bytes".into(), receive_max.into());
+            settings.queue_limits(writers as usize).fetch_max
+        };
+
+        for writers in [1, 2, 8] {
+            assert_eq!(fetch_max(64, writers, "100000000"), FETCH_MAX as usize);
+            assert_eq!(fetch_max(1024, writers, "100000000"), LARGE_FETCH_MAX);
+            assert_eq!(fetch_max(1024, writers, "2000512"), 2_000_000);
+        }
     }
 
     #[test]
