@@ -6,8 +6,9 @@
 //! connection. If there is a queue, one waiting login then finishes, and the number of connections does not
 //! grow.
 //!
-//! In an outage, a writer would not get its closed connection back. Without a sign of a pooler, trials
-//! therefore use other connections, and take that of a writer only once, as a last resort.
+//! A writer would not get its closed connection back in an outage, or if another program fills the pooler.
+//! Until a trial has helped, trials therefore use other connections, and take that of a writer only once,
+//! as a last resort.
 
 use std::time::{Duration, Instant};
 
@@ -21,7 +22,7 @@ const TRIAL_AFTER: Duration = Duration::from_secs(1);
 const TRIALS_NEEDED: usize = 3;
 /// Trials that are further apart than this have nothing to do with each other.
 const TRIALS_APART_MAX: Duration = Duration::from_secs(30);
-/// Without a sign of a pooler, logins must have been overdue for this long before a writer loses its
+/// Unless a trial has helped, logins must have been overdue for this long before a writer loses its
 /// connection.
 const LAST_RESORT_AFTER: Duration = Duration::from_secs(30);
 /// A queue must be found again after this time, because the pooler may have more sessions for us by then.
@@ -40,8 +41,6 @@ pub(super) struct QueueDetector {
     overdue_since: Option<Instant>,
     /// Whether a writer has lost its connection since then.
     has_closed_writer: bool,
-    /// Whether the connections are known to go through a pooler.
-    pub(super) has_pooler: bool,
     suspicion: Option<Suspicion>,
     queue: Option<Queue>,
 }
@@ -127,7 +126,7 @@ impl QueueDetector {
             writers > 1 && !self.has_closed_writer && overdue_since + LAST_RESORT_AFTER <= now;
         let trial_has_helped = self.suspicion.as_ref().is_some_and(|suspicion| suspicion.successes > 0);
 
-        self.has_pooler || self.queue.is_some() || trial_has_helped || is_last_resort
+        self.queue.is_some() || trial_has_helped || is_last_resort
     }
 
     /// Returns a generous estimate of the time that a login takes without a queue. It has an upper bound,

@@ -197,12 +197,11 @@ fn every_writer_advances_behind_a_pooler_that_queues() {
         let mut simulation = Simulation::new(sessions);
         simulation.start(processes, sinks);
 
-        let seen = simulation.run(30 * SECOND);
+        // A process may first have to wait for the trial of each other one, and then for its own.
+        let pause_max = 35 * SECOND * processes as u32 + 10 * SECOND;
+        let seen = simulation.run(pause_max + 5 * SECOND);
 
-        assert!(
-            seen.longest_pause < 25 * SECOND,
-            "{processes} x {sinks} sinks, {sessions} sessions: {seen:?}"
-        );
+        assert!(seen.longest_pause < pause_max, "{processes} x {sinks} sinks, {sessions} sessions: {seen:?}");
     }
 }
 
@@ -210,10 +209,10 @@ fn every_writer_advances_behind_a_pooler_that_queues() {
 fn a_process_settles_below_the_pool_size_and_later_uses_a_larger_pool() {
     let mut simulation = Simulation::new(20);
     simulation.start(1, 12);
-    assert_eq!(simulation.run(30 * SECOND).timeouts, 0);
+    simulation.run(45 * SECOND);
 
     let seen = simulation.run(10 * SECOND);
-    assert!(seen.peak <= 16 && seen.longest_pause < 3 * SECOND, "{seen:?}");
+    assert!(seen.timeouts == 0 && seen.peak <= 16 && seen.longest_pause < 3 * SECOND, "{seen:?}");
 
     simulation.sessions_max = 100;
     simulation.now += QUEUE_LIFETIME;
@@ -260,19 +259,21 @@ fn an_outage_of_logins_costs_few_connections_and_leaves_the_budget_alone() {
 }
 
 #[test]
-fn without_a_pooler_writers_keep_their_connections_while_logins_hang() {
-    let mut simulation = Simulation::new(100);
-    simulation.shows_limit = true;
-    simulation.start(1, 3);
-    simulation.run(2 * SECOND);
+fn writers_keep_their_connections_while_logins_hang_or_others_fill_the_pooler() {
+    for shows_limit in [true, false] {
+        let mut simulation = Simulation::new(100);
+        simulation.shows_limit = shows_limit;
+        simulation.start(1, 3);
+        simulation.run(2 * SECOND);
 
-    simulation.sessions_max = 0;
-    simulation.add_sink();
-    simulation.run(25 * SECOND);
-    assert_eq!(simulation.in_use(), 6);
+        simulation.sessions_max = 0;
+        simulation.add_sink();
+        simulation.run(25 * SECOND);
+        assert_eq!(simulation.in_use(), 6);
 
-    simulation.run(200 * SECOND);
-    assert_eq!(simulation.in_use(), 5, "one trial looks for a proxy that queues");
+        simulation.run(200 * SECOND);
+        assert_eq!(simulation.in_use(), 5, "one trial looks for a queue");
+    }
 }
 
 #[test]

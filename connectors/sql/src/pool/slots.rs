@@ -190,7 +190,6 @@ impl<C> Slots<C> {
     /// Records that a pooler hides the server's limits, so that no login waits for them to be read.
     pub(super) fn set_limits_hidden(&mut self) {
         self.logins_max = usize::MAX;
-        self.queue.has_pooler = true;
     }
 
     pub(super) fn set_room(&mut self, room: Option<usize>) {
