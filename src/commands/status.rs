@@ -12,6 +12,7 @@ use self::report::StatusReport;
 use super::CommandContext;
 use crate::exit::{CliError, Exit};
 use crate::output::{ResultPrinter, now_ms, timestamp};
+use crate::overview::once::PolledStores;
 use crate::terminal::{Terminal, escaped};
 
 /// The time between two reports of `--watch`.
@@ -38,7 +39,8 @@ pub(crate) struct StatusArgs {
 }
 
 pub(crate) async fn run(context: &CommandContext, status: &StatusArgs) -> Result<Exit, CliError> {
-    show(async || StatusReport::collect(context).await, status, context.output).await
+    let stores = PolledStores::default();
+    show(async || StatusReport::collect(context, &stores).await, status, context.output).await
 }
 
 /// Runs `status --url`, which needs no configuration.

@@ -4,7 +4,7 @@
 //! earlier snapshot to compare with, so it watches the partitions that may be stalled for a few seconds.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
@@ -21,6 +21,7 @@ use crate::commands::{CommandContext, sink_error, store_result};
 use crate::diagnosis::{PartitionState, TRANSACTION_WATCH, is_transaction_overdue};
 use crate::exit::CliError;
 use crate::output::now_ms;
+use crate::registry::AnyStore;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -30,19 +31,45 @@ pub(crate) struct SingleSnapshot<'c> {
     pub(crate) unread: Vec<(&'c SinkSection, CliError)>,
 }
 
-pub(crate) async fn take_snapshot(context: &CommandContext) -> SingleSnapshot<'_> {
+/// The stores that a command polls, by the name of their sink. A store with an offsets table remembers the
+/// history that it has read, so it is kept until it fails.
+#[derive(Default)]
+pub(crate) struct PolledStores(Mutex<HashMap<String, Arc<dyn AnyStore>>>);
+
+impl PolledStores {
+    fn get(&self, context: &CommandContext, sink: &SinkSection) -> Result<Arc<dyn AnyStore>, CliError> {
+        if let Some(store) = self.locked().get(&sink.name) {
+            return Ok(Arc::clone(store));
+        }
+
+        let store = Arc::from(context.store(sink)?);
+        if context.registry.connector(sink)?.has_offsets_table() {
+            self.locked().insert(sink.name.clone(), Arc::clone(&store));
+        }
+        Ok(store)
+    }
+
+    fn locked(&self) -> MutexGuard<'_, HashMap<String, Arc<dyn AnyStore>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+pub(crate) async fn take_snapshot<'c>(
+    context: &'c CommandContext,
+    stores: &PolledStores,
+) -> SingleSnapshot<'c> {
     let mut brokers = BrokerClients::default();
     let mut builder = SnapshotBuilder::for_command();
-    let (seen, unread) = observe(context, &mut brokers).await;
+    let (seen, unread) = observe(context, stores, &mut brokers).await;
     let began = Instant::now();
     let mut watches = Vec::from_iter(seen.groups.iter().filter_map(|stored| StallWatch::new(stored, &seen)));
     let mut taken = SingleSnapshot { snapshot: builder.assess(seen), unread };
     for watch in &mut watches {
         watch.keep_running_partitions(&taken.snapshot);
-        watch.run(context, began, &mut builder).await;
+        watch.run(context, stores, began, &mut builder).await;
     }
     if watches.iter().any(StallWatch::has_suspects) {
-        let (seen, unread) = observe(context, &mut brokers).await;
+        let (seen, unread) = observe(context, stores, &mut brokers).await;
         taken = SingleSnapshot { snapshot: builder.assess(seen), unread };
     }
     brokers.disconnect();
@@ -51,14 +78,18 @@ pub(crate) async fn take_snapshot(context: &CommandContext) -> SingleSnapshot<'_
 
 async fn observe<'c>(
     context: &'c CommandContext,
+    stores: &PolledStores,
     brokers: &mut BrokerClients,
 ) -> (RawObservation, Vec<(&'c SinkSection, CliError)>) {
     let mut seen = RawObservation::default();
     let mut unread = Vec::new();
     for sink in &context.config.sinks {
-        match read_store(context, sink).await {
+        match read_store(context, stores, sink).await {
             Ok(stored) => seen.groups.push(stored),
-            Err(failed) => unread.push((sink, failed)),
+            Err(failed) => {
+                stores.locked().remove(&sink.name);
+                unread.push((sink, failed));
+            }
         }
     }
     seen.at_ms = now_ms();
@@ -68,8 +99,12 @@ async fn observe<'c>(
     (seen, unread)
 }
 
-async fn read_store(context: &CommandContext, sink: &SinkSection) -> Result<StoredGroupState, CliError> {
-    let store = context.store(sink)?;
+async fn read_store(
+    context: &CommandContext,
+    stores: &PolledStores,
+    sink: &SinkSection,
+) -> Result<StoredGroupState, CliError> {
+    let store = stores.get(context, sink)?;
     let mut rows = store_result(sink, store.status(&sink.group).await)?;
     let controls = store.controls();
     let pauses = match &controls {
@@ -155,11 +190,17 @@ impl StallWatch {
     }
 
     /// Waits until each process has committed something, or until a stall is long enough to be reported.
-    async fn run(&mut self, context: &CommandContext, began: Instant, builder: &mut SnapshotBuilder) {
+    async fn run(
+        &mut self,
+        context: &CommandContext,
+        stores: &PolledStores,
+        began: Instant,
+        builder: &mut SnapshotBuilder,
+    ) {
         let deadline =
             began + TRANSACTION_WATCH.max(SnapshotUse::Command.stalled_after() + self.sink.batch.linger);
         // The next snapshot reports a store that fails here.
-        let Some(Ok(store)) = self.has_suspects().then(|| context.store(&self.sink)) else { return };
+        let Some(Ok(store)) = self.has_suspects().then(|| stores.get(context, &self.sink)) else { return };
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = store.status(&self.sink.group).await.unwrap_or_default();

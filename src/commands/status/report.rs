@@ -14,7 +14,7 @@ use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
-use crate::overview::once::{SingleSnapshot, take_snapshot};
+use crate::overview::once::{PolledStores, SingleSnapshot, take_snapshot};
 use crate::overview::snapshot::{GroupKind, PartitionStatus, SinkStatus, StatusProblem};
 
 /// One partition. The members that come from its row are null before its first run.
@@ -165,8 +165,8 @@ impl StatusReport {
     }
 
     /// Fails only if no store returns a status.
-    pub(super) async fn collect(context: &CommandContext) -> Result<Self, CliError> {
-        let SingleSnapshot { snapshot, unread } = take_snapshot(context).await;
+    pub(super) async fn collect(context: &CommandContext, stores: &PolledStores) -> Result<Self, CliError> {
+        let SingleSnapshot { snapshot, unread } = take_snapshot(context, stores).await;
         let mut report = Self { at_ms: snapshot.collected_at_ms, ..Self::new() };
         let kafka_error = snapshot.connections.iter().find_map(|connection| {
             Some(format!("{} {}: {}", connection.side.name(), connection.target, connection.error.as_ref()?))

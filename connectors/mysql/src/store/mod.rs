@@ -110,6 +110,7 @@ pub struct Mysql {
     unanswered: Mutex<HashMap<SessionId, Vec<TopicPartition>>>,
     lock_holders: RowLockHolders,
     sessions_ended: AtomicU64,
+    summaries: offsets::Summaries,
     /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
     /// that.
     incomplete_rollback: AtomicBool,
@@ -155,6 +156,7 @@ impl Mysql {
             unanswered: Mutex::new(HashMap::new()),
             lock_holders: RowLockHolders::default(),
             sessions_ended: AtomicU64::new(0),
+            summaries: offsets::Summaries::default(),
             incomplete_rollback: AtomicBool::new(false),
             suspected_lock_timeout: SuspectedLockTimeout::default(),
         })

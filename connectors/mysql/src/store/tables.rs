@@ -14,7 +14,7 @@ use oncesink_engine::{Class, Failure, Statements};
 use oncesink_sql::internal::bookkeeping::Migrations;
 use oncesink_sql::internal::offsets::inbox::InboxSql;
 use oncesink_sql::internal::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore,
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, Summaries,
 };
 use oncesink_sql::internal::pool::Purpose;
 use oncesink_sql::internal::time_zone::DatabaseZone;
@@ -109,6 +109,10 @@ impl SqlStore for Mysql {
 
     fn is_replica(&self) -> bool {
         self.is_replica
+    }
+
+    fn summaries(&self) -> &Summaries {
+        &self.summaries
     }
 
     fn who(&self) -> &str {

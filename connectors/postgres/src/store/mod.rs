@@ -102,6 +102,7 @@ pub struct Postgres {
     is_replica: bool,
     pool: PoolMember<PostgresDriver>,
     sessions_ended: AtomicU64,
+    summaries: offsets::Summaries,
 }
 
 /// Registers the Postgres error classifier. Call it before running a query without a store.
@@ -150,6 +151,7 @@ impl Postgres {
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
             sessions_ended: AtomicU64::new(0),
+            summaries: offsets::Summaries::default(),
         })
     }
 

@@ -10,7 +10,7 @@ use oncesink_engine::{Failure, Statements};
 use oncesink_sql::internal::bookkeeping::Migrations;
 use oncesink_sql::internal::offsets::inbox::InboxSql;
 use oncesink_sql::internal::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore,
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, Summaries,
 };
 use oncesink_sql::internal::pool::Purpose;
 use oncesink_sql::internal::time_zone::DatabaseZone;
@@ -81,6 +81,10 @@ impl SqlStore for Postgres {
 
     fn is_replica(&self) -> bool {
         self.is_replica
+    }
+
+    fn summaries(&self) -> &Summaries {
+        &self.summaries
     }
 
     fn who(&self) -> &str {

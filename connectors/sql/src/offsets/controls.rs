@@ -45,9 +45,9 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
 
     async fn pauses(&self) -> Result<Pauses, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let pauses = pause::pauses(self.0, &mut transaction).await?;
+        let events = self.0.summaries().events(&mut transaction, Some(self.0.group())).await?;
         self.0.finish(transaction).await?;
-        Ok(pauses)
+        Ok(events.pauses.into_values().next().unwrap_or_default())
     }
 
     async fn pause(

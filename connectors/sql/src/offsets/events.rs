@@ -14,7 +14,7 @@ const INSERT: &str =
     "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason)";
 
 /// An event that was read from the log.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct LoggedEvent {
     pub(crate) event: Event,
     /// The time in milliseconds since the Unix epoch.
@@ -26,25 +26,58 @@ pub(crate) struct LoggedEvent {
     pub(crate) new_offset: Option<i64>,
 }
 
+/// A range of event IDs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct IdRange {
+    pub(super) after: i64,
+    pub(super) through: i64,
+}
+
+impl IdRange {
+    pub(super) const ALL: Self = Self { after: 0, through: i64::MAX };
+
+    /// Returns the conditions on the event `e`.
+    fn conditions(self) -> Vec<String> {
+        let mut conditions = Vec::new();
+        if self.after != Self::ALL.after {
+            conditions.push(format!("e.id > {}", self.after));
+        }
+        if self.through != Self::ALL.through {
+            conditions.push(format!("e.id <= {}", self.through));
+        }
+        conditions
+    }
+}
+
 /// A query for all events of some kinds, the oldest first.
-pub(crate) struct EventQuery(EventFilter);
+pub(crate) struct EventQuery {
+    filter: EventFilter,
+    /// Further conditions on the event `e`.
+    conditions: Vec<String>,
+}
 
 impl EventQuery {
     pub(crate) fn of(kinds: &[EventKind]) -> Self {
         let mut filter = EventFilter::default();
         filter.kinds.extend(kinds.iter().map(|kind| kind.name().to_owned()));
-        Self(filter)
+        Self { filter, conditions: Vec::new() }
     }
 
     /// Limits the query to a consumer group, if one is given.
     pub(crate) fn group<'g>(mut self, group: impl Into<Option<&'g str>>) -> Self {
-        self.0.group = group.into().map(str::to_owned);
+        self.filter.group = group.into().map(str::to_owned);
         self
     }
 
     /// Limits the query to the events that apply to a partition.
     pub(super) fn partition(mut self, place: &TopicPartition) -> Self {
-        self.0.places.push((place.topic.to_string(), Some(place.partition)));
+        self.filter.places.push((place.topic.to_string(), Some(place.partition)));
+        self
+    }
+
+    /// Limits the query to a range of IDs.
+    pub(super) fn ids(mut self, ids: IdRange) -> Self {
+        self.conditions.extend(ids.conditions());
         self
     }
 
@@ -53,7 +86,7 @@ impl EventQuery {
         self,
         transaction: &mut T,
     ) -> Result<Vec<LoggedEvent>, Failure> {
-        let (query, values) = select(&T::DIALECT, &self.0, "id");
+        let (query, values) = select(&T::DIALECT, &self.filter, &self.conditions, "id");
         logged_events(&transaction.fetch(&query, &values).await?)
     }
 
@@ -62,7 +95,7 @@ impl EventQuery {
         self,
         session: &mut Session<'_, S>,
     ) -> Result<Vec<LoggedEvent>, Failure> {
-        let (query, values) = select(&S::Transaction::DIALECT, &self.0, "id");
+        let (query, values) = select(&S::Transaction::DIALECT, &self.filter, &self.conditions, "id");
         logged_events(&session.fetch(&query, &values).await?)
     }
 
@@ -101,26 +134,57 @@ pub(super) async fn recent_events<S: SqlStore>(
     limit: usize,
 ) -> Result<Vec<StoredEvent>, Failure> {
     let order = format!("id DESC LIMIT {}", i64::try_from(limit).unwrap_or(i64::MAX));
-    let (statement, values) = select(&S::Transaction::DIALECT, filter, &order);
+    let (statement, values) = select(&S::Transaction::DIALECT, filter, &[], &order);
     let mut transaction = store.begin_read().await?;
     let rows = transaction.fetch(&statement, &values).await?;
     store.finish(transaction).await?;
     rows.iter().map(event).collect()
 }
 
-fn select<'v>(dialect: &Dialect, filter: &'v EventFilter, order: &str) -> (String, Vec<QueryParameter<'v>>) {
+/// Does the same as [`recent_events`] for a range of IDs, in an open transaction.
+pub(super) async fn recent_events_in<T: SqlTransaction>(
+    transaction: &mut T,
+    group: Option<&str>,
+    ids: IdRange,
+    limit: usize,
+) -> Result<Vec<StoredEvent>, Failure> {
+    let filter = EventFilter::of_group(group);
+    let (statement, values) =
+        select(&T::DIALECT, &filter, &ids.conditions(), &format!("id DESC LIMIT {limit}"));
+    transaction.fetch(&statement, &values).await?.iter().map(event).collect()
+}
+
+/// Returns the ID of the event that precedes this many latest ones, or 0 if there is none.
+pub(super) async fn id_before_latest(
+    transaction: &mut impl SqlTransaction,
+    latest: usize,
+) -> Result<i64, Failure> {
+    let query = format!("SELECT id FROM @events@ ORDER BY id DESC LIMIT 1 OFFSET {latest}");
+    transaction.fetch(&query, &[]).await?.first().map_or(Ok(0), |row| row.int(0))
+}
+
+fn select<'v>(
+    dialect: &Dialect,
+    filter: &'v EventFilter,
+    conditions: &[String],
+    order: &str,
+) -> (String, Vec<QueryParameter<'v>>) {
     let mut values = Vec::new();
     let query = format!(
         "SELECT id, {}, who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason
          FROM @events@ AS e {}
          ORDER BY {order}",
         (dialect.milliseconds)("e.at"),
-        where_clause(filter, &mut values)
+        where_clause(filter, conditions, &mut values)
     );
     (query, values)
 }
 
-fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<QueryParameter<'v>>) -> String {
+fn where_clause<'v>(
+    filter: &'v EventFilter,
+    further: &[String],
+    values: &mut Vec<QueryParameter<'v>>,
+) -> String {
     let mut equals = |column: &str, text: &'v str| {
         values.push(text.into());
         format!("{column} = ${}", values.len())
@@ -138,7 +202,8 @@ fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<QueryParameter<'v>
         places.push(equals("topic", ""));
     }
     let conditions = [group, kinds, places].into_iter().filter(|any| !any.is_empty());
-    let conditions = Vec::from_iter(conditions.map(|any| format!("({})", any.join(" OR "))));
+    let mut conditions = Vec::from_iter(conditions.map(|any| format!("({})", any.join(" OR "))));
+    conditions.extend_from_slice(further);
     if conditions.is_empty() { String::new() } else { format!("WHERE {}", conditions.join(" AND ")) }
 }
 
@@ -152,15 +217,19 @@ fn event(row: &ResultRow) -> Result<StoredEvent, Failure> {
     Ok(event)
 }
 
-/// Returns a subquery for the reason why the offset row `o` could not be claimed since its last change.
-pub(super) fn blocked_reason_query() -> String {
-    format!(
-        "SELECT e.reason FROM @events@ AS e
-         WHERE e.consumer_group = o.consumer_group AND e.topic = o.topic AND e.partition_id = o.partition_id
-           AND e.kind = '{}' AND e.at > o.updated_at
-         ORDER BY e.id DESC LIMIT 1",
-        EventKind::Blocked.name()
-    )
+/// Returns the events that say why an offset row could not be claimed since its last change, the oldest first.
+pub(super) async fn failed_claims(
+    transaction: &mut impl SqlTransaction,
+    group: Option<&str>,
+    ids: IdRange,
+) -> Result<Vec<LoggedEvent>, Failure> {
+    const IS_NEWER_THAN_ROW: &str = "e.at > (
+        SELECT o.updated_at FROM @offsets@ AS o
+         WHERE o.consumer_group = e.consumer_group AND o.topic = e.topic AND o.partition_id = e.partition_id)";
+
+    let mut query = EventQuery::of(&[EventKind::Blocked]).group(group).ids(ids);
+    query.conditions.push(IS_NEWER_THAN_ROW.to_owned());
+    query.read(transaction).await
 }
 
 /// Writes an event that has no offsets.

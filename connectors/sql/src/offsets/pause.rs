@@ -17,7 +17,7 @@ use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
-use super::events::{EventQuery, write_moves};
+use super::events::{EventQuery, IdRange, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
@@ -183,18 +183,20 @@ pub(super) async fn pauses<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
 ) -> Result<Pauses, Failure> {
-    Ok(pauses_by_group(transaction, Some(store.group())).await?.into_values().next().unwrap_or_default())
+    let mut groups = BTreeMap::new();
+    add_pauses(transaction, Some(store.group()), IdRange::ALL, &mut groups).await?;
+    Ok(groups.into_values().next().unwrap_or_default())
 }
 
-/// Reads the pauses of one consumer group, or of all groups.
-pub(super) async fn pauses_by_group(
+/// Applies a range of events to the pauses of one consumer group, or of all groups.
+pub(super) async fn add_pauses(
     transaction: &mut impl SqlTransaction,
     group: Option<&str>,
-) -> Result<BTreeMap<String, Pauses>, Failure> {
-    let mut groups: BTreeMap<String, Pauses> = BTreeMap::new();
-    for logged in
-        EventQuery::of(&[EventKind::Paused, EventKind::Resumed]).group(group).read(transaction).await?
-    {
+    ids: IdRange,
+    groups: &mut BTreeMap<String, Pauses>,
+) -> Result<(), Failure> {
+    let query = EventQuery::of(&[EventKind::Paused, EventKind::Resumed]).group(group).ids(ids);
+    for logged in query.read(transaction).await? {
         let is_pause = logged.event.kind() == EventKind::Paused;
         // A pause with an offset is that of a single row, and is stored in the row.
         if is_pause && logged.old_offset.is_some() {
@@ -203,7 +205,7 @@ pub(super) async fn pauses_by_group(
         let reason = is_pause.then(|| stored_reason(&logged.who, &logged.event.reason()));
         groups.entry(logged.group).or_default().set(&PauseScope::from_stored(logged.place), reason);
     }
-    Ok(groups)
+    Ok(())
 }
 
 /// Groups new rows, given as partition and offset, by the reason of the pause that applies to them.

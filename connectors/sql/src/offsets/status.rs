@@ -1,18 +1,28 @@
 //! The query for `oncesink status`.
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
 
-use super::events::blocked_reason_query;
-use super::{QueryParameter, SqlStore, SqlTransaction};
+use super::summary::{EventSummary, PendingLetters};
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
+
+/// The state of the partitions, with the summaries from which it was completed.
+pub(super) struct Status {
+    pub(super) rows: Vec<StatusRow>,
+    pub(super) letters: Arc<[PendingLetters]>,
+    pub(super) events: EventSummary,
+}
 
 /// Returns the stored state of every partition of one consumer group, or of all groups. The rows are sorted
 /// by group, topic and partition.
 pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
     let mut transaction = store.begin_read().await?;
-    let rows = status_within(store, &mut transaction, group).await?;
+    let status = status_within(store, &mut transaction, group).await?;
     store.finish(transaction).await?;
-    Ok(rows)
+    Ok(status.rows)
 }
 
 /// Like [`status`], within a transaction of the caller.
@@ -20,45 +30,61 @@ pub(super) async fn status_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     group: Option<&str>,
+) -> Result<Status, Failure> {
+    let stored = stored_rows(transaction, group).await?;
+    // The summaries are read afterwards, so that a row that was just paused comes with its pause.
+    let letters = store.summaries().letters(transaction, group).await?;
+    let events = store.summaries().events(transaction, group).await?;
+
+    let mut counts = HashMap::new();
+    for pending in letters.iter() {
+        *counts.entry((pending.group.clone(), pending.place.clone())).or_default() += pending.count;
+    }
+
+    let mut rows = Vec::with_capacity(stored.len());
+    for mut row in stored {
+        let key = (row.group.clone(), row.place.clone());
+        row.new_dead_letters = counts.get(&key).copied().unwrap_or_default();
+
+        // A newer `blocked` event replaces the state, because the row itself could not be updated.
+        let failed_claim = events.blocked.get(&key).filter(|logged| logged.at >= row.updated_at);
+        rows.push(store.complete_status(row.unclaimed(failed_claim.map(|logged| logged.event.reason()))));
+    }
+    Ok(Status { rows, letters, events })
+}
+
+async fn stored_rows<T: SqlTransaction>(
+    transaction: &mut T,
+    group: Option<&str>,
 ) -> Result<Vec<StatusRow>, Failure> {
     let [since, record, updated] =
-        ["state_since", "record_timestamp", "updated_at"].map(S::Transaction::DIALECT.milliseconds);
-    let blocked_reason = blocked_reason_query();
+        ["state_since", "record_timestamp", "updated_at"].map(T::DIALECT.milliseconds);
     let statement = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, owner, owner_epoch, topic_id, sink, state, state_reason,
-                {since}, {record}, {updated},
-                (SELECT count(*) FROM @dead_letters@ AS d
-                 WHERE d.consumer_group = o.consumer_group AND d.topic = o.topic AND d.partition_id = o.partition_id
-                   AND d.status = 'new'),
-                ({blocked_reason})
-         FROM @offsets@ AS o
+                {since}, {record}, {updated}
+         FROM @offsets@
          {}
          ORDER BY consumer_group, topic, partition_id",
         if group.is_some() { "WHERE consumer_group = $1" } else { "" }
     );
+    let values = Vec::from_iter(group.map(QueryParameter::from));
 
-    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
-    let rows = transaction.fetch(&statement, &values).await?;
-
-    rows.iter()
-        .map(|row| {
-            let stored = StatusRow {
-                group: row.text(0)?,
-                place: row.partition(1)?,
-                offset: row.int(3)?,
-                owner: row.maybe_text(4)?,
-                epoch: row.int(5)?,
-                topic_id: row.maybe_text(6)?,
-                sink: row.maybe_text(7)?,
-                state: row.maybe_text(8)?,
-                state_reason: row.maybe_text(9)?,
-                state_since: row.maybe_int(10)?,
-                record_timestamp: row.maybe_int(11)?,
-                updated_at: row.int(12)?,
-                new_dead_letters: row.int(13)?,
-            };
-            // A newer `blocked` event replaces the state, because the row itself could not be updated.
-            Ok(store.complete_status(stored.unclaimed(row.maybe_text(14)?)))
+    let status_row = |row: &ResultRow| {
+        Ok(StatusRow {
+            group: row.text(0)?,
+            place: row.partition(1)?,
+            offset: row.int(3)?,
+            owner: row.maybe_text(4)?,
+            epoch: row.int(5)?,
+            topic_id: row.maybe_text(6)?,
+            sink: row.maybe_text(7)?,
+            state: row.maybe_text(8)?,
+            state_reason: row.maybe_text(9)?,
+            state_since: row.maybe_int(10)?,
+            record_timestamp: row.maybe_int(11)?,
+            updated_at: row.int(12)?,
+            new_dead_letters: 0,
         })
-        .collect()
+    };
+    transaction.fetch(&statement, &values).await?.iter().map(status_row).collect()
 }

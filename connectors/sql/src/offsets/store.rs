@@ -11,7 +11,7 @@ use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::tables::TableAlteration;
 
 use super::inbox::InboxSql;
-use super::{Dialect, OwnTableNames, QueryParameter, ResultRow};
+use super::{Dialect, OwnTableNames, QueryParameter, ResultRow, Summaries};
 use oncesink_mapping::internal::time_zone::DatabaseZone;
 
 /// A store that keeps its offsets in SQL tables.
@@ -31,6 +31,9 @@ pub trait SqlStore: Store {
 
     /// Returns the name that is recorded as the author of events.
     fn who(&self) -> &str;
+
+    /// Returns what the store remembers of the dead letters and the events between two polls.
+    fn summaries(&self) -> &Summaries;
 
     /// Returns whether the store is in replica mode, in which foreign keys are not checked and do not cascade.
     fn is_replica(&self) -> bool {

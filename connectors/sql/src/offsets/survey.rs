@@ -4,16 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::internal::observer::{
-    DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW,
-};
-use oncesink_engine::internal::store::controls::EventFilter;
+use oncesink_engine::internal::observer::{DeadLetterCount, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW};
 use oncesink_engine::internal::store::events::{EventKind, EventPurpose};
 use oncesink_engine::{Failure, command_hints};
 
-use super::pause::pauses_by_group;
 use super::status::status_within;
-use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
+use super::summary::PendingLetters;
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// Reads the rows of one consumer group, or of all groups.
 pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
@@ -34,14 +31,15 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
         return Err(Failure::fatal(format!("the offsets table {} {cause}", survey.table)));
     }
     if has("owner_token") {
-        survey.dead_letters = dead_letters(&mut transaction, group).await?;
         // The rows are read afterwards, so that a first claim in between does not look like a deleted row.
         survey.recorded = recorded(&mut transaction, group).await?;
-        survey.rows = status_within(store, &mut transaction, group).await?;
-        // The pauses are read after the rows, so that a row that was just paused comes with its pause.
-        survey.pauses = pauses_by_group(&mut transaction, group).await?;
+        let status = status_within(store, &mut transaction, group).await?;
         store.finish(transaction).await?;
-        survey.events = recent_events(store, &EventFilter::of_group(group), EVENTS).await?;
+
+        survey.rows = status.rows;
+        survey.dead_letters = count_by_topic(&status.letters);
+        survey.pauses = status.events.pauses;
+        survey.events = status.events.recent;
         survey.events.retain(|event| {
             EventKind::parse(&event.kind).is_none_or(|kind| kind.purpose() != EventPurpose::Bookkeeping)
         });
@@ -81,24 +79,17 @@ async fn recorded(
     Ok(groups)
 }
 
-async fn dead_letters<T: SqlTransaction>(
-    transaction: &mut T,
-    group: Option<&str>,
-) -> Result<Vec<DeadLetterCount>, Failure> {
-    let query = format!(
-        "SELECT consumer_group, topic, reason, count(*) FROM @dead_letters@
-         WHERE status = 'new' {}
-         GROUP BY consumer_group, topic, reason",
-        if group.is_some() { "AND consumer_group = $1" } else { "" }
-    );
-    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
-    let count = |row: &ResultRow| {
-        Ok(DeadLetterCount {
-            group: row.text(0)?,
-            topic: row.text(1)?,
-            reason: row.text(2)?,
-            count: row.int(3)?,
-        })
-    };
-    transaction.fetch(&query, &values).await?.iter().map(count).collect()
+fn count_by_topic(letters: &[PendingLetters]) -> Vec<DeadLetterCount> {
+    let mut counts = BTreeMap::new();
+    for pending in letters {
+        *counts.entry((&pending.group, &pending.place.topic, &pending.reason)).or_default() += pending.count;
+    }
+
+    let counts = counts.into_iter().map(|((group, topic, reason), count)| DeadLetterCount {
+        group: group.clone(),
+        topic: topic.to_string(),
+        reason: reason.clone(),
+        count,
+    });
+    counts.collect()
 }

@@ -90,6 +90,7 @@ pub struct Sqlite {
     spare: Mutex<Option<Session>>,
     named: Mutex<Option<Instant>>,
     read_only: bool,
+    summaries: offsets::Summaries,
 }
 
 /// Registers the SQLite error classifier. Call it before running a query without a store.
@@ -120,6 +121,7 @@ impl Sqlite {
             spare: Mutex::new(None),
             named: Mutex::new(None),
             read_only: false,
+            summaries: offsets::Summaries::default(),
         })
     }
 

@@ -11,7 +11,7 @@ use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport};
 use oncesink_sql::internal::bookkeeping::{self, Migrations};
 use oncesink_sql::internal::offsets::inbox::InboxSql;
 use oncesink_sql::internal::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, SqlTransaction,
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, SqlTransaction, Summaries,
 };
 use sqlx::query::Query;
 use sqlx::sqlite::{SqliteArguments, SqliteRow};
@@ -108,6 +108,10 @@ impl SqlStore for Sqlite {
 
     fn is_replica(&self) -> bool {
         self.is_replica
+    }
+
+    fn summaries(&self) -> &Summaries {
+        &self.summaries
     }
 
     fn who(&self) -> &str {

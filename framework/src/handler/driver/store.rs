@@ -261,6 +261,10 @@ impl<D: Driver> SqlStore for DriverStore<D> {
         self.database.group()
     }
 
+    fn summaries(&self) -> &oncesink_sql::internal::offsets::Summaries {
+        self.database.summaries()
+    }
+
     fn who(&self) -> &str {
         self.database.who()
     }

@@ -20,6 +20,8 @@ mod fixture;
 mod frozen;
 mod guard;
 mod locked_rows;
+#[path = "../shared/long_history.rs"]
+mod long_history;
 mod migrate;
 #[path = "../shared/register.rs"]
 mod register;

@@ -21,6 +21,8 @@ mod fixture;
 mod frozen;
 mod guard;
 mod locked_rows;
+#[path = "../shared/long_history.rs"]
+mod long_history;
 mod migrate;
 mod pooled;
 #[path = "../shared/register.rs"]

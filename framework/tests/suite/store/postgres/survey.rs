@@ -1,9 +1,10 @@
-//! Tests what the status page reads from tables that are missing or are being changed.
+//! Tests what the status page reads from tables that are missing, large or being changed.
 
 use oncesink::internal::offsets::{SqlOperatorControls, survey};
 use oncesink::internal::store::controls::OperatorControls;
 use oncesink::internal::store::pauses::PauseScope;
 use oncesink_test_support::eventually_within;
+use oncesink_test_support::production::TableStatistics;
 use sqlx::Executor;
 
 use super::{DEADLINE, StoreFixture};
@@ -41,4 +42,27 @@ async fn pause_during_a_survey_is_reported_for_row_and_topic() {
 
     let reason = found.pauses.get(&fixture.group).and_then(|pauses| pauses.reason(&topic[0]));
     assert_eq!(reason, found.rows[0].state_reason.as_deref());
+}
+
+#[tokio::test]
+async fn twenty_polls_read_a_long_history_about_once() {
+    let fixture = StoreFixture::registered("survey_history", 50).await;
+    fixture.add_old_letters(0, 5).await;
+    fixture.add_old_events(5).await;
+    fixture.schema.execute("ANALYZE oncesink_dead_letters, oncesink_events").await;
+
+    let store = fixture.store();
+    for _ in 0..10 {
+        assert_eq!(survey(&store, Some(&fixture.group)).await.unwrap().dead_letters[0].count, 1);
+        assert_eq!(store.status(Some(&fixture.group)).await.unwrap()[0].new_dead_letters, 1);
+    }
+    drop(store);
+
+    // The events are read once for the pauses, and once for the failed claims.
+    for (table, reads) in [("oncesink_dead_letters", 100_000..150_000), ("oncesink_events", 190_000..350_000)]
+    {
+        let statistics = || TableStatistics::after_writes(fixture.schema.url(), table, 0);
+        let found = eventually_within(DEADLINE, statistics, |found| found.rows_read >= reads.start).await;
+        assert!(reads.contains(&found.rows_read), "{table}: {found:?}");
+    }
 }

@@ -21,6 +21,8 @@ mod first_migration;
 mod fixture;
 mod guard;
 mod in_doubt;
+#[path = "../shared/long_history.rs"]
+mod long_history;
 mod migrate;
 mod processes;
 #[path = "../shared/register.rs"]
