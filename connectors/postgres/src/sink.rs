@@ -49,6 +49,9 @@ impl Database for Postgres {
         if catalog::runs_user_code(&table, keys) {
             tx.keep_private();
         }
+        if catalog::may_run_queries(&table) {
+            tx.expect_user_queries();
+        }
 
         catalog::add_obstacles(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
@@ -60,6 +63,7 @@ impl Database for Postgres {
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
         tx.keep_private();
+        tx.disable_jit().await?;
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await
     }

@@ -101,7 +101,6 @@ impl VerifiableDatabase for Postgres {
     async fn snapshot(store: &store::Postgres) -> Result<Tx, Failure> {
         let mut tx = store.begin_snapshot().await?;
         let settings = "SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = '10min'; \
-                        SET LOCAL jit = off; \
                         SET LOCAL work_mem = '64MB'; SET LOCAL extra_float_digits = 3";
         tx.sql().execute(settings).await?;
         Ok(tx)
@@ -187,7 +186,7 @@ impl VerifiableDatabase for Postgres {
         let oid = sqlx::query_scalar("SELECT $1::text::regclass::oid").persistent(false).bind(&name);
         table.oid = oid.fetch_one(tx.sql()).await?;
         let present =
-            sqlx::query(FINGERPRINTS).persistent(false).bind(vec![table.oid]).fetch_one(tx.sql()).await?;
+            sqlx::query(&FINGERPRINTS).persistent(false).bind(vec![table.oid]).fetch_one(tx.sql()).await?;
         table.schema = present.try_get("schema")?;
         table.name = present.try_get("name")?;
         table.fingerprint = present.try_get("fingerprint")?;

@@ -45,10 +45,11 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Re
     plan.summary.result(batch, sent, &findings.missing)
 }
 
-/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions.
+/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions. Their
+/// partitions are left alone.
 pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
     for table in plan.tables.values().filter(|table| table.may_lock) {
-        let lock = format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql());
+        let lock = format!("LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE", table.sql());
         tx.sql().execute(&*lock).await.map_err(|error| failed("LOCK TABLE", table, error))?;
     }
     check_unaltered(tx, plan).await.map(drop)
@@ -91,10 +92,6 @@ async fn run(
             done.map_err(|error| failed(operation.keywords(), table, error))?;
         }
         WriteStatement::WithLookup(bound) => {
-            // The planner charges each lookup for all partitions, and would spend longer compiling than running.
-            if !table.partitioning.columns.is_empty() {
-                tx.sql().execute("SET LOCAL jit = off").await?;
-            }
             let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
             let done = done.inspect_err(|error| note_rejected_lock(table, error));
             done.map_err(|error| failed(operation.keywords(), table, error))?;

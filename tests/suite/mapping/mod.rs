@@ -10,6 +10,7 @@ mod fixture;
 mod natural_keys;
 mod ordinary_tables;
 mod partial_upserts;
+mod partitioned_tables;
 pub(crate) mod payloads;
 pub(crate) mod random;
 mod registry;

@@ -15,7 +15,7 @@ use crate::statement::single_row::{self, RowCommands};
 const VARIABLES: &str = "#variable_conflict use_column
 DECLARE oncesink_values refcursor := 'oncesink_values'; oncesink_arrays refcursor := 'oncesink_arrays';
 oncesink_report refcursor := 'oncesink_report'; oncesink_missing int[] := '{}'; oncesink_array record;
-oncesink_program int[]; oncesink_at int := 1; oncesink_end int;";
+oncesink_program int[]; oncesink_at int := 1; oncesink_end int; oncesink_rows bigint;";
 
 const SEARCH_VARIABLES: &str = "oncesink_start int; oncesink_failures int[];
 oncesink_failed int[] := '{}'; oncesink_errors text[] := '{}'; oncesink_raised text[] := '{}';";
@@ -146,10 +146,17 @@ impl BlockText {
 
     fn commands(&mut self, statement: &StepStatement, commands: &RowCommands) {
         let StepStatement { table, inputs, .. } = statement;
-        let RowCommands { first, locks_row, if_found, if_missing } = commands;
+        let RowCommands { first, locks_row, is_replanned, if_found, if_missing } = commands;
         let lock = if *locks_row { table.row_lock() } else { "" };
-        // A custom statement may end with a comment.
-        let mut sql = format!("{first}{lock}\n;");
+        let first = format!("{first}{lock}");
+        let mut sql = if *is_replanned {
+            // EXECUTE does not set FOUND.
+            let execute = single_row::replanned(&first);
+            format!("{execute}; GET DIAGNOSTICS oncesink_rows = ROW_COUNT; FOUND := oncesink_rows > 0;")
+        } else {
+            // A custom statement may end with a comment.
+            format!("{first}\n;")
+        };
         if if_found.is_some() || if_missing.is_some() {
             let [found, missing] = [if_found, if_missing].map(|command| command.as_deref().unwrap_or("NULL"));
             sql += &format!(" IF FOUND THEN {found}; ELSE {missing}; END IF;");

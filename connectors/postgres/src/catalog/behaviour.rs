@@ -5,6 +5,7 @@ use oncesink_sql::internal::sink::NewRowRules;
 use sqlx::Row;
 
 use super::Table;
+use super::partitions::{partitions_of, relation_for_printing};
 use crate::store::Tx;
 
 /// `$1` is the table, and `$2` says whether the store is in replica mode. Columns are matched by name, because
@@ -12,7 +13,7 @@ use crate::store::Tx;
 ///
 /// A default that calls a function other than `now` may generate IDs.
 const BEHAVIOUR: &str = r#"
-    WITH tree AS (SELECT $1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1) p) AS oids),
+    WITH tree AS (SELECT $1::oid || @partitions AS oids),
     constraints AS (SELECT k.*, k.confrelid = $1 AND NOT $2 AS is_self_reference FROM pg_catalog.pg_constraint k
                      WHERE k.conrelid = ANY ((SELECT oids FROM tree)::oid[])),
     indexes AS (SELECT i.* FROM pg_catalog.pg_index i
@@ -31,10 +32,12 @@ const BEHAVIOUR: &str = r#"
     names AS (SELECT DISTINCT is_check, UNNEST(ARRAY(SELECT quote_ident(a.attname) FROM pg_catalog.pg_attribute a
                                                       WHERE a.attrelid = relation AND number IN (a.attnum, 0))) AS sql FROM uses
               UNION SELECT true, sql FROM defaults WHERE attgenerated <> ''
-              UNION SELECT false, concat_ws(' ', pg_get_expr(indexprs, indrelid), pg_get_expr(indpred, indrelid)) FROM indexes)
+              UNION SELECT false, concat_ws(' ', pg_get_expr(indexprs, @of_index), pg_get_expr(indpred, @of_index))
+                      FROM indexes WHERE indexprs IS NOT NULL OR indpred IS NOT NULL)
     SELECT array_to_string(ARRAY(SELECT sql FROM names WHERE is_check), ' ') AS checked,
            array_to_string(ARRAY(SELECT sql FROM names WHERE NOT is_check), ' ') AS related,
-           ARRAY(SELECT DISTINCT pg_get_expr(conbin, conrelid) FROM constraints WHERE contype = 'c') AS checks,
+           ARRAY(SELECT DISTINCT pg_get_expr(conbin, @of_constraint) FROM constraints
+                  WHERE contype = 'c' AND (conrelid = $1 OR coninhcount = 0)) AS checks,
            array_to_string(ARRAY(SELECT concat_ws(' ', pg_get_expr(p.polqual, p.polrelid), pg_get_expr(p.polwithcheck, p.polrelid))
                                    FROM pg_catalog.pg_policy p WHERE p.polrelid = $1 AND p.polcmd IN ('a', 'r', '*')), ' ') AS policies,
            EXISTS (SELECT FROM defaults WHERE attidentity <> '' OR sql LIKE '%nextval(%') AS has_sequences,
@@ -44,7 +47,11 @@ const BEHAVIOUR: &str = r#"
 /// Completes the description of a table that already has its columns and triggers. `rules` describes the
 /// columns.
 pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules) -> Result<(), sqlx::Error> {
-    let query = sqlx::query(BEHAVIOUR).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
+    let sql = BEHAVIOUR
+        .replace("@partitions", &partitions_of("$1::oid"))
+        .replace("@of_index", &relation_for_printing("indrelid", "$1::oid"))
+        .replace("@of_constraint", &relation_for_printing("conrelid", "$1::oid"));
+    let query = sqlx::query(&sql).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
     let row = query.fetch_one(tx.sql()).await?;
 
     let behaviour = &mut table.behaviour;

@@ -8,8 +8,8 @@ use oncesink_engine::{Failure, SinkError};
 use sqlx::Row;
 use sqlx::postgres::types::Oid;
 
-use super::Table;
 use super::read::RequiredOperations;
+use super::{Table, partitions_of};
 use crate::store::Tx;
 
 /// Finds the table, or its leaf partitions, if they have no replica identity. Each comes with a unique index
@@ -24,7 +24,7 @@ const TABLES_WITHOUT_IDENTITY: &str = "
                                  JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
                                 WHERE k.place <= i.indnkeyatts AND (NOT a.attnotnull OR a.attname::text <> ALL ($2)))) AS index
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-     WHERE c.relkind = 'r' AND c.oid = ANY ($1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1) p WHERE p.isleaf))
+     WHERE c.relkind = 'r' AND c.oid = ANY ($1::oid || @partitions)
        AND c.relreplident <> 'f'
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_index i
                         WHERE i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -51,12 +51,9 @@ pub(crate) async fn check_identity(
         return Ok(());
     }
 
-    let without = sqlx::query(TABLES_WITHOUT_IDENTITY)
-        .persistent(!tx.is_pooled())
-        .bind(table.oid)
-        .bind(key)
-        .fetch_all(tx.sql())
-        .await?;
+    let query = TABLES_WITHOUT_IDENTITY.replace("@partitions", &partitions_of("$1::oid"));
+    let without =
+        sqlx::query(&query).persistent(!tx.is_pooled()).bind(table.oid).bind(key).fetch_all(tx.sql()).await?;
 
     let mut fixes = Vec::new();
     for row in without {

@@ -6,11 +6,13 @@
 
 mod behaviour;
 pub(crate) mod declared;
+mod fingerprint;
 mod identity;
 mod kind;
 mod objects;
 mod obstacles;
 mod omission;
+mod partitions;
 mod read;
 mod sequence;
 mod syntax;
@@ -31,6 +33,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
+pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
 pub(crate) use identity::check_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
@@ -38,12 +41,13 @@ pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
 pub(crate) use objects::read_objects;
 pub(crate) use obstacles::add_obstacles;
 pub(crate) use omission::omissions;
-pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
+pub(crate) use partitions::partitions_of;
+pub(crate) use read::{RequiredOperations, read, vacancy};
 pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
-pub(crate) use user_code::runs_user_code;
+pub(crate) use user_code::{may_run_queries, runs_user_code};
 
 use crate::value;
 
@@ -143,6 +147,14 @@ impl Table {
             of.element.is_some() || matches!(of.kind, Citext | Jsonb | Label | Numeric(_) | Parsed(_))
         };
         self.row_security && self.column_types(key).any(may_leak)
+    }
+
+    /// Returns whether the table is partitioned, and a key has its partition and an index to search there.
+    pub(crate) fn finds_partition_of(&self, key: &[usize]) -> bool {
+        let is_in_key = |name: &String| self.names(key).any(|column| column == name);
+        !self.partitioning.columns.is_empty()
+            && self.unique.iter().any(|index| index.iter().all(is_in_key))
+            && !self.scans_for(key)
     }
 
     /// Returns whether NULL in a new row is the same as omitting the column.

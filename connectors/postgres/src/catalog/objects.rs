@@ -2,14 +2,12 @@
 
 use oncesink_sql::internal::replica::TableObject;
 
-use super::Table;
+use super::{Table, partitions_of};
 use crate::store::Tx;
 
 pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
-    let query = sqlx::query_as(include_str!("objects.sql"))
-        .persistent(!tx.is_pooled())
-        .bind(table.oid)
-        .bind(tx.is_replica());
+    let sql = include_str!("objects.sql").replace("@partitions", &partitions_of("$1::oid"));
+    let query = sqlx::query_as(&sql).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
     let rows: Vec<(String, String, String, Vec<String>)> = query.fetch_all(tx.sql()).await?;
     let objects = rows.into_iter().map(|(kind, name, detail, columns)| match kind.as_str() {
         "foreign key" => TableObject::ForeignKey { name, parent: detail },

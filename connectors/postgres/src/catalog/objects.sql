@@ -3,7 +3,7 @@
 WITH RECURSIVE mode AS (
     SELECT $2 OR current_setting('session_replication_role') = 'replica' AS is_replica
 ), tree AS (
-    SELECT $1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) p) AS oids
+    SELECT $1::oid || @partitions AS oids
 ), ancestors (oid) AS (
     SELECT $1::oid
     UNION

@@ -11,11 +11,11 @@ use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
-use super::Table;
 use super::omission::{self, Omission};
 use super::triggers::{self, TRIGGERS};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
+use super::{Table, fingerprint, partitions_of};
 use crate::store::Tx;
 use crate::{quote, value};
 
@@ -39,7 +39,7 @@ const RELATION: &str = "
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal
                       AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS filled,
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
-             WHERE c.relkind = 'p' AND l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
+             WHERE c.relkind = 'p' AND l.oid = ANY (@partitions)
                AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
            EXISTS (SELECT FROM pg_catalog.pg_publication) AS has_publications, current_user::text AS role
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
@@ -77,7 +77,7 @@ const PARTITION_COLUMNS: &str = "
       FROM pg_catalog.pg_partitioned_table p
      CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
       LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
-     WHERE p.partrelid = ANY (ARRAY(SELECT t.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) t))
+     WHERE p.partrelid = ANY ($1::oid || @partitions)
      ORDER BY 1";
 
 /// Finds tables whose names differ only in case or schema, to suggest them in an error message.
@@ -85,42 +85,6 @@ const SIMILAR: &str = "
     SELECT string_agg(format('%I.%I', s.nspname, s.relname), ', '), current_setting('search_path')
       FROM (SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
              WHERE lower(c.relname::text) = lower($1) AND c.relkind IN ('r', 'p') ORDER BY 1, 2 LIMIT 3) s";
-
-/// Computes a fingerprint for each table. It covers everything that the bytes of a COPY depend on. It also
-/// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
-/// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
-/// because another table may have taken it. A new default or check counts too, since it may call a user's
-/// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's
-/// function rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
-///
-/// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
-/// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
-/// makes the cached plan use the indexes.
-pub(crate) const FINGERPRINTS: &str = "
-    SELECT f.* FROM pg_catalog.unnest((SELECT $1::oid[])) AS t (oid), LATERAL (
-    SELECT n.nspname::text AS schema, c.relname::text AS name,
-           c.relkind <> 'r' OR c.relhastriggers OR c.relhasrules OR c.relhassubclass AS may_defer,
-           c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text || c.relchecks::text
-               || CASE WHEN c.relhasrules THEN
-                      (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
-                  ELSE '' END
-               || CASE WHEN c.relhastriggers OR c.relkind = 'p' THEN
-                      (SELECT array_to_string(ARRAY(
-                                  SELECT format(' %s %s', g, (SELECT p.xmin FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid))
-                                    FROM (SELECT DISTINCT tgtype, tgenabled, tgfoid, tgqual IS NULL, CASE WHEN tgrelid = c.oid THEN xmin::text END
-                                            FROM pg_catalog.pg_trigger WHERE tgrelid = ANY (c.oid || tree.oids) AND NOT tgisinternal) g
-                                   ORDER BY 1), '')
-                              || (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
-                                   WHERE l.oid = ANY (tree.oids) AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
-                         FROM (SELECT ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p WHERE c.relkind = 'p') AS oids OFFSET 0) tree)
-                  ELSE '' END
-               || string_agg(format(' %s %I %s %s %s %s%s %s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
-                                            a.attidentity, CASE WHEN a.atthasdef THEN a.xmin END), '' ORDER BY a.attnum) AS fingerprint
-      FROM pg_catalog.pg_class c
-      JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-      JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-     WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relchecks, n.nspname, may_defer) f";
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
@@ -182,6 +146,8 @@ pub(crate) async fn read(
     section: &str,
     needs: RequiredOperations,
 ) -> Result<Table, SinkError> {
+    tx.disable_jit().await?;
+
     let schema = tx.names().schema.clone();
     let relation = sqlx::query(&relation_query())
         .persistent(!tx.is_pooled())
@@ -238,7 +204,8 @@ pub(crate) async fn read(
         table.unique.push(columns);
     }
     if relation.try_get::<String, _>("kind")? == "p" {
-        let names = sqlx::query_scalar(PARTITION_COLUMNS).persistent(!tx.is_pooled()).bind(table.oid);
+        let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
+        let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);
         let names: Vec<Option<String>> = names.fetch_all(tx.sql()).await?;
         table.partitioning.forbids_unique_index = names.contains(&None);
         table.partitioning.columns = names.into_iter().flatten().collect();
@@ -260,47 +227,15 @@ pub(crate) async fn read(
 /// The fingerprint is thus read before the columns. If the table is altered between the two queries, the first
 /// transaction finds the description outdated.
 fn relation_query() -> String {
-    let fingerprint = FINGERPRINTS.replace("$1::oid[]", "ARRAY[found.oid]");
+    let fingerprint = fingerprint::query("ARRAY[found.oid]");
+    let relation = RELATION.replace("@partitions", &partitions_of("c.oid"));
     format!(
         "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
                 ({REACHED_TABLES} {TRIGGERS}) AS triggers,
                 COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
                 to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary) FROM ({UNIQUE}) u))::text AS unique_indexes
-           FROM ({RELATION}) found"
+           FROM ({relation}) found"
     )
-}
-
-/// The current name and fingerprint of a table.
-#[derive(Debug)]
-pub(crate) struct TableFingerprint {
-    schema: String,
-    name: String,
-    fingerprint: String,
-    /// Whether a write can leave work for COMMIT. Deferrable constraints are implemented as triggers.
-    pub(crate) may_defer: bool,
-}
-
-impl TableFingerprint {
-    /// Reads a row of [`FINGERPRINTS`].
-    fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
-        Ok(Self {
-            schema: row.try_get("schema")?,
-            name: row.try_get("name")?,
-            fingerprint: row.try_get("fingerprint")?,
-            may_defer: row.try_get("may_defer")?,
-        })
-    }
-
-    /// Returns whether this is the table that was read, unchanged and with the same name.
-    pub(crate) fn is(&self, table: &Table) -> bool {
-        self.fingerprint == table.fingerprint && self.schema == table.schema && self.name == table.name
-    }
-}
-
-/// Returns the current fingerprints of these tables. Dropped tables are left out.
-pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<TableFingerprint>, sqlx::Error> {
-    let rows = sqlx::query(FINGERPRINTS).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
-    rows.iter().map(TableFingerprint::from_row).collect()
 }
 
 /// See [`oncesink_sql::Database::vacancy`].

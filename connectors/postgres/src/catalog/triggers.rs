@@ -10,14 +10,18 @@ use super::Table;
 /// [`reached`](super::user_code::REACHED_TABLES), and `$3` says whether the store is in replica mode.
 ///
 /// We never run TRUNCATE, and an INSERT does not reach a child unless that is a partition. The triggers of
-/// TimescaleDB do not depend on the rows.
+/// TimescaleDB do not depend on the rows. Printing a condition locks its table, so the copy of a trigger on a
+/// partition uses the condition of the original.
 pub(super) const TRIGGERS: &str = "
     SELECT COALESCE(json_agg(t ORDER BY t.name), '[]')::text FROM (
         SELECT DISTINCT r.route, g.tgname::text AS name, p.prosrc AS body, encode(g.tgargs, 'hex') AS arguments,
                CASE WHEN r.oid = found.oid OR found.kind = 'p' THEN g.tgtype ELSE g.tgtype & ~4 END AS bits,
                (SELECT l.lanname::text FROM pg_catalog.pg_language l WHERE l.oid = p.prolang) AS language,
                CASE WHEN g.tgqual IS NULL THEN ''
-                    ELSE COALESCE(substring(pg_get_triggerdef(g.oid) FROM ' WHEN (.*) EXECUTE '), '?') END AS condition,
+                    ELSE COALESCE(substring(pg_get_triggerdef(COALESCE(
+                             (SELECT o.oid FROM pg_catalog.pg_trigger o
+                               WHERE g.tgparentid <> 0 AND r.route = 'direct' AND o.tgrelid = found.oid AND o.tgname = g.tgname),
+                             g.oid)) FROM ' WHEN (.*) EXECUTE '), '?') END AS condition,
                ARRAY(SELECT a.attname::text FROM pg_catalog.pg_attribute a
                       WHERE a.attrelid = g.tgrelid AND a.attnum = ANY (g.tgattr)) AS update_columns
           FROM reached r,

@@ -50,3 +50,11 @@ pub(crate) fn runs_user_code(table: &Table, section: &TableMappingSection) -> bo
         || table.behaviour.may_run_unknown_trigger(section)
         || !table.indirect_triggers.iter().all(is_declared_harmless)
 }
+
+/// Returns whether writing a table may run a user's queries, even in triggers that are declared harmless.
+pub(crate) fn may_run_queries(table: &Table) -> bool {
+    table.row_security
+        || table.runs_user_code
+        || table.behaviour.triggers.iter().any(|trigger| !trigger.is_timestamp)
+        || !table.indirect_triggers.is_empty()
+}

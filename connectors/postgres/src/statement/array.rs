@@ -2,8 +2,9 @@
 
 use oncesink_sql::internal::sink::StepRow;
 
-use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse};
+use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse, partitioned};
 use crate::catalog::{ColumnType, Table};
+use crate::sink::TableChanges;
 
 /// The maximum number of rows whose values are in the arrays of one statement.
 const ARRAY_ROWS_MAX: usize = 10_000;
@@ -18,6 +19,8 @@ pub(crate) struct RowSource {
     lists: Vec<String>,
     has_arrays: bool,
     parameters: Vec<BinaryParameter>,
+    /// If the rows are looked up in a partitioned table, the conditions that select their partitions.
+    partition_conditions: Option<String>,
 }
 
 impl RowSource {
@@ -52,7 +55,22 @@ impl RowSource {
                 append_cell(cell, &mut array.bytes);
             }
         }
-        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters }
+        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters, partition_conditions: None }
+    }
+
+    /// Does the same as [`Self::new`] for a statement that finds the stored row of each key.
+    pub(super) fn for_lookup(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+        let mut source = Self::new(&work.table, rows, columns);
+        if work.table.finds_partition_of(&work.key) {
+            let conditions = partitioned::conditions(&work.table, rows, &mut source.parameters);
+            source.partition_conditions = Some(conditions);
+        }
+        source
+    }
+
+    /// Returns further conditions for the lookup in the table `t`. Each begins with AND.
+    pub(super) fn partition_conditions(&self) -> &str {
+        self.partition_conditions.as_deref().unwrap_or_default()
     }
 
     fn values(table: &Table, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
@@ -65,29 +83,35 @@ impl RowSource {
             });
             lists.push(Vec::from_iter(values).join(", "));
         }
-        Self { lists, has_arrays: false, parameters }
+        Self { lists, has_arrays: false, parameters, partition_conditions: None }
     }
 
     /// Returns the SQL of the FROM item, without an alias.
     pub(crate) fn from(&self) -> String {
         if self.has_arrays {
-            return format!("(SELECT {})", self.lists[0]);
+            return self.item(format!("(SELECT {})", self.lists[0]));
         }
-        format!("(VALUES ({}))", self.lists.join("), ("))
+        self.item(format!("(VALUES ({}))", self.lists.join("), (")))
     }
 
     /// Returns [`Self::from`] with one more column, which numbers the rows from 1.
     pub(super) fn numbered(&self) -> String {
         if self.has_arrays {
-            return format!("(SELECT {}, generate_series(1, cardinality($1)))", self.lists[0]);
+            return self.item(format!("(SELECT {}, generate_series(1, cardinality($1)))", self.lists[0]));
         }
         let rows = self.lists.iter().zip(1..).map(|(list, number)| format!("({list}, {number})"));
-        format!("(VALUES {})", Vec::from_iter(rows).join(", "))
+        self.item(format!("(VALUES {})", Vec::from_iter(rows).join(", ")))
+    }
+
+    fn item(&self, from: String) -> String {
+        if self.partition_conditions.is_some() { partitioned::as_single_row(&from) } else { from }
     }
 
     /// Combines this SQL with the source's parameters.
     pub(crate) fn bound(self, sql: String) -> BoundStatement {
-        let prepared = if self.has_arrays { StatementReuse::Named } else { StatementReuse::Once };
+        // A plan that is reused has to include all partitions.
+        let is_reusable = self.has_arrays && self.partition_conditions.is_none();
+        let prepared = if is_reusable { StatementReuse::Named } else { StatementReuse::Once };
         BoundStatement { sql, parameters: self.parameters, prepared }
     }
 }

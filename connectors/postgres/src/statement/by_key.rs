@@ -21,6 +21,7 @@ const FILTER_STEPS_MAX: usize = 250_000;
 pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
     let table = &*run.step.work.table;
     if let [column] = run.columns[..]
+        && !table.finds_partition_of(&run.step.work.key)
         && let Some(is_listed) = is_listed(run, column)
     {
         let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.sql());
@@ -45,12 +46,13 @@ pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
 fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
     let TableChanges { table, key, changes, .. } = run.step.work;
     let statement = |rows| {
-        let source = RowSource::new(table, rows, &run.columns);
+        let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
         let sql = format!(
-            "{beginning} {} AS k ({}) WHERE {}{}{}",
+            "{beginning} {} AS k ({}) WHERE {}{}{}{}",
             source.from(),
             expression::aliases(table, changes.merge(), &run.columns),
             same_key(table, key, column_of(table, "k")),
+            source.partition_conditions(),
             key_filter(run),
             unless_older(table, changes.merge(), &run.columns, "AND", column_of(table, "k"))
         );
@@ -128,13 +130,14 @@ pub(super) fn probes(run: &Run<'_>) -> Vec<WriteStatement> {
 
 fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
     let TableChanges { table, key, .. } = run.step.work;
-    let source = RowSource::new(table, rows, key);
+    let source = RowSource::for_lookup(run.step.work, rows, key);
     let sql = format!(
-        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
+        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {}{} ORDER BY 1",
         source.numbered(),
         quote::list(table.names(key)),
         table.sql(),
-        same_key(table, key, column_of(table, "k"))
+        same_key(table, key, column_of(table, "k")),
+        source.partition_conditions()
     );
     let mut sources = Vec::new();
     for (row, position) in rows.iter().zip(1..) {

@@ -34,17 +34,22 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
     let stored = work.changes.merge().stored_columns(&run.columns);
 
     let mut columns = stored.to_vec();
-    let mut values = new_values(work, &stored);
+    let mut oids = Vec::new();
     for sequence in sequences {
-        let (Some(oid), true) = (sequence.callable, sequence.may_copy) else { return None };
-        let stored_id = select_stored(work, &column_of(table, "t")(sequence.column));
+        oids.push(sequence.callable.filter(|_| sequence.may_copy)?.0);
         columns.push(sequence.column);
-        values += &format!(", COALESCE({stored_id}, pg_catalog.nextval('{}'::pg_catalog.regclass))", oid.0);
     }
 
     let into = insert::into(table, &columns);
     let conflict = by_key::on_conflict(work, &stored, &[]);
-    statements(run, |source| format!("INSERT INTO {into} SELECT {values} FROM {source}{conflict}"))
+    statements(run, |source, partitions| {
+        let mut values = new_values(work, &stored);
+        for (sequence, oid) in sequences.iter().zip(&oids) {
+            let stored_id = select_stored(work, &column_of(table, "t")(sequence.column), partitions);
+            values += &format!(", COALESCE({stored_id}, pg_catalog.nextval('{oid}'::pg_catalog.regclass))");
+        }
+        format!("INSERT INTO {into} SELECT {values} FROM {source}{conflict}")
+    })
 }
 
 /// Returns an update of the rows that exist and an insert of the others. The inserts keep their order, but the
@@ -59,28 +64,29 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let set = by_key::assignments(table, key, merge, &stored, &[], |column| {
         expression::value(table, merge, column)
     });
-    let mut update = String::new();
-    if work.mode == Mode::Upsert && !set.is_empty() {
-        if run.rows.len() > 1 && order_of_updates_matters(run, &stored) {
-            return None;
-        }
-        update = format!(
-            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {}{})",
+    let has_update = work.mode == Mode::Upsert && !set.is_empty();
+    if has_update && run.rows.len() > 1 && order_of_updates_matters(run, &stored) {
+        return None;
+    }
+
+    let update = |partitions: &str| {
+        format!(
+            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {}{partitions}{})",
             table.sql(),
             set.join(", "),
             by_key::same_key(table, key, column_of(table, "k")),
             by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k"))
-        );
-    }
-
+        )
+    };
     let insert = format!(
         "INSERT INTO {} SELECT {} FROM {ROWS} AS k WHERE NOT k.{EXISTS}{}",
         insert::into(table, &stored),
         new_values(work, &stored),
         by_key::on_conflict(work, &stored, &[])
     );
-    let found = select_stored(work, "1");
-    statements(run, |source| {
+    statements(run, |source, partitions| {
+        let found = select_stored(work, "1", partitions);
+        let update = if has_update { update(partitions) } else { String::new() };
         format!(
             "WITH {ROWS} AS MATERIALIZED (SELECT k.*, EXISTS {found} AS {EXISTS} FROM {source}){update} {insert}"
         )
@@ -96,8 +102,10 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         return None;
     }
 
-    let found = select_stored(run.step.work, "1");
-    statements(run, |source| format!("SELECT count(*) FROM {source} WHERE EXISTS {found}"))
+    statements(run, |source, partitions| {
+        let found = select_stored(run.step.work, "1", partitions);
+        format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
+    })
 }
 
 fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
@@ -119,16 +127,17 @@ fn new_values(work: &TableChanges, stored: &[usize]) -> String {
 
 /// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to
 /// lock it.
-fn select_stored(work: &TableChanges, value: &str) -> String {
+fn select_stored(work: &TableChanges, value: &str, partitions: &str) -> String {
     let table = &*work.table;
     let same_key = by_key::same_key(table, &work.key, column_of(table, "k"));
     let lock = if work.mode.folds() { table.row_lock() } else { "" };
-    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
+    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{partitions}{lock})", table.sql())
 }
 
-/// Builds the statements from `sql`, which receives the FROM item `k`. Returns `None` for the tables of
-/// TimescaleDB and Citus, which need the key as a constant to choose a chunk or a shard.
-fn statements(run: &Run<'_>, sql: impl Fn(&str) -> String) -> Option<Vec<WriteStatement>> {
+/// Builds the statements from `sql`, which receives the FROM item `k` and the conditions that select its
+/// partitions. Returns `None` for the tables of TimescaleDB and Citus, which need the key as a constant to
+/// choose a chunk or a shard.
+fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<WriteStatement>> {
     let TableChanges { table, changes, .. } = run.step.work;
     if (table.has_children || table.row_lock().is_empty()) && !table.lacks_plpgsql {
         return None;
@@ -136,8 +145,8 @@ fn statements(run: &Run<'_>, sql: impl Fn(&str) -> String) -> Option<Vec<WriteSt
 
     let aliases = expression::aliases(table, changes.merge(), &run.columns);
     let statement = |rows| {
-        let source = RowSource::new(table, rows, &run.columns);
-        let sql = sql(&format!("{} AS k ({aliases})", source.from()));
+        let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
+        let sql = sql(&format!("{} AS k ({aliases})", source.from()), source.partition_conditions());
         WriteStatement::WithLookup(BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) })
     };
     Some(run.rows.chunks(ROWS_MAX.min(RowSource::rows_max(table, &run.columns))).map(statement).collect())

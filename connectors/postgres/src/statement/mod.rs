@@ -10,6 +10,7 @@ mod by_key;
 mod expression;
 mod insert;
 mod lookup;
+mod partitioned;
 pub(crate) mod single_row;
 
 pub(crate) use array::{RowSource, append_cell};

@@ -3,6 +3,7 @@
 //! Invariant: rows with different columns share a statement only if it has the same effect for each of them
 //! as a statement that names just its own columns.
 
+use oncesink_sql::internal::dialect::POSTGRES;
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
@@ -22,6 +23,27 @@ pub(crate) fn value(table: &Table, column: usize) -> String {
 /// Returns the variable that says whether the row has an optional column.
 pub(crate) fn is_present(column: usize) -> String {
     format!("\"oncesink has {column}\"")
+}
+
+/// Returns a command that plans a statement for the current values of its variables, and runs it.
+///
+/// The server would otherwise build one plan for all values, and lock every partition of the table for that.
+pub(crate) fn replanned(statement: &str) -> String {
+    let mut variables = Vec::new();
+    let mut text = String::new();
+    for token in POSTGRES.tokens(statement) {
+        if ["\"oncesink value ", "\"oncesink has "].iter().any(|prefix| token.text.starts_with(prefix)) {
+            variables.push(token.text);
+            text += &format!("${}", variables.len());
+        } else {
+            text += token.text;
+        }
+    }
+
+    if let Some(query) = text.strip_prefix("PERFORM") {
+        text = format!("SELECT{query}");
+    }
+    format!("EXECUTE '{}' USING {}", text.replace('\'', "''"), variables.join(", "))
 }
 
 /// What the rows of a target must have in common to share a statement.
@@ -72,6 +94,8 @@ pub(crate) struct RowCommands {
     pub(crate) first: String,
     /// Whether the first command is a lookup that locks its row. `insert-ignore` lacks the privilege for that.
     pub(crate) locks_row: bool,
+    /// Whether the first command is a lookup that must be [`replanned`].
+    pub(crate) is_replanned: bool,
     /// The command that follows if the first one has found a row.
     pub(crate) if_found: Option<String>,
     /// The command that follows if it has not.
@@ -111,7 +135,9 @@ impl RowStatements<'_> {
             (_, Some(custom)) => only(custom.sql.clone()),
             // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
             (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.sql())),
-            (Operation::Delete, _) => only(format!("DELETE {}{}", self.own_row(), self.unless_older())),
+            (Operation::Delete, _) => {
+                only(self.by_key(format!("DELETE {}{}", self.own_row(), self.unless_older())))
+            }
             (Operation::Lock, _) => self.look_up(None, None),
             (Operation::Find | Operation::Update, _) => self.look_up(self.update(), report),
             (Operation::UpdateOrInsert, _) => self.look_up(self.update(), Some(self.insert(&[]))),
@@ -130,14 +156,24 @@ impl RowStatements<'_> {
         let copied = sequences.iter().filter(|sequence| sequence.may_copy).map(|sequence| sequence.column);
         match &Vec::from_iter(copied)[..] {
             [] => only(self.insert(&[])),
-            copied => self.look_up(Some(self.insert(copied)), Some(self.insert(&[]))),
+            copied => self.look_up(Some(self.by_key(self.insert(copied))), Some(self.insert(&[]))),
         }
     }
 
     /// An UPDATE alone would not find a row if its version is newer, or if a trigger suppresses the change.
     fn look_up(&self, if_found: Option<String>, if_missing: Option<String>) -> RowCommands {
         let first = format!("PERFORM 1 {}", self.own_row());
-        RowCommands { first, locks_row: self.step.work.mode.folds(), if_found, if_missing }
+        let locks_row = self.step.work.mode.folds();
+        RowCommands { first, locks_row, is_replanned: self.is_replanned(), if_found, if_missing }
+    }
+
+    fn is_replanned(&self) -> bool {
+        self.step.work.table.finds_partition_of(&self.step.work.key)
+    }
+
+    /// Returns the command for a statement that finds the stored row.
+    fn by_key(&self, statement: String) -> String {
+        if self.is_replanned() { replanned(&statement) } else { statement }
     }
 
     fn update(&self) -> Option<String> {
@@ -145,13 +181,13 @@ impl RowStatements<'_> {
         self.shape.updates.then(|| {
             let new = |column| self.new_value(column);
             let set = by_key::assignments(table, key, changes.merge(), &self.stored(), self.optional, new);
-            format!(
+            self.by_key(format!(
                 "UPDATE {} AS t SET {} WHERE {}{}",
                 table.sql(),
                 set.join(", "),
                 self.same_key(),
                 self.unless_older()
-            )
+            ))
         })
     }
 
@@ -185,15 +221,15 @@ impl RowStatements<'_> {
         let mut values =
             Vec::from_iter(stored.iter().map(|column| self.value_or(*column, Some(old(*column)))));
         values.extend(copied.iter().map(|column| old(*column)));
-        format!(
-            "BEGIN INSERT INTO {} SELECT {} {}{} ON CONFLICT ({}) DO NOTHING; \
-             RAISE SQLSTATE 'OSINK'; EXCEPTION WHEN SQLSTATE 'OSINK' THEN END; ",
+        let insert = self.by_key(format!(
+            "INSERT INTO {} SELECT {} {}{} ON CONFLICT ({}) DO NOTHING",
             insert::into(table, &[stored, copied].concat()),
             values.join(", "),
             self.own_row(),
             self.unless_older(),
             quote::list(table.names(&work.key))
-        )
+        ));
+        format!("BEGIN {insert}; RAISE SQLSTATE 'OSINK'; EXCEPTION WHEN SQLSTATE 'OSINK' THEN END; ")
     }
 
     fn stored(&self) -> Vec<usize> {
@@ -230,7 +266,7 @@ impl RowStatements<'_> {
 }
 
 fn only(command: String) -> RowCommands {
-    RowCommands { first: command, locks_row: false, if_found: None, if_missing: None }
+    RowCommands { first: command, locks_row: false, is_replanned: false, if_found: None, if_missing: None }
 }
 
 /// Returns the default of a column, unless it is NULL like the variable of an omitted column. It is cast to

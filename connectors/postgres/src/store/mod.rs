@@ -57,7 +57,7 @@ mod check;
 mod classify;
 pub(crate) use classify::CaughtError;
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use oncesink_engine::internal::custom_sink::TransactionProbe;
@@ -101,6 +101,8 @@ pub struct Postgres {
     who: Arc<str>,
     is_replica: bool,
     pool: PoolMember<PostgresDriver>,
+    /// Whether a table may run a user's queries, as in a trigger.
+    has_user_queries: Arc<AtomicBool>,
     sessions_ended: AtomicU64,
     summaries: offsets::Summaries,
 }
@@ -150,6 +152,7 @@ impl Postgres {
             who: names::application_name(group).into(),
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
+            has_user_queries: Arc::default(),
             sessions_ended: AtomicU64::new(0),
             summaries: offsets::Summaries::default(),
         })
@@ -362,7 +365,11 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-            let mut tx = self.begin_on(session, SessionSettings::begin_rows, tx::begin_rows).await?;
+            let is_own = statements == Statements::Known && !self.has_user_queries.load(Ordering::Relaxed);
+            let start = if is_own { SessionSettings::begin_own_rows } else { SessionSettings::begin_rows };
+
+            let mut tx = self.begin_on(session, start, tx::begin_rows).await?;
+            tx.is_jit_disabled = is_own;
             tx.needs_guard = statements == Statements::Foreign;
             tx.session.expect_statements(statements);
             Ok(tx)

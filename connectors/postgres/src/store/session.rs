@@ -6,6 +6,7 @@
 //! statements. A pooled session keeps none beyond a transaction.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use oncesink_engine::Statements;
 use oncesink_engine::internal::store::SessionSharing;
@@ -104,6 +105,8 @@ pub struct Session {
     pub(super) role: Arc<str>,
     /// Whether the store is in replica mode.
     pub(super) is_replica: bool,
+    /// Whether a table of the store may run a user's queries, as in a trigger.
+    pub(super) has_user_queries: Arc<AtomicBool>,
     /// Whether the user has named the session's time zone.
     pub(super) has_time_zone: bool,
     /// The default time zone of other clients, once it has been read.

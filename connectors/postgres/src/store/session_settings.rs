@@ -5,6 +5,9 @@
 //! A control transaction, such as a claim, always commits synchronously, whatever the configured durability
 //! is. The server writes its log in order, so everything that a claim has read is then on disk too.
 //!
+//! JIT compilation is turned off, because it can take seconds for a statement that runs in a millisecond.
+//! Transactions in which a user's queries may run keep the server's setting.
+//!
 //! With a pooler, another client has just used the session. Any of its settings that affect where or whether
 //! we write are overridden.
 
@@ -28,6 +31,8 @@ const REQUIRE_WRITABLE: &str = "DO $$ BEGIN
 /// Raises `synchronous_commit` to `on`, but keeps `remote_apply`, which is stronger.
 const COMMIT_SYNCHRONOUSLY: &str = "SELECT set_config('synchronous_commit', 'on', true) \
                                     WHERE current_setting('synchronous_commit') <> 'remote_apply'";
+
+pub(super) const DISABLE_JIT: &str = "SET LOCAL jit = off";
 
 /// Builds the BEGIN and `SET LOCAL` statements for a store's transactions.
 pub(super) struct SessionSettings {
@@ -88,6 +93,11 @@ impl SessionSettings {
     /// and leaves it.
     pub(super) fn begin_rows(&self) -> String {
         self.begin_rows_at("READ COMMITTED")
+    }
+
+    /// Does the same as [`Self::begin_rows`] for a transaction that runs only our own statements.
+    pub(super) fn begin_own_rows(&self) -> String {
+        format!("{}; {DISABLE_JIT}", self.begin_rows())
     }
 
     /// Does the same as [`Self::begin_rows`] for a serializable transaction.
@@ -157,7 +167,7 @@ impl SessionSettings {
 
     fn text(&self, lock: Duration, durability: Durability) -> String {
         let set_timeout = format!("SET LOCAL statement_timeout = {}", self.statement_timeout().as_millis());
-        self.text_with(&set_timeout, lock, durability)
+        format!("{}; {DISABLE_JIT}", self.text_with(&set_timeout, lock, durability))
     }
 
     fn text_with(&self, set_timeout: &str, lock: Duration, durability: Durability) -> String {

@@ -93,6 +93,7 @@ impl Postgres {
             version: facts.version,
             role: facts.role,
             is_replica: self.is_replica,
+            has_user_queries: Arc::clone(&self.has_user_queries),
             has_time_zone: self.settings.time_zone.is_some(),
             database_zone: None,
             server: facts.server,

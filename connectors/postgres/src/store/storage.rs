@@ -7,6 +7,7 @@ use sqlx::{PgConnection, Row};
 
 use super::tx::Tx;
 use super::unnamed;
+use crate::catalog::partitions_of;
 
 /// Whether a relation stores its rows as durably as the offsets table does.
 #[doc(hidden)]
@@ -51,27 +52,20 @@ pub(super) async fn storage(
     schema: &str,
     table: &str,
 ) -> Result<TableDurability, Failure> {
-    let rows = unnamed::query(
+    let query = format!(
         "WITH root AS (
-             SELECT c.oid, c.relkind
+             SELECT c.oid
              FROM pg_catalog.pg_class AS c
              JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-             WHERE n.nspname = $1 AND c.relname = $2),
-         tree AS (
-             SELECT oid FROM root
-             UNION
-             SELECT t.relid FROM root, LATERAL pg_catalog.pg_partition_tree(root.oid) AS t
-             WHERE root.relkind = 'p')
+             WHERE n.nspname = $1 AND c.relname = $2)
          SELECT n.nspname || '.' || c.relname AS relation, c.relkind::text AS kind, c.relpersistence::text AS persistence
          FROM pg_catalog.pg_class AS c
          JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-         WHERE c.oid = ANY (ARRAY(SELECT oid FROM tree))
+         WHERE c.oid = ANY ((SELECT root.oid || {} FROM root)::oid[])
          ORDER BY relation",
-    )
-    .bind(schema)
-    .bind(table)
-    .fetch_all(connection)
-    .await?;
+        partitions_of("root.oid")
+    );
+    let rows = unnamed::query(&query).bind(schema).bind(table).fetch_all(connection).await?;
     if rows.is_empty() {
         return Ok(TableDurability::Missing);
     }

@@ -5,6 +5,7 @@
 //! savepoint. COMMIT is sent once, only by [`commit`], and only after the guard has passed.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::FailureCause;
@@ -20,6 +21,7 @@ use super::classify::IN_FAILED_TRANSACTION;
 use super::control_transaction::begin_failed;
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
+use super::session_settings::DISABLE_JIT;
 
 type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
@@ -35,6 +37,7 @@ pub struct Tx {
     /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
     pub(crate) needs_guard: bool,
     pub(super) is_serializable: bool,
+    pub(super) is_jit_disabled: bool,
     /// The BEGIN statement and the settings that followed it.
     pub(super) begin_text: String,
 }
@@ -61,6 +64,20 @@ impl Tx {
     /// Keeps the store's sessions from other sinks, because a user's code may run in them.
     pub(crate) fn keep_private(&self) {
         self.session.connection.restrict(SessionSharing::Sink);
+    }
+
+    /// Leaves the server's JIT setting in place in the store's later transactions.
+    pub(crate) fn expect_user_queries(&self) {
+        self.session.has_user_queries.store(true, Ordering::Relaxed);
+    }
+
+    /// Turns JIT compilation off for the rest of the transaction, unless it began that way.
+    pub(crate) async fn disable_jit(&mut self) -> Result<(), sqlx::Error> {
+        if !self.is_jit_disabled {
+            self.sql().execute(DISABLE_JIT).await?;
+            self.is_jit_disabled = true;
+        }
+        Ok(())
     }
 
     /// Returns whether the store is in replica mode.
@@ -101,7 +118,13 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
-    Ok(Tx { session, needs_guard: true, is_serializable: false, begin_text: settings })
+    Ok(Tx {
+        session,
+        needs_guard: true,
+        is_serializable: false,
+        is_jit_disabled: false,
+        begin_text: settings,
+    })
 }
 
 /// Begins a transaction that writes a sink's rows, in replica mode if the store has it.
