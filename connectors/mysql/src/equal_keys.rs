@@ -210,7 +210,7 @@ fn texts(target: &WriteTarget<Table>) -> impl Iterator<Item = (usize, &Collation
 }
 
 /// Returns an expression that converts a hexadecimal text to the column's character set and collation.
-fn collated(place: &str, collation: &Collation) -> String {
+pub(crate) fn collated(place: &str, collation: &Collation) -> String {
     let Collation { charset, name, .. } = collation;
     format!("CONVERT(CONVERT(UNHEX({place}) USING utf8mb4) USING {charset}) COLLATE {name}")
 }

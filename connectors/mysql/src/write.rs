@@ -7,6 +7,7 @@
 mod by_key;
 mod forecast;
 mod insert;
+mod locking_join;
 mod preflight;
 mod replies;
 mod script;
@@ -15,7 +16,7 @@ mod sql_builder;
 mod upsert;
 
 use oncesink_engine::{Batch, Class, SinkError, Written};
-use oncesink_sql::internal::sink::Search;
+use oncesink_sql::internal::sink::{Operation, Search};
 use oncesink_sql::plan::TopicMappings;
 
 use self::forecast::Lookup;
@@ -35,10 +36,11 @@ pub(crate) async fn write(
     mappings: &TopicMappings<Table>,
     plan: &BatchChanges,
 ) -> Result<Written, SinkError> {
-    let steps = plan.steps();
+    let mut steps = plan.steps();
     // An error makes a single record bad, so it must not come from an outdated forecast.
     let lookup =
         if batch.len() == 1 && batch.has_failed_before() { Lookup::default() } else { Lookup::new(&steps) };
+    steps.retain(|step| step.operation != Operation::Lock || !lookup.locks(step.work));
     let (indexed, forecast) = preflight::check(tx, &steps, lookup).await?;
 
     let mut script = Script::new(tx.server(), indexed);

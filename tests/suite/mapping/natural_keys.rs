@@ -1,11 +1,13 @@
-//! MySQL upserts by a natural key use up no ID for a row that exists, and are right if their lookup is
-//! outdated.
+//! MySQL upserts by a natural key use up no ID for a row that exists, cause no deadlocks, and are right if their
+//! lookup is outdated.
 
+use oncesink::TopicPartition;
 use oncesink_test_support::database::Session;
-use oncesink_test_support::{Servers, eventually};
+use oncesink_test_support::mysql::Database;
+use oncesink_test_support::{Servers, eventually_within};
 
 use super::fixture::{Fixture, UPSERT};
-use crate::harness::writer::migrate;
+use crate::harness::writer::{Message, migrate};
 use crate::harness::{Account, TIMEOUT};
 
 const TABLE: &str = "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, ext int NOT NULL UNIQUE, n int CHECK (n >= 0), v text)";
@@ -103,28 +105,104 @@ async fn new_and_existing_rows_that_alternate_keep_their_order_and_their_ids() {
     }
 }
 
+#[tokio::test]
+async fn a_key_of_any_type_finds_its_row() {
+    let types = [
+        ("bigint unsigned", ["18446744073709551615", "0"]),
+        ("tinyint(1)", ["true", "-3"]),
+        ("year", ["2155", "0"]),
+        ("enum('z', 'é')", [r#""é""#, r#""z""#]),
+        ("varchar(9) CHARACTER SET latin1", [r#""é'\\""#, r#""""#]),
+        ("char(9) COLLATE utf8mb4_bin", [r#""a""#, r#""A""#]),
+        ("varbinary(9)", [r#""AP8=""#, r#""""#]),
+        ("decimal(30, 2)", ["1234567890123456789012.01", "1234567890123456789012.02"]),
+        ("date", [r#""2026-02-28""#, r#""1000-01-01""#]),
+        ("time(1)", [r#""-838:59:59""#, r#""00:00:00.1""#]),
+        ("datetime(6)", [r#""2026-02-28T01:02:03.000001""#, r#""2026-02-28T01:02:03""#]),
+        ("timestamp(3)", [r#""2026-02-28T01:02:03.001Z""#, r#""2026-02-28T01:02:03Z""#]),
+        ("double", ["0.1", "1e300"]),
+    ];
+
+    for (column_type, values) in types {
+        let table = format!(
+            "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, ext int, k {column_type} NOT NULL, n int, UNIQUE (ext, k))"
+        );
+        let mut fixture = Fixture::on_mysql(
+            &table,
+            "table = { mode = 'upsert', key = ['ext', 'k'], key_from = 'value', delete = 'none' }",
+        )
+        .await;
+
+        for (ext, n) in [(1, 1), (1, 2), (2, 2)] {
+            let message = |value| Message {
+                place: TopicPartition::new("t", 0),
+                key: String::new(),
+                value: Some(format!(r#"{{"ext":{ext},"k":{value},"n":{n}}}"#)),
+                header: None,
+            };
+            fixture.writer.write(&values.map(message)).await.unwrap();
+        }
+        assert_eq!(fixture.query("SELECT count(*), max(id), min(n) FROM t").await, "4 4 2", "{column_type}");
+    }
+}
+
+/// Waits until this many transactions of the ordinary account are waiting for a lock.
+async fn wait_for_lock_waits(database: &Database, count: usize) {
+    let waiting =
+        async || database.transactions().await.iter().filter(|transaction| transaction.waits).count();
+    eventually_within(TIMEOUT, waiting, |waiting| *waiting == count).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_statements_of_an_application_wait_instead_of_deadlocking() {
+    for mapping in [UPSERT, "table = { key = ['ext'], columns.n.add = true }"] {
+        let database = Servers::shared().await.mysql().await.database("deadlocks").await;
+        let url = database.url().to_owned();
+        migrate(&url).await;
+        let mut fixture = Fixture::new(&url, &url, TABLE, mapping).await;
+        fixture.write((1..=31).map(|ext| (ext, r#""n":0"#))).await;
+
+        // The sink waits for the delete, and the updates wait for the sink. It then creates the deleted row.
+        let mut deleting = Session::open(&url).await.unwrap();
+        deleting.execute("BEGIN; DELETE FROM t WHERE ext = 30").await.unwrap();
+        let update = async {
+            wait_for_lock_waits(&database, 1).await;
+            Session::open(&url).await.unwrap().execute("UPDATE t SET v = 'app' WHERE ext = 2").await
+        };
+        let commit = async {
+            wait_for_lock_waits(&database, 2).await;
+            deleting.execute("COMMIT").await.unwrap();
+        };
+        let (_, updated, ()) = tokio::join!(fixture.write((1..=31).map(|ext| (ext, ONE))), update, commit);
+
+        updated.expect(mapping);
+        assert_eq!(fixture.query("SELECT count(*), sum(n), count(v) FROM t").await, "31 31 1", "{mapping}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn updating_a_row_does_not_block_the_inserts_of_others() {
-    let database = Servers::shared().await.mysql().await.database("gaps").await;
-    let url = database.root_url();
-    migrate(&url).await;
-    let mut fixture = Fixture::new(&url, &url, TABLE, UPSERT).await;
-    fixture.write([(1, ONE), (2, ONE)]).await;
+    let gate = "CREATE TABLE gate (ext int PRIMARY KEY, n int); INSERT INTO gate VALUES (90, 0);
+                CREATE TRIGGER g AFTER UPDATE ON t FOR EACH ROW UPDATE gate SET n = n + 1 WHERE ext = NEW.ext";
 
-    // The sink updates the first row, and then waits for the second.
-    let mut other = Session::open(&url).await.unwrap();
-    let lock = "BEGIN; UPDATE t SET v = 'a' WHERE ext = 2";
-    other.execute(lock).await.unwrap();
-    let first_row_is_updated = async || {
-        let mut reader = Session::open(&url).await.unwrap();
-        reader.execute("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED").await.unwrap();
-        reader.texts("SELECT ext FROM t WHERE n = 2").await.pop()
-    };
-    let insert_meanwhile = async {
-        eventually(TIMEOUT, first_row_is_updated).await;
-        other.execute("INSERT INTO t (ext) VALUES (3); COMMIT").await.unwrap();
-    };
-    tokio::join!(fixture.write([(1, TWO), (2, TWO)]), insert_meanwhile);
+    for id in ["id int", "id bigint"] {
+        let database = Servers::shared().await.mysql().await.database("gaps").await;
+        let url = database.url().to_owned();
+        migrate(&url).await;
+        let setup = format!("{}; {gate}", TABLE.replace("id int", id));
+        let mut fixture = Fixture::new(&database.root_url(), &url, &setup, UPSERT).await;
+        fixture.write([(10, ONE), (30, ONE), (90, ONE)]).await;
 
-    assert_eq!(fixture.query("SELECT id, n FROM t ORDER BY id").await, "1 2 2 2 3 NULL");
+        // The sink updates old rows and rows that it has just created, and then waits at the gate.
+        let mut other = Session::open(&url).await.unwrap();
+        other.execute("BEGIN; UPDATE gate SET n = 1").await.unwrap();
+        let insert_meanwhile = async {
+            wait_for_lock_waits(&database, 1).await;
+            other.execute("INSERT INTO t (ext) VALUES (5), (15), (25), (35), (95); COMMIT").await.unwrap();
+        };
+        let records = [(10, TWO), (20, ONE), (20, TWO), (30, TWO), (40, ONE), (40, TWO), (90, TWO)];
+        tokio::join!(fixture.write(records), insert_meanwhile);
+
+        assert_eq!(fixture.query("SELECT count(*), sum(n) FROM t").await, "10 10", "{id}");
+    }
 }

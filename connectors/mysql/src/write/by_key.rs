@@ -10,7 +10,6 @@ use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
-use crate::catalog::ColumnType;
 use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
@@ -26,21 +25,6 @@ pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
     }
 }
 
-/// Returns the maximum number of keys for [`SqlBuilder::look_up`].
-pub(super) fn looked_up_keys_max(work: &TableChanges) -> usize {
-    if integer_key_type(work).is_some() { 1000 } else { keys_max(work, Operation::Find) }
-}
-
-/// If the key is one integer column, returns a type that holds all of its values.
-pub(super) fn integer_key_type(work: &TableChanges) -> Option<&'static str> {
-    let [column] = work.key[..] else { return None };
-    match work.table.kind(column)? {
-        ColumnType::Signed(_) => Some("BIGINT"),
-        ColumnType::Unsigned(_) => Some("BIGINT UNSIGNED"),
-        _ => None,
-    }
-}
-
 impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position of each one that exists.
     pub(super) fn find(&mut self, rows: &[StepRow<'p>]) {
@@ -50,31 +34,6 @@ impl<'p> SqlBuilder<'p> {
         write!(self, " FROM {table}");
         self.filter(rows, None);
         self.push(" FOR UPDATE");
-    }
-
-    /// Appends a query for the position and the generated ID of each row that exists. It takes no locks.
-    pub(super) fn look_up(&mut self, rows: &[StepRow<'p>]) {
-        let table = &*self.work.table;
-        let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
-
-        // A join costs the server half as much as a list, but only integers pass through JSON unchanged.
-        if let Some(key_type) = integer_key_type(self.work) {
-            let key = self.work.key[0];
-            write!(self, "SELECT oncesink_number - 1, {id} FROM JSON_TABLE('[");
-            self.list(",", rows, |sql, row| sql.operand(*row, key));
-            return write!(
-                self,
-                "]', '$[*]' COLUMNS (oncesink_number FOR ORDINALITY, oncesink_key {key_type} PATH '$')) AS oncesink_keys \
-                 STRAIGHT_JOIN {} ON {} = oncesink_key",
-                table.sql(),
-                name(table, key)
-            );
-        }
-
-        self.push("SELECT ");
-        self.position(rows);
-        write!(self, ", {id} FROM {}", table.sql());
-        self.filter(rows, None);
     }
 
     /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores

@@ -1,19 +1,22 @@
-//! Looks the keys of a batch up in bulk, and predicts whether each upsert will find its row.
+//! Locks the rows of a batch by their keys, and works out from that whether each upsert will find its row.
 //!
-//! Invariant: no result depends on a forecast being right. The lookup takes no locks, so it shares the round
-//! trip of the preflight and cannot cause a deadlock. Another transaction, a trigger or a cascade can
-//! therefore outdate it. The script [confirms](super::upsert) whatever it has relied on, and is otherwise
-//! repeated without a forecast.
+//! Invariant: a row is locked through the index of its key before any statement uses its ID. An application's
+//! statement takes its locks in the same order, so it cannot deadlock with ours. The keys of a table are locked
+//! in ascending order, so that writers wait for each other too.
+//!
+//! No other transaction can change a locked row, but our own triggers and cascades can. The script therefore
+//! [confirms](super::upsert) what it has relied on, and is otherwise repeated without a forecast.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use oncesink_sql::internal::sink::{Operation, StepRow};
 use sqlx::Row;
 
 use super::sql_builder::SqlBuilder;
-use super::{by_key, upsert};
+use super::{locking_join, upsert};
 use crate::catalog::unique;
 use crate::sink::{Step, TableChanges};
+use crate::store::ServerInfo;
 use crate::store::script::{Command, Reply};
 
 /// What a write is expected to find under its key.
@@ -45,7 +48,7 @@ fn address(row: &StepRow<'_>) -> (usize, usize) {
     (std::ptr::from_ref(row.group).addr(), row.index)
 }
 
-/// The keys to look up. Mappings that have the same table and key columns share their entry.
+/// The keys to lock. Mappings that have the same table and key columns share their entry.
 #[derive(Default)]
 pub(super) struct Lookup<'p> {
     tables: Vec<TableKeys<'p>>,
@@ -55,56 +58,52 @@ pub(super) struct Lookup<'p> {
 
 struct TableKeys<'p> {
     work: &'p TableChanges,
-    positions: HashMap<Vec<u8>, usize>,
-    /// For each distinct key, a row that has it.
+    /// The distinct keys in ascending order.
+    keys: Vec<Vec<u8>>,
+    /// For each key, a row that has it.
     rows: Vec<StepRow<'p>>,
     expected: Vec<Expected>,
 }
 
 impl<'p> Lookup<'p> {
     pub(super) fn new(steps: &[Step<'p>]) -> Self {
-        let mut lookup = Self::default();
+        let mut needed: Vec<&TableChanges> = Vec::new();
         for step in steps.iter().filter(|step| needs_forecast(step)) {
-            let work = step.work;
-            let index = lookup.index_of(work).unwrap_or(lookup.tables.len());
-            if index == lookup.tables.len() {
-                lookup.tables.push(TableKeys {
-                    work,
-                    positions: HashMap::new(),
-                    rows: Vec::new(),
-                    expected: Vec::new(),
-                });
+            if !needed.iter().any(|work| have_same_rows(work, step.work)) {
+                needed.push(step.work);
             }
+        }
 
-            let keys = &mut lookup.tables[index];
-            for row in &step.rows {
-                keys.positions.entry(row.key(work)).or_insert_with(|| {
-                    keys.rows.push(*row);
-                    keys.rows.len() - 1
-                });
+        let mut lookup = Self::default();
+        for step in steps {
+            let is_needed =
+                |work: &&TableChanges| have_same_rows(work, step.work) || is_parent(step.work, work);
+            if !lookup.locks(step.work) && needed.iter().any(is_needed) {
+                lookup.tables.push(TableKeys::new(step.work, steps));
             }
         }
         lookup
     }
 
-    fn index_of(&self, work: &TableChanges) -> Option<usize> {
-        self.tables.iter().position(|TableKeys { work: other, .. }| {
-            other.table.name == work.table.name
-                && other.table.schema == work.table.schema
-                && other.key == work.key
-        })
+    /// Returns whether the lookup locks all rows of these changes.
+    pub(super) fn locks(&self, work: &TableChanges) -> bool {
+        self.index_of(work).is_some()
     }
 
-    /// Returns the queries. `limit` is the server's `max_allowed_packet`.
-    pub(super) fn commands(&mut self, limit: usize) -> Vec<Command<'p>> {
+    fn index_of(&self, work: &TableChanges) -> Option<usize> {
+        self.tables.iter().position(|keys| have_same_rows(keys.work, work))
+    }
+
+    /// Returns the queries.
+    pub(super) fn commands(&mut self, server: &ServerInfo) -> Vec<Command<'p>> {
         let mut commands = Vec::new();
         for (index, keys) in self.tables.iter_mut().enumerate() {
-            for rows in keys.rows.chunks(by_key::looked_up_keys_max(keys.work)) {
+            for rows in keys.rows.chunks(locking_join::keys_max(keys.work)) {
                 let mut sql = SqlBuilder::new(keys.work, false);
-                sql.look_up(rows);
+                sql.lock_in_order(rows, server.is_mariadb);
 
                 let first = keys.expected.len();
-                let fits = sql.command.fits(limit);
+                let fits = sql.command.fits(server.max_allowed_packet);
                 keys.expected
                     .resize(first + rows.len(), if fits { Expected::NoRow } else { Expected::Unknown });
                 if fits {
@@ -114,6 +113,11 @@ impl<'p> Lookup<'p> {
             }
         }
         commands
+    }
+
+    /// Returns the changes whose rows one of the [`Self::commands`] locks.
+    pub(super) fn changes_of(&self, query: usize) -> Option<&'p TableChanges> {
+        Some(self.tables[self.queries.get(query)?.0].work)
     }
 
     /// Reads the replies to [`Self::commands`], and follows each key through the steps.
@@ -143,7 +147,19 @@ impl<'p> Lookup<'p> {
     }
 }
 
-impl TableKeys<'_> {
+impl<'p> TableKeys<'p> {
+    /// Collects the keys that any step has for the table of `work`.
+    fn new(work: &'p TableChanges, steps: &[Step<'p>]) -> Self {
+        let has_keys = |step: &&Step<'p>| {
+            have_same_rows(work, step.work)
+                && !matches!(step.operation, Operation::Lock | Operation::Truncate)
+        };
+        let rows = steps.iter().filter(has_keys).flat_map(|step| &step.rows);
+
+        let (keys, rows) = BTreeMap::from_iter(rows.map(|row| (row.key(work), *row))).into_iter().unzip();
+        Self { work, keys, rows, expected: Vec::new() }
+    }
+
     fn follow(&mut self, step: &Step<'_>, forecast: &mut Forecast) {
         match step.operation {
             Operation::Truncate => return self.expected.fill(Expected::NoRow),
@@ -153,8 +169,8 @@ impl TableKeys<'_> {
 
         let has_version = step.work.changes.merge().version.is_some();
         for row in &step.rows {
-            let Some(position) = self.positions.get(&row.key(step.work)) else { continue };
-            let expected = &mut self.expected[*position];
+            let Ok(position) = self.keys.binary_search(&row.key(step.work)) else { continue };
+            let expected = &mut self.expected[position];
             forecast.0.insert(address(row), *expected);
 
             *expected = match (step.operation, *expected) {
@@ -166,6 +182,17 @@ impl TableKeys<'_> {
             };
         }
     }
+}
+
+fn have_same_rows(one: &TableChanges, other: &TableChanges) -> bool {
+    one.table.name == other.table.name && one.table.schema == other.table.schema && one.key == other.key
+}
+
+/// A cascade locks a parent before its children, so a batch that changes both must keep that order too.
+fn is_parent(parent: &TableChanges, child: &TableChanges) -> bool {
+    parent.mode.folds()
+        && child.table.behaviour.may_refer_to(&*parent.table)
+        && unique::is_searchable(&parent.table, &parent.key)
 }
 
 fn needs_forecast(step: &Step<'_>) -> bool {

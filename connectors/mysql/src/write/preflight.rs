@@ -1,5 +1,5 @@
-//! Asks the server in one round trip whether the tables are unaltered, how it would look up lists of keys,
-//! and which rows exist.
+//! Asks the server in one round trip whether the tables are unaltered and how it would look up lists of keys.
+//! The same round trip locks the rows that upserts depend on.
 //!
 //! Invariant: this runs before any row is written, because a non-transactional engine would keep the row. The
 //! metadata locks that it takes block ALTER, so the server reads our values by the expected definitions.
@@ -60,7 +60,7 @@ pub(super) async fn check<'p>(
     }
 
     let first_lookup = commands.len();
-    commands.extend(lookup.commands(tx.server().max_allowed_packet));
+    commands.extend(lookup.commands(tx.server()));
 
     let replies = tx.run(&commands).await;
     for (table, replies) in tables.iter().zip(replies.succeeded.chunks_exact(2)) {
@@ -74,7 +74,15 @@ pub(super) async fn check<'p>(
         }
     }
 
-    let replies = replies.all()?;
+    let failed_lookup =
+        replies.succeeded.len().checked_sub(first_lookup).and_then(|nth| lookup.changes_of(nth));
+    let replies = replies.all().map_err(|error| match failed_lookup {
+        Some(work) => {
+            Failure::from(error).context(&format!("{} {}", Operation::Lock.keywords(), work.table.display()))
+        }
+        None => error.into(),
+    })?;
+
     let mut indexed = IndexedOperations::new();
     for (operation, plan) in explained.into_iter().zip(&replies[first_plan..]) {
         if uses_index(plan.rows.first().ok_or(sqlx::Error::RowNotFound)?)? {
@@ -94,8 +102,8 @@ fn longest_key_lists<'s, 'p>(steps: &'s [Step<'p>]) -> BTreeMap<(usize, Operatio
     let mut longest = BTreeMap::new();
     for step in steps.iter().filter(|step| step.rows.len() >= EXPLAINED_KEYS_MIN) {
         let operations: &[Operation] = match step.operation {
-            Operation::UpdateOrInsert if step.work.mode != Mode::Upsert => &[Operation::Find],
-            Operation::UpdateOrInsert | Operation::Update => &[Operation::Find, Operation::Update],
+            Operation::UpdateOrInsert if step.work.mode == Mode::Upsert => &[Operation::Update],
+            Operation::Update => &[Operation::Find, Operation::Update],
             _ => std::slice::from_ref(&step.operation),
         };
         for &operation in operations {

@@ -102,7 +102,7 @@ impl<'p> Script<'p> {
             return replies::check(tx, &self.checks, replies, &mut Vec::new());
         }
 
-        tracing::debug!("rows have changed since they were looked up, so the batch is written again");
+        tracing::debug!("rows have changed since they were locked, so the batch is written again");
         let mut again = Self::new(tx.server(), self.indexed);
         again.add(&steps[0], Command::new("ROLLBACK TO SAVEPOINT oncesink_forecast"), Check::Nothing);
         again.add_batch(steps, Forecast::default())?;

@@ -1,33 +1,32 @@
 //! Adds the statements for rows that may exist already.
 //!
 //! The server's upsert first inserts a row under a new AUTO_INCREMENT number, and only then notices a
-//! conflict on a natural key. That uses the number up, and locks the gap at the end of the table. An existing
-//! row therefore proposes its stored ID. It should not share a statement with a new row, for which the server
-//! would reserve as many numbers as the statement has rows.
+//! conflict on a natural key. That uses the number up, and locks a gap in the index of the key, so that writers
+//! of different keys deadlock. An existing row therefore proposes its stored ID. If it shares a statement with
+//! a new row, the server reserves a number for each row. That is allowed only for a 64-bit ID.
 //!
 //! Invariant: whenever a statement is right only if the [forecast](super::forecast) is, a reply confirms
 //! that.
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{HashMap, HashSet};
 use std::mem::discriminant;
 
 use oncesink_engine::Failure;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 
-use super::by_key;
 use super::forecast::Expected;
 use super::insert::{self, ProposedIds};
+use super::locking_join;
 use super::replies::Check;
 use super::script::{INSERT_ROWS, Script, in_order};
 use super::sql_builder::SqlBuilder;
 use crate::catalog::unique;
 use crate::sink::{Step, TableChanges};
 
-/// If new and existing rows alternate more often than this, gaps in a 64-bit ID are cheaper than the
-/// statements.
-const ALTERNATIONS_MAX: usize = 200;
+/// With more runs of new and of existing rows than this, gaps in a 64-bit ID are cheaper than the statements.
+const RUNS_MAX: usize = 3;
 
 /// Returns the AUTO_INCREMENT column if a row omits it, and may propose its stored value. A trigger that
 /// reads the column expects 0 there.
@@ -118,60 +117,77 @@ impl<'p> Script<'p> {
         id: usize,
     ) -> Result<(), Failure> {
         let runs = self.split_by_forecast(rows);
-        if runs.len() > ALTERNATIONS_MAX && !step.work.table.ids_can_run_out() {
-            return self.propose_expected_ids(step, rows, id);
+        let may_mix = runs.len() > RUNS_MAX
+            && !step.work.table.ids_can_run_out()
+            && runs.iter().all(|(expected, _)| *expected != Expected::Unknown);
+        if may_mix {
+            return self
+                .split_after_creation(step, rows)
+                .into_iter()
+                .try_for_each(|rows| self.propose_ids(step, rows, id));
         }
 
-        runs.into_iter().try_for_each(|(expected, rows)| match expected {
-            Expected::NoRow => self.plain_insert(step, rows),
-            Expected::RowWithId(_) => self.propose_expected_ids(step, rows, id),
-            Expected::Row => {
-                rows.chunks(INSERT_ROWS).try_for_each(|rows| self.propose_current_ids(step, rows, id))
-            }
-            Expected::Unknown => rows.chunks(1).try_for_each(|row| self.propose_current_ids(step, row, id)),
+        runs.into_iter().try_for_each(|(expected, rows)| {
+            let most = if expected == Expected::Unknown { 1 } else { INSERT_ROWS };
+            rows.chunks(most).try_for_each(|rows| self.propose_ids(step, rows, id))
         })
     }
 
-    /// Proposes the IDs that the forecast has. Each of them must meet its row.
-    fn propose_expected_ids(
-        &mut self,
-        step: &'p Step<'p>,
-        rows: &[StepRow<'p>],
-        column: usize,
-    ) -> Result<(), Failure> {
-        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: true };
-        for row in rows {
-            if let Expected::RowWithId(id) = self.forecast.of(row) {
-                ids.by_key.insert(row.key(step.work), id.to_string());
-                self.expected_conflicts += 1;
+    /// Splits rows into statements. A row that repeats a new key begins another one, because it needs the ID.
+    fn split_after_creation<'r>(&self, step: &Step<'_>, rows: &'r [StepRow<'p>]) -> Vec<&'r [StepRow<'p>]> {
+        let mut created = HashSet::new();
+        let continues = |one: &StepRow<'p>, next: &StepRow<'p>| {
+            if self.forecast.of(one) == Expected::NoRow {
+                created.insert(one.key(step.work));
             }
-        }
-
-        self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
+            let needs_new_id =
+                self.forecast.of(next) == Expected::Row && created.contains(&next.key(step.work));
+            if needs_new_id {
+                created.clear();
+            }
+            !needs_new_id
+        };
+        rows.chunk_by(continues).flat_map(|rows| rows.chunks(INSERT_ROWS)).collect()
     }
 
-    /// Lets the server lock each row, and propose the ID that it finds.
-    fn propose_current_ids(
+    /// Adds an upsert in which each existing row proposes its ID. The server locks the rows whose ID the
+    /// forecast lacks, and reads it into a variable.
+    fn propose_ids(
         &mut self,
         step: &'p Step<'p>,
         rows: &[StepRow<'p>],
         column: usize,
     ) -> Result<(), Failure> {
-        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts: false };
-        for (nth, row) in rows.iter().enumerate() {
-            if let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) {
+        let counts_conflicts = rows.iter().any(|row| matches!(self.forecast.of(row), Expected::RowWithId(_)));
+        let mut ids = ProposedIds { column, by_key: HashMap::new(), counts_conflicts };
+
+        for row in rows {
+            let expected = self.forecast.of(row);
+            if expected == Expected::NoRow {
+                continue;
+            }
+            self.expected_conflicts += usize::from(counts_conflicts);
+
+            let nth = ids.by_key.len();
+            let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) else { continue };
+            if let Expected::RowWithId(id) = expected {
+                entry.insert(id.to_string());
+            } else {
                 let variable = entry.insert(format!("@oncesink_id_{nth}"));
                 self.write(step, &[*row], 1, &|sql, row| sql.read_into(variable, column, row))?;
             }
         }
 
+        if ids.by_key.is_empty() {
+            return self.plain_insert(step, rows);
+        }
         self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
     }
 
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
     pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
-        // Writers may share the keys of an unordered step or of totals, and would often refute each other's
-        // forecast.
+        // A missing row cannot be locked. Writers may share the keys of an unordered step or of totals, and
+        // would often create each other's rows.
         let expects_other_writers = !step.is_ordered || !step.work.changes.merge().sums.is_empty();
 
         for (expected, rows) in self.split_by_forecast(&step.rows) {
@@ -199,7 +215,7 @@ impl<'p> Script<'p> {
             self.confirm(step, rows, true)?;
         }
 
-        let most = self.locked_keys_max(step, Operation::Update);
+        let most = self.keys_max(work, Operation::Update);
         for run in work.compatible_runs(&changing, |column| work.table.omissions.can_keep(column)) {
             for (rows, command) in self.build(step, run, most, &in_order(step, SqlBuilder::update))? {
                 let check = if matches_all { Check::ForecastMatches(rows.len()) } else { Check::Nothing };
@@ -209,21 +225,16 @@ impl<'p> Script<'p> {
         Ok(())
     }
 
-    /// Locks the rows, and confirms that all of them exist, or that none does.
+    /// Confirms that all of the rows exist, or that none does.
     fn confirm(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>], exist: bool) -> Result<(), Failure> {
-        let most = self.locked_keys_max(step, Operation::Find);
-        for (rows, command) in self.build(step, rows, most, &SqlBuilder::find)? {
+        let is_mariadb = self.is_mariadb;
+        let most = locking_join::keys_max(step.work);
+        for (rows, command) in
+            self.build(step, rows, most, &|sql, rows| sql.lock_in_order(rows, is_mariadb))?
+        {
             self.add(step, command, Check::ForecastRows(if exist { rows.len() } else { 0 }));
         }
         Ok(())
-    }
-
-    /// A statement locks its rows in the order of the index. An unordered step must lock them in our order of
-    /// the keys, which is the same only for integers.
-    fn locked_keys_max(&self, step: &Step<'_>, operation: Operation) -> usize {
-        let work = step.work;
-        let has_same_order = by_key::integer_key_type(work).is_some();
-        if step.is_ordered || has_same_order { self.keys_max(work, operation) } else { 1 }
     }
 
     /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.

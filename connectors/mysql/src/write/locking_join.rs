@@ -1,0 +1,135 @@
+//! Builds the query that locks the rows of many keys through the index of the key.
+//!
+//! Invariant: the rows are locked in the order of the list, and no other row is locked. The keys are joined
+//! with the table for that. A condition such as `IN` would lock in the order of the index, or scan the table.
+//! Apart from integers, values appear only as hexadecimal digits.
+
+use oncesink_sql::internal::sink::StepRow;
+
+use super::sql_builder::{SqlBuilder, name};
+use crate::catalog::{ColumnType, unique};
+use crate::sink::TableChanges;
+use crate::{equal_keys, quote};
+
+/// The maximum number of keys in one join.
+const KEYS_MAX: usize = 1000;
+
+/// How the values of a key column pass through JSON.
+enum JsonForm<'t> {
+    /// As an integer of this type.
+    Integer(&'static str),
+    /// As the number of one of these labels.
+    Ordinal(&'t [String]),
+    /// As hexadecimal digits, which this expression converts to the type of the column.
+    Hexadecimal(String),
+}
+
+impl<'t> JsonForm<'t> {
+    /// Returns `None` for a type that the server could not look up in an index. `field` names the JSON value.
+    fn of(kind: &'t ColumnType, field: &str) -> Option<Self> {
+        let cast = |to: &str| Self::Hexadecimal(format!("CAST(CONVERT(UNHEX({field}) USING ascii) AS {to})"));
+
+        Some(match kind {
+            ColumnType::Signed(_) | ColumnType::Boolean { .. } | ColumnType::Year => Self::Integer("BIGINT"),
+            ColumnType::Unsigned(_) => Self::Integer("BIGINT UNSIGNED"),
+            ColumnType::Enum(labels) => Self::Ordinal(labels),
+            ColumnType::Text(text) => {
+                Self::Hexadecimal(equal_keys::collated(field, text.collation.as_ref()?))
+            }
+            ColumnType::Binary(_) | ColumnType::Bytes(_) => Self::Hexadecimal(format!("UNHEX({field})")),
+            ColumnType::Decimal { bounds, .. } => {
+                cast(&format!("DECIMAL({},{})", bounds.precision, bounds.scale))
+            }
+            ColumnType::Date => cast("DATE"),
+            ColumnType::Time(_) => cast("TIME(6)"),
+            ColumnType::Datetime(_) | ColumnType::Timestamp { .. } => cast("DATETIME(6)"),
+            ColumnType::Uuid => cast("UUID"),
+            _ => return None,
+        })
+    }
+}
+
+fn field(nth: usize) -> String {
+    format!("oncesink_key_{nth}")
+}
+
+fn json_forms(work: &TableChanges) -> Option<Vec<JsonForm<'_>>> {
+    let form = |(nth, column): (usize, &usize)| JsonForm::of(work.table.kind(*column)?, &field(nth));
+    work.key.iter().enumerate().map(form).collect()
+}
+
+/// Returns the maximum number of keys for [`SqlBuilder::lock_in_order`].
+pub(super) fn keys_max(work: &TableChanges) -> usize {
+    if json_forms(work).is_some() { KEYS_MAX } else { 1 }
+}
+
+impl<'p> SqlBuilder<'p> {
+    /// Appends a query that locks the rows, and returns the position and the generated ID of each one that
+    /// exists.
+    pub(super) fn lock_in_order(&mut self, rows: &[StepRow<'p>], is_mariadb: bool) {
+        let work = self.work;
+        let table = &*work.table;
+        let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
+
+        let forms = json_forms(work).filter(|_| rows.len() > 1);
+        let Some((forms, index)) = forms.zip(unique::of_key(table, &work.key)) else {
+            write!(self, "SELECT 0, {id} FROM {}", table.sql());
+            self.filter(rows, None);
+            return self.push(" FOR UPDATE");
+        };
+
+        write!(self, "SELECT oncesink_number - 1, {id} FROM ");
+        self.json_table(rows, &forms);
+
+        let index = quote::identifier(&index.name);
+        write!(self, " AS oncesink_keys STRAIGHT_JOIN {} AS t FORCE INDEX ({index}) ON ", table.sql());
+        self.list(" AND ", work.key.iter().zip(&forms).enumerate(), |sql, (nth, (column, form))| {
+            let column = name(table, *column);
+            match form {
+                JsonForm::Hexadecimal(converted) => write!(sql, "t.{column} = {converted}"),
+                JsonForm::Integer(_) | JsonForm::Ordinal(_) => write!(sql, "t.{column} = {}", field(nth)),
+            }
+        });
+
+        // MySQL refuses to lock a JSON table, and MariaDB has no way to name a table.
+        self.push(if is_mariadb { " FOR UPDATE" } else { " FOR UPDATE OF t" });
+    }
+
+    /// Appends a table with a numbered row for each key.
+    fn json_table(&mut self, rows: &[StepRow<'p>], forms: &[JsonForm<'_>]) {
+        let key = &self.work.key;
+
+        self.push("JSON_TABLE('[");
+        self.list(",", rows, |sql, row| {
+            sql.push("[");
+            sql.list(",", key.iter().zip(forms), |sql, (column, form)| sql.json_value(*row, *column, form));
+            sql.push("]");
+        });
+
+        self.push("]', '$[*]' COLUMNS (oncesink_number FOR ORDINALITY");
+        for (nth, (column, form)) in key.iter().zip(forms).enumerate() {
+            let type_name = match form {
+                JsonForm::Integer(type_name) => (*type_name).to_owned(),
+                JsonForm::Ordinal(_) => "INT".to_owned(),
+                JsonForm::Hexadecimal(_) => {
+                    let lengths = rows.iter().filter_map(|row| row.cell(*column)).map(<[u8]>::len);
+                    format!("VARCHAR({}) CHARACTER SET ascii", 2 * lengths.max().unwrap_or_default())
+                }
+            };
+            write!(self, ", {} {type_name} PATH '$[{nth}]'", field(nth));
+        }
+        self.push("))");
+    }
+
+    fn json_value(&mut self, row: StepRow<'p>, column: usize, form: &JsonForm<'_>) {
+        let Some(cell) = row.cell(column) else { return self.push("null") };
+        match form {
+            JsonForm::Integer(_) => self.operand(row, column),
+            JsonForm::Ordinal(labels) => match labels.iter().position(|label| label.as_bytes() == cell) {
+                Some(position) => write!(self, "{}", position + 1),
+                None => self.push("null"),
+            },
+            JsonForm::Hexadecimal(_) => write!(self, "\"{}\"", hex::encode(cell)),
+        }
+    }
+}
