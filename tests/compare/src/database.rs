@@ -6,6 +6,7 @@ use oncesink_test_support::database::Session;
 use oncesink_test_support::url;
 
 use crate::deployment::{COPY, Deployment, Kind};
+use crate::production;
 
 const PASSWORD: &str = "compare";
 
@@ -47,6 +48,8 @@ pub(crate) struct Database<'d> {
     /// The administrator's URL.
     pub(crate) url: String,
     pub(crate) session: Session,
+    /// The process that serves this session on Postgres.
+    pub(crate) backend: Option<u32>,
 }
 
 impl<'d> Database<'d> {
@@ -62,7 +65,12 @@ impl<'d> Database<'d> {
 
         let url = url::with_database(server, name);
         let session = Session::open(&url).await.expect("connecting to the database");
-        let mut database = Self { deployment, name, url, session };
+        let mut database = Self { deployment, name, url, session, backend: None };
+        if deployment.kind == Kind::Postgres {
+            let [pid] = database.query("SELECT pg_backend_pid()").await.remove(0);
+            database.backend = Some(pid.parse().expect("a process ID"));
+        }
+
         for role in database.roles() {
             let password = deployment.kind.choose("PASSWORD", "IDENTIFIED BY");
             let mut sql = format!("CREATE USER {role} {password} '{PASSWORD}'");
@@ -75,6 +83,7 @@ impl<'d> Database<'d> {
             database.session.execute(&sql).await.expect("creating a role");
         }
 
+        production::create_table(deployment, &mut database).await;
         if let Some(schema) = &deployment.schema {
             database.execute_for_each_copy(schema).await.map_err(|error| format!("the schema: {error}"))?;
         }
@@ -152,6 +161,22 @@ impl<'d> Database<'d> {
             "SELECT '', txid_current()",
             "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_begin', 'Com_xa_start')",
         );
+        self.sum(sql).await
+    }
+
+    /// Returns the sum of the status variables of MySQL that match a pattern.
+    pub(crate) async fn status(&mut self, pattern: &str) -> u64 {
+        self.sum(&format!("SHOW GLOBAL STATUS LIKE '{pattern}'")).await
+    }
+
+    /// Returns the number of Postgres sessions that have one of the deployment's roles.
+    pub(crate) async fn sessions_of_roles(&mut self) -> u64 {
+        let roles = self.roles().join("', '");
+        self.sum(&format!("SELECT '', count(*) FROM pg_stat_activity WHERE usename IN ('{roles}')")).await
+    }
+
+    /// Runs a query for names and counts, and returns the sum of the counts.
+    async fn sum(&mut self, sql: &str) -> u64 {
         self.query(sql).await.iter().map(|[_, count]| count.parse::<u64>().expect("a count")).sum()
     }
 
@@ -173,6 +198,7 @@ impl<'d> Database<'d> {
     pub(crate) async fn contents(&mut self) -> BTreeMap<String, Table> {
         let mut tables = self.columns().await;
         tables.retain(|table, _| table != "kafka_offsets" && !table.starts_with("oncesink_"));
+        tables.retain(|table, _| !self.deployment.settings.summarized_tables.contains(table));
         tables.insert(
             "oncesink_dead_letters".into(),
             DEAD_LETTER_COLUMNS.split(", ").map(Into::into).collect(),

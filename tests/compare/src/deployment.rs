@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use oncesink_test_support::workloads::{self, Workload};
 use serde::Deserialize;
 
-use crate::records::Records;
+use crate::differences::Limit;
+use crate::production::Production;
+use crate::records::{Phase, Records};
 
 /// The placeholder for the number of a copy.
 pub(crate) const COPY: &str = "<<copy>>";
@@ -57,7 +59,12 @@ pub(crate) struct Settings {
     pub(crate) records: Vec<Records>,
     volatile_columns: Vec<String>,
     pub(crate) counted_tables: Vec<String>,
+    pub(crate) summarized_tables: Vec<String>,
     pub(crate) stopped_partitions: usize,
+    pub(crate) ignore_live_costs: bool,
+    pub(crate) production: Option<Production>,
+    /// The limits by the name of their cost.
+    pub(crate) limits: BTreeMap<String, Limit>,
     intended: Vec<Intended>,
 }
 
@@ -140,7 +147,7 @@ impl Deployment {
             .collect::<Result<_, _>>()
             .map_err(|error| format!("oncesink.toml: {error}"))?;
 
-        Ok(Self {
+        let deployment = Self {
             name: folder.file_name().unwrap_or_default().to_string_lossy().into_owned(),
             kind,
             workload: settings.workload.as_ref().map(WorkloadChoice::find).transpose()?,
@@ -148,7 +155,12 @@ impl Deployment {
             grants: sql("grants")?,
             configs,
             settings,
-        })
+        };
+
+        if let Some(production) = &deployment.settings.production {
+            production.validate(&deployment).map_err(|error| format!("deployment.toml: {error}"))?;
+        }
+        Ok(deployment)
     }
 
     pub(crate) fn label(&self) -> String {
@@ -165,6 +177,19 @@ impl Deployment {
 
     pub(crate) fn partitions(&self) -> i32 {
         self.settings.partitions.map_or(2, |count| count.get().into())
+    }
+
+    pub(crate) fn has_live_records(&self) -> bool {
+        self.settings.records.iter().any(|records| records.phase == Phase::Live)
+    }
+
+    pub(crate) fn has_session_pooler(&self) -> bool {
+        self.settings.pooler.is_some_and(|pooler| matches!(pooler.mode, PoolMode::Session))
+    }
+
+    /// Returns whether the database server has a replica.
+    pub(crate) fn is_replicated(&self) -> bool {
+        self.kind == Kind::Mysql && self.settings.production.is_some()
     }
 
     /// Returns whether `table.column` is among the volatile columns of any copy.

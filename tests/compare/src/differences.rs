@@ -1,9 +1,20 @@
 //! Compares the outcomes of two runs, and decides which differences are failures.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
 
 use crate::database::Table;
-use crate::run::{Cost, Outcome};
+use crate::outcome::{Check, Cost, Outcome};
+
+/// The most that a cost may be. For that cost, it replaces the rule against doubling.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Limit {
+    AtMost(u64),
+    /// A multiple of the earlier release's cost.
+    TimesEarlier(f64),
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -17,6 +28,10 @@ pub(crate) enum Verdict {
     Intended(String),
     Different,
     Doubled,
+    /// A cost is above the deployment's limit.
+    Exceeded,
+    /// The application has had an error, or the replica differs.
+    Harmful,
     Stalled,
     /// The deployment could not be set up.
     Error,
@@ -47,11 +62,24 @@ impl Finding {
     }
 
     pub(crate) fn fails(&self) -> bool {
-        matches!(self.verdict, Verdict::Different | Verdict::Doubled | Verdict::Stalled | Verdict::Error)
+        self.is_too_costly()
+            || matches!(
+                self.verdict,
+                Verdict::Different | Verdict::Harmful | Verdict::Stalled | Verdict::Error
+            )
+    }
+
+    pub(crate) fn is_too_costly(&self) -> bool {
+        matches!(self.verdict, Verdict::Doubled | Verdict::Exceeded)
     }
 }
 
-pub(crate) fn between(earlier: &Outcome, current: &Outcome, is_same_binary: bool) -> Vec<Finding> {
+pub(crate) fn between(
+    earlier: &Outcome,
+    current: &Outcome,
+    limits: &BTreeMap<String, Limit>,
+    is_same_binary: bool,
+) -> Vec<Finding> {
     let both = [earlier, current];
 
     // The rows and costs of an unfinished run mean nothing.
@@ -78,9 +106,18 @@ pub(crate) fn between(earlier: &Outcome, current: &Outcome, is_same_binary: bool
         findings.push(compare_rows(name, tables));
     }
 
+    for ((name, before), now) in earlier.checks.iter().zip(current.checks.values()) {
+        findings.push(compare_checks(name, before, now));
+    }
+
     for (name, before) in &earlier.costs {
-        findings
-            .extend(current.costs.get(name).map(|now| compare_costs(name, before, now, Verdict::Doubled)));
+        findings.extend(current.costs.get(name).map(|now| match limits.get(name) {
+            Some(limit) => apply_limit(name, before, now, *limit),
+            None => compare_costs(name, before, now, Verdict::Doubled),
+        }));
+    }
+    for name in limits.keys().filter(|name| !current.costs.contains_key(*name)) {
+        findings.push(Finding::error(format!("{name:?} has a limit, but is not a cost of this deployment")));
     }
 
     let [before, now] =
@@ -100,6 +137,34 @@ fn compare_costs(name: &str, earlier: &Cost, current: &Cost, if_doubled: Verdict
         Verdict::Similar
     };
     Finding::new(name, [earlier.amount, current.amount], verdict)
+}
+
+fn apply_limit(name: &str, earlier: &Cost, current: &Cost, limit: Limit) -> Finding {
+    let most = match limit {
+        Limit::AtMost(amount) => amount,
+        Limit::TimesEarlier(factor) => (earlier.amount as f64 * factor) as u64,
+    };
+
+    let mut finding = compare_costs(name, earlier, current, Verdict::Similar);
+    if current.amount > most {
+        finding.verdict = Verdict::Exceeded;
+        finding.details.push(format!("the limit is {most}"));
+    } else if earlier.amount > most {
+        finding.verdict = Verdict::Better;
+    }
+    finding
+}
+
+/// A check must pass even if the earlier release fails it too.
+fn compare_checks(name: &str, earlier: &Check, current: &Check) -> Finding {
+    let verdict = match [earlier.has_passed, current.has_passed] {
+        [true, true] => Verdict::Similar,
+        [false, true] => Verdict::Better,
+        [_, false] => Verdict::Harmful,
+    };
+
+    let summaries = [&earlier.summary, &current.summary];
+    Finding { details: current.details.clone(), ..Finding::new(name, summaries, verdict) }
 }
 
 fn compare_columns(name: &str, tables: [&Table; 2]) -> Option<Finding> {
@@ -162,7 +227,7 @@ mod tests {
     }
 
     fn failures(earlier: &Outcome, current: &Outcome) -> Vec<String> {
-        between(earlier, current, false)
+        between(earlier, current, &BTreeMap::new(), false)
             .into_iter()
             .filter(Finding::fails)
             .map(|found| found.subject)
@@ -199,6 +264,36 @@ mod tests {
         for (earlier, current) in [(30, 59), (2, 22), (60, 30)] {
             assert!(failures(&logins(earlier), &logins(current)).is_empty(), "{earlier} and {current}");
         }
+    }
+
+    #[test]
+    fn limit_replaces_the_rule_against_doubling() {
+        let locks = |amount| Outcome {
+            costs: [("locks".into(), Cost { amount, noise: 0 })].into(),
+            ..Outcome::default()
+        };
+        let verdict = |name: &str, limit, earlier, current| {
+            let findings = between(&locks(earlier), &locks(current), &[(name.into(), limit)].into(), false);
+            findings.into_iter().find(Finding::fails).map(|finding| finding.verdict)
+        };
+
+        assert_eq!(verdict("locks", Limit::AtMost(5), 1, 5), None);
+        assert_eq!(verdict("locks", Limit::AtMost(5), 6, 6), Some(Verdict::Exceeded));
+        assert_eq!(verdict("locks", Limit::TimesEarlier(1.5), 10, 15), None);
+        assert_eq!(verdict("locks", Limit::TimesEarlier(1.5), 10, 16), Some(Verdict::Exceeded));
+        assert_eq!(verdict("lock", Limit::AtMost(5), 1, 1), Some(Verdict::Error));
+    }
+
+    #[test]
+    fn harm_to_others_fails_even_if_the_earlier_release_does_it_too() {
+        let replica = |has_passed| {
+            let check = Check { has_passed, summary: String::new(), details: Vec::new() };
+            Outcome { checks: [("replica".into(), check)].into(), ..Outcome::default() }
+        };
+
+        assert_eq!(failures(&replica(true), &replica(false)), ["replica"]);
+        assert_eq!(failures(&replica(false), &replica(false)), ["replica"]);
+        assert!(failures(&replica(false), &replica(true)).is_empty());
     }
 
     #[test]

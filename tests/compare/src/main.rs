@@ -1,11 +1,13 @@
 //! The program behind `scripts/compare`. It runs each deployment with an earlier release and with the current
 //! build, and prints the differences.
 //!
-//! Only one binary runs at a time, on servers that have no other clients, so every counted cost is its own.
+//! Only one binary runs at a time, and the servers have no other clients than those of the deployment.
 
 mod database;
 mod deployment;
 mod differences;
+mod outcome;
+mod production;
 mod records;
 mod report;
 mod run;
@@ -21,8 +23,8 @@ use oncesink_test_support::process::program;
 
 use crate::deployment::Deployment;
 use crate::differences::{Finding, Verdict};
+use crate::outcome::Outcome;
 use crate::report::Report;
-use crate::run::Outcome;
 use crate::servers::Servers;
 
 #[derive(Parser)]
@@ -73,7 +75,9 @@ struct Comparison {
 impl Comparison {
     async fn findings(&self, deployment: &Deployment) -> Result<Vec<Finding>, String> {
         let judge = |[earlier, current]: &[Outcome; 2]| {
-            let mut findings = differences::between(earlier, current, self.earlier.path == self.current.path);
+            let is_same_binary = self.earlier.path == self.current.path;
+            let mut findings =
+                differences::between(earlier, current, &deployment.settings.limits, is_same_binary);
             for finding in &mut findings {
                 if finding.fails()
                     && let Some(reason) = deployment.reason_for(&self.earlier.version, &finding.subject)
@@ -84,12 +88,12 @@ impl Comparison {
             findings
         };
 
-        // A busy machine can raise the costs of one run, so a doubled cost must occur twice.
+        // A busy machine can raise the costs of one run, so an excessive cost must occur twice.
         let mut outcomes = self.run_both(deployment).await?;
-        if judge(&outcomes).iter().any(|finding| finding.verdict == Verdict::Doubled) {
+        if judge(&outcomes).iter().any(Finding::is_too_costly) {
             let repeated = self.run_both(deployment).await?;
             if repeated.iter().zip(&outcomes).all(|(second, first)| second.stall == first.stall) {
-                outcomes.iter_mut().zip(&repeated).for_each(|(first, second)| first.keep_lower_costs(second));
+                outcomes.iter_mut().zip(&repeated).for_each(|(first, second)| first.combine(second));
             } else {
                 return Ok(judge(&outcomes).into_iter().chain(judge(&repeated)).collect());
             }

@@ -34,6 +34,8 @@ fn word(verdict: &Verdict) -> &'static str {
         Verdict::Intended(_) => "intended",
         Verdict::Different => "DIFFERENT",
         Verdict::Doubled => "DOUBLED",
+        Verdict::Exceeded => "EXCEEDED",
+        Verdict::Harmful => "HARMFUL",
         Verdict::Stalled => "STALLED",
         Verdict::Error => "ERROR",
     }

@@ -3,15 +3,27 @@
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::PostgresServer;
+use oncesink_test_support::production::ReplicatedMysql;
 use tokio::sync::OnceCell;
 
-use crate::deployment::Kind;
+use crate::deployment::{Deployment, Kind};
+
+/// The database server of a deployment.
+#[derive(Clone, Copy)]
+pub(crate) struct DatabaseServer<'s> {
+    /// The administrator's URL.
+    pub(crate) url: &'s str,
+    pub(crate) pid: u32,
+    /// The server together with its replica, if it has one.
+    pub(crate) replicated: Option<&'s ReplicatedMysql>,
+}
 
 #[derive(Default)]
 pub(crate) struct Servers {
     kafka: OnceCell<KafkaCluster>,
     postgres: OnceCell<PostgresServer>,
     mysql: OnceCell<MysqlServer>,
+    replicated_mysql: OnceCell<ReplicatedMysql>,
 }
 
 impl Servers {
@@ -20,13 +32,23 @@ impl Servers {
         self.kafka.get_or_init(|| KafkaCluster::start(KafkaOptions::one().heap_mb(512))).await
     }
 
-    /// Returns the administrator's URL.
-    pub(crate) async fn database_url(&self, kind: Kind) -> &str {
-        // Autovacuum would use transaction IDs, which are counted.
-        let settings = [("autovacuum", "off"), ("shared_buffers", "128MB"), ("max_wal_size", "1GB")];
-        match kind {
-            Kind::Postgres => self.postgres.get_or_init(|| PostgresServer::start_with(&settings)).await.url(),
-            Kind::Mysql => self.mysql.get_or_init(|| MysqlServer::start_with(&[])).await.url(),
+    pub(crate) async fn database(&self, deployment: &Deployment) -> DatabaseServer<'_> {
+        match deployment.kind {
+            Kind::Postgres => {
+                // Autovacuum would use transaction IDs, which are counted.
+                let settings = [("autovacuum", "off"), ("shared_buffers", "128MB"), ("max_wal_size", "1GB")];
+                let server = self.postgres.get_or_init(|| PostgresServer::start_with(&settings)).await;
+                DatabaseServer { url: server.url(), pid: server.pid(), replicated: None }
+            }
+            Kind::Mysql if deployment.is_replicated() => {
+                let servers = self.replicated_mysql.get_or_init(ReplicatedMysql::start).await;
+                let primary = servers.primary();
+                DatabaseServer { url: primary.url(), pid: primary.pid(), replicated: Some(servers) }
+            }
+            Kind::Mysql => {
+                let server = self.mysql.get_or_init(|| MysqlServer::start_with(&[])).await;
+                DatabaseServer { url: server.url(), pid: server.pid(), replicated: None }
+            }
         }
     }
 }
