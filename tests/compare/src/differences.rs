@@ -91,7 +91,11 @@ pub(crate) fn between(
     };
     if let Some(verdict) = progress {
         let values = both.map(|outcome| outcome.stall.as_deref().unwrap_or("finished"));
-        return vec![Finding::new("progress", values, verdict)];
+        let mut findings = vec![Finding::new("progress", values, verdict)];
+        if current.stall.is_none() {
+            findings.extend(failures_alone(current, limits));
+        }
+        return findings;
     }
 
     let mut findings = Vec::new();
@@ -124,6 +128,12 @@ pub(crate) fn between(
         both.map(|outcome| Cost { amount: outcome.writing_time.as_millis() as u64, noise: 1000 });
     findings.push(compare_costs("writing time in ms", &before, &now, Verdict::Slower));
     findings
+}
+
+/// Returns the failures that need no earlier run, which are the failed checks and the exceeded counts.
+fn failures_alone(outcome: &Outcome, limits: &BTreeMap<String, Limit>) -> Vec<Finding> {
+    let findings = between(outcome, outcome, limits, true).into_iter().filter(Finding::fails);
+    findings.map(|finding| Finding { earlier: String::new(), ..finding }).collect()
 }
 
 fn compare_costs(name: &str, earlier: &Cost, current: &Cost, if_doubled: Verdict) -> Finding {
@@ -294,6 +304,18 @@ mod tests {
         assert_eq!(failures(&replica(true), &replica(false)), ["replica"]);
         assert_eq!(failures(&replica(false), &replica(false)), ["replica"]);
         assert!(failures(&replica(false), &replica(true)).is_empty());
+    }
+
+    #[test]
+    fn limit_applies_even_if_the_earlier_release_stalls() {
+        let stalled = Outcome { stall: Some("the process ended".into()), ..Outcome::default() };
+        let mut current = Outcome::default();
+        current.add_cost("locks", 6, 0);
+
+        let findings = between(&stalled, &current, &[("locks".into(), Limit::AtMost(5))].into(), false);
+
+        let verdicts = Vec::from_iter(findings.into_iter().map(|finding| finding.verdict));
+        assert_eq!(verdicts, [Verdict::Better, Verdict::Exceeded]);
     }
 
     #[test]

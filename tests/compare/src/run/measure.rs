@@ -88,9 +88,7 @@ impl Run<'_> {
 
         self.stop(&sinks.processes).await;
         drop(pooler);
-        if self.outcome.stall.is_none() {
-            sinks.meter.finish(&mut self.database, &mut self.outcome).await;
-        }
+        sinks.meter.finish(&mut self.database, &mut self.outcome).await;
     }
 
     async fn start_pooler(&self) -> Option<Pooler> {
