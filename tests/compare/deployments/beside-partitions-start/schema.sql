@@ -1,0 +1,1 @@
+CREATE TABLE items<<copy>> (id int PRIMARY KEY, stock int);
