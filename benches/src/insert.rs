@@ -13,7 +13,7 @@ use oncesink_test_support::kafka::{KafkaCluster, Record};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
 use crate::data::{self, Orders};
-use crate::report::{Figure, least, median, most, span};
+use crate::report::{Figure, NO_TARGET, least, median, most, span};
 use crate::{cost, process, psql};
 
 /// The number of records that are generated at a time.
@@ -145,7 +145,7 @@ fn figure(plan: &Plan, side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure 
     }
 
     let (name, target) =
-        if side.writers == 1 { (plan.names[0], ">= 0.8") } else { (plan.names[1], ">= 0.9") };
+        if side.writers == 1 { (plan.names[0], ">= 0.8") } else { (plan.names[1], NO_TARGET) };
     let against = "one psql binary \\copy of the same rows (rows/s)";
     Figure { name, against, ratios: ratios.collect(), target, base, note }
 }

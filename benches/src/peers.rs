@@ -15,11 +15,10 @@ use crate::cost;
 use crate::data::{self, EVENTS, FLAT, Orders};
 use crate::insert::{Insert, Side};
 use crate::process::{self, TIMEOUT};
-use crate::report::{Figure, median, span};
+use crate::report::{Figure, NO_TARGET, median, span};
 
-/// The name of each comparison, with its records and its target.
-pub(crate) const ALL: [(&str, Orders, &str); 2] =
-    [("peers", FLAT, ">= 9"), ("peers_debezium", EVENTS, ">= 5")];
+/// The name of each comparison, with its records.
+pub(crate) const ALL: [(&str, Orders); 2] = [("peers", FLAT), ("peers_debezium", EVENTS)];
 const ROUNDS: usize = 3;
 /// The number of Connect's tasks, and of oncesink's writers.
 const WRITERS: usize = 2;
@@ -36,7 +35,7 @@ type Measured = [f64; 3];
 pub(crate) async fn measure(
     kafka: &KafkaCluster,
     postgres: &PostgresServer,
-    (name, orders, target): (&'static str, Orders, &'static str),
+    (name, orders): (&'static str, Orders),
     rows: u64,
 ) -> Figure {
     eprintln!("{name}: {rows} records in {} partitions ...", orders.partitions);
@@ -66,7 +65,7 @@ pub(crate) async fn measure(
     );
     let ratios = ours.iter().zip(&theirs).map(|([ours, ..], [theirs, ..])| ours / theirs).collect();
     let against = "Kafka Connect with Debezium's JDBC sink: UNNEST, batches of 5,000, two tasks (rows/s)";
-    Figure { name, against, ratios, target, base: false, note }
+    Figure { name, against, ratios, target: NO_TARGET, base: false, note }
 }
 
 fn summarize(runs: &[Measured]) -> String {

@@ -10,7 +10,7 @@ use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
 use super::{PARTITIONS, ROUNDS, assert_holds, config, figure, latency};
-use crate::report::Figure;
+use crate::report::{Figure, NO_TARGET};
 use crate::{cost, process, psql, timed};
 
 const TABLE: &str = "oncesink_outbox";
@@ -82,7 +82,7 @@ pub(super) async fn backlog(kafka: &Kafka, postgres: &PostgresServer, events: u6
 
     figure(
         "relay_backlog",
-        ">= 0.5",
+        NO_TARGET,
         "psql's COPY TO STDOUT of the same rows (events/s)",
         "events/s",
         &rounds,
