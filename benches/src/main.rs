@@ -18,10 +18,12 @@ mod keyed;
 mod latency;
 mod live_load;
 mod loads;
+mod natural_keys;
 mod network;
 mod pairs;
 mod peers;
 mod process;
+mod production;
 mod psql;
 mod redis;
 mod report;
@@ -54,13 +56,18 @@ impl Options {
             match argument.as_str() {
                 "--quick" => options.quick = true,
                 "--peers" => options.names.extend(peers::ALL.map(|(name, ..)| name.to_owned())),
+                "--production" => {
+                    let large = production::ALL.map(|workload| workload.name);
+                    let natural = natural_keys::ALL.map(|workload| workload.name);
+                    options.names.extend(large.into_iter().chain(natural).map(str::to_owned));
+                }
                 "--json" => options.json = Some(arguments.next().ok_or("--json needs a file")?),
                 "--base" => options.base = Some(arguments.next().ok_or("--base needs a binary")?.into()),
                 name if report::NAMES.contains(&name) => options.names.push(name.to_owned()),
                 other => {
                     let names = report::NAMES.join(" ");
                     return Err(format!(
-                        "unknown: {other}\nusage: scripts/bench [--quick] [--peers] [--json FILE] [--base BINARY] [NAME...]\nnames: {names}"
+                        "unknown: {other}\nusage: scripts/bench [--quick] [--peers] [--production] [--json FILE] [--base BINARY] [NAME...]\nnames: {names}"
                     ));
                 }
             }
@@ -162,6 +169,20 @@ async fn measure(options: &Options) -> Vec<Figure> {
     }
     if options.wants(generated_ids::NAME) {
         figures.push(generated_ids::measure(kafka().await, &postgres, rows, options.rounds()).await);
+    }
+
+    let large = Vec::from_iter(production::ALL.iter().filter(|workload| options.wants(workload.name)));
+    if !large.is_empty() {
+        figures.extend(production::measure(&large, kafka().await, options.rounds()).await);
+    }
+
+    let natural = Vec::from_iter(natural_keys::ALL.iter().filter(|workload| options.wants(workload.name)));
+    match &options.base {
+        _ if natural.is_empty() => {}
+        Some(base) => {
+            figures.extend(natural_keys::measure(&natural, kafka().await, base, options.rounds()).await)
+        }
+        None => eprintln!("skipping the natural keys, whose baseline is the binary that --base names"),
     }
 
     let loads: Vec<_> = loads::ALL.iter().filter(|load| options.wants(load.name)).collect();
