@@ -3,7 +3,7 @@
 
 use oncesink::TopicPartition;
 use oncesink_test_support::database::Session;
-use oncesink_test_support::mysql::Database;
+use oncesink_test_support::mysql::{Database, MysqlServer};
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::fixture::{Fixture, UPSERT};
@@ -144,6 +144,39 @@ async fn a_key_of_any_type_finds_its_row() {
         }
         assert_eq!(fixture.query("SELECT count(*), max(id), min(n) FROM t").await, "4 4 2", "{column_type}");
     }
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn keyed_statements_read_few_pages_of_a_partitioned_table() {
+    const READS: &str = "SELECT CAST(sum(VARIABLE_VALUE) AS SIGNED) FROM @status WHERE VARIABLE_NAME = 'Innodb_buffer_pool_read_requests'";
+    let server = MysqlServer::start_with(&[]).await;
+    let schema = if server.is_mariadb().await { "information_schema" } else { "performance_schema" };
+    let reads = READS.replace("@status", &format!("{schema}.global_status"));
+
+    let url = server.database("partitioned").await.root_url();
+    migrate(&url).await;
+    let table = "CREATE TABLE t (ext varchar(9), day int, n int CHECK (n >= 0), v text, PRIMARY KEY (ext, day), KEY (day))
+                 PARTITION BY HASH (day) PARTITIONS 64";
+    let mut fixture =
+        Fixture::new(&url, &url, table, "table = { mode = 'upsert', delete = 'none', key_from = 'value' }")
+            .await;
+    let batch = |count, members: &str| {
+        Vec::from_iter((0..count).map(|ext| Message {
+            place: TopicPartition::new("t", 0),
+            key: String::new(),
+            value: Some(format!(r#"{{"ext":"{ext}","day":{},{members}}}"#, ext % 64)),
+            header: None,
+        }))
+    };
+    fixture.writer.write(&batch(6400, ONE)).await.unwrap();
+
+    let before: u64 = fixture.query(&reads).await.parse().unwrap();
+    fixture.writer.write(&batch(1000, PARTIAL)).await.unwrap();
+    let pages = fixture.query(&reads).await.parse::<u64>().unwrap() - before;
+
+    assert!(pages < 30 * 1000, "{pages} pages were read for 1,000 records");
+    assert_eq!(fixture.query("SELECT count(v), sum(n) FROM t").await, "1000 6400");
 }
 
 /// Waits until this many transactions of the ordinary account are waiting for a lock.

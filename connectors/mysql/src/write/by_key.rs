@@ -10,6 +10,8 @@ use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
+use crate::catalog::unique;
+use crate::quote;
 use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
@@ -25,10 +27,27 @@ pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
     }
 }
 
+/// Returns the quoted index that a list of keys must use, if the server could consider another one. It would
+/// examine an index on a part of the key for each key, and in each partition.
+fn forced_index(work: &TableChanges, rows: &[StepRow<'_>]) -> Option<String> {
+    if work.key.len() == 1 || rows.len() == 1 || !unique::is_searchable(&work.table, &work.key) {
+        return None;
+    }
+    Some(quote::identifier(&unique::of_key(&work.table, &work.key)?.name))
+}
+
+/// Returns the table as a SELECT or an UPDATE for these keys names it.
+pub(super) fn table_for(work: &TableChanges, rows: &[StepRow<'_>]) -> String {
+    match forced_index(work, rows) {
+        Some(index) => format!("{} FORCE INDEX ({index})", work.table.sql()),
+        None => work.table.sql(),
+    }
+}
+
 impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position of each one that exists.
     pub(super) fn find(&mut self, rows: &[StepRow<'p>]) {
-        let table = self.work.table.sql();
+        let table = table_for(self.work, rows);
         self.push("SELECT ");
         self.position(rows);
         write!(self, " FROM {table}");
@@ -47,7 +66,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a statement that locks rows, and stores in `@oncesink_count` how many of them exist.
     pub(super) fn count(&mut self, rows: &[StepRow<'p>]) {
-        let table = self.work.table.sql();
+        let table = table_for(self.work, rows);
         write!(self, "SET @oncesink_count = (SELECT COUNT(*) FROM {table}");
         self.filter(rows, None);
         self.push(" FOR UPDATE)");
@@ -56,7 +75,16 @@ impl<'p> SqlBuilder<'p> {
     /// Appends a DELETE. A key without a row is not an error.
     pub(super) fn delete(&mut self, rows: &[StepRow<'p>]) {
         let work = self.work;
-        write!(self, "DELETE FROM {}", work.table.sql());
+        self.push("DELETE ");
+
+        // A DELETE accepts an index only in a comment, which a name must not end.
+        let names =
+            forced_index(work, rows).map(|index| format!("{} {index}", quote::identifier(&work.table.name)));
+        if let Some(names) = names.filter(|names| !names.contains("*/")) {
+            write!(self, "/*+ INDEX({names}) */ ");
+        }
+
+        write!(self, "FROM {}", work.table.sql());
         self.filter(rows, work.changes.merge().version);
     }
 
@@ -66,7 +94,7 @@ impl<'p> SqlBuilder<'p> {
         let (table, merge) = (&*work.table, work.changes.merge());
         let mut changed = work.all_columns(rows);
         changed.retain(|column| !work.key.contains(column));
-        write!(self, "UPDATE {} SET ", table.sql());
+        write!(self, "UPDATE {} SET ", table_for(work, rows));
         self.list(", ", changed.iter().copied(), |sql, column| {
             let (name, is_sum) = (name(table, column), merge.sums.contains(&column));
             let new_value = |sql: &mut Self, row| {

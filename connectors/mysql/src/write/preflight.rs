@@ -130,7 +130,7 @@ fn explain<'p>(step: &Step<'p>, operation: Operation) -> Option<Command<'p>> {
             // The plan does not depend on the new values, which can be large.
             let column =
                 work.all_columns(&step.rows).into_iter().find(|column| !work.key.contains(column))?;
-            write!(sql, "UPDATE {} SET {} = NULL", work.table.sql(), name(&work.table, column));
+            write!(sql, "UPDATE {} SET {} = NULL", by_key::table_for(work, rows), name(&work.table, column));
             sql.filter(rows, None);
         }
         Operation::Truncate | Operation::UpdateOrInsert | Operation::Insert | Operation::Custom => {
