@@ -140,6 +140,35 @@ async fn bad_records_are_found_while_an_old_partition_is_locked() {
 }
 
 #[tokio::test]
+async fn neither_a_small_partition_nor_an_index_on_its_column_is_read_for_each_key() {
+    // Nearly all values of `created_at` are unique, but the rows to change share one.
+    let imported = format!(
+        "CREATE INDEX ON t (created_at);
+         INSERT INTO t SELECT id, timestamptz '{0}' + greatest(id - 300, 0) * interval '1 s' FROM generate_series(1, 20000) AS id",
+        PartitionedTable::NEWEST
+    );
+    let small =
+        format!("INSERT INTO t SELECT id, '{}' FROM generate_series(1, 300) AS id", PartitionedTable::NEWEST);
+
+    for contents in [imported, small] {
+        let table = PartitionedTable { partitions: 2, rows_per_partition: 0, ..PartitionedTable::new("t") };
+        let url = own_database(Servers::shared().await.postgres()).await.url().to_owned();
+        table.create(&url).await;
+        migrate(&url).await;
+
+        let mut session = Session::open(&url).await.unwrap();
+        session.execute(&format!("{contents}; ANALYZE t")).await.unwrap();
+        session.close().await.unwrap();
+        TableStatistics::after_writes(&url, "t", 300).await;
+
+        let mut table =
+            LargeTable { session: Session::open(&url).await.unwrap(), url, table, last_unused: 300 };
+        table.change_rows("table = { mode = 'update', delete = 'none' }", 150, &[PARTIAL]).await;
+        table.change_rows(UPSERT_BY_PRIMARY_KEY, 150, &[""]).await;
+    }
+}
+
+#[tokio::test]
 async fn every_kind_of_partitioning_gives_the_rows_of_a_plain_table() {
     const COLUMNS: &str = "id serial, ext int UNIQUE, name text NOT NULL, n int CHECK (n >= 0)";
     const LAYOUTS: [&str; 3] = [

@@ -80,6 +80,12 @@ const PARTITION_COLUMNS: &str = "
      WHERE p.partrelid = ANY ($1::oid || @partitions)
      ORDER BY 1";
 
+/// The first columns of the indexes of a table and of its partitions that are not unique.
+const INDEXED_COLUMNS: &str = "
+    SELECT DISTINCT (SELECT a.attname::text FROM pg_catalog.pg_attribute a WHERE a.attrelid = i.indrelid AND a.attnum = i.indkey[0])
+      FROM pg_catalog.pg_index i
+     WHERE i.indrelid = ANY ($1::oid || @partitions) AND NOT i.indisunique AND i.indkey[0] > 0";
+
 /// Finds tables whose names differ only in case or schema, to suggest them in an error message.
 const SIMILAR: &str = "
     SELECT string_agg(format('%I.%I', s.nspname, s.relname), ', '), current_setting('search_path')
@@ -209,6 +215,10 @@ pub(crate) async fn read(
         let names: Vec<Option<String>> = names.fetch_all(tx.sql()).await?;
         table.partitioning.forbids_unique_index = names.contains(&None);
         table.partitioning.columns = names.into_iter().flatten().collect();
+
+        let query = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
+        let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);
+        table.indexed_columns = names.fetch_all(tx.sql()).await?;
     }
 
     if table.fingerprint.is_empty() {

@@ -2,7 +2,7 @@
 
 use oncesink_sql::internal::sink::StepRow;
 
-use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse, partitioned};
+use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse, by_key, partitioned};
 use crate::catalog::{ColumnType, Table};
 use crate::sink::TableChanges;
 
@@ -19,8 +19,8 @@ pub(crate) struct RowSource {
     lists: Vec<String>,
     has_arrays: bool,
     parameters: Vec<BinaryParameter>,
-    /// If the rows are looked up in a partitioned table, the conditions that select their partitions.
-    partition_conditions: Option<String>,
+    /// If the rows are looked up in a partitioned table, the condition that finds them there.
+    partitioned_key: Option<String>,
 }
 
 impl RowSource {
@@ -55,22 +55,22 @@ impl RowSource {
                 append_cell(cell, &mut array.bytes);
             }
         }
-        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters, partition_conditions: None }
+        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters, partitioned_key: None }
     }
 
     /// Does the same as [`Self::new`] for a statement that finds the stored row of each key.
     pub(super) fn for_lookup(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
         let mut source = Self::new(&work.table, rows, columns);
         if work.table.finds_partition_of(&work.key) {
-            let conditions = partitioned::conditions(&work.table, rows, &mut source.parameters);
-            source.partition_conditions = Some(conditions);
+            source.partitioned_key = Some(partitioned::same_key(work, rows, &mut source.parameters));
         }
         source
     }
 
-    /// Returns further conditions for the lookup in the table `t`. Each begins with AND.
-    pub(super) fn partition_conditions(&self) -> &str {
-        self.partition_conditions.as_deref().unwrap_or_default()
+    /// Returns the condition that the stored row `t` has the key of the source's row `k`.
+    pub(super) fn same_key(&self, work: &TableChanges) -> String {
+        let plain = || by_key::same_key(&work.table, &work.key, by_key::column_of(&work.table, "k"));
+        self.partitioned_key.clone().unwrap_or_else(plain)
     }
 
     fn values(table: &Table, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
@@ -83,7 +83,7 @@ impl RowSource {
             });
             lists.push(Vec::from_iter(values).join(", "));
         }
-        Self { lists, has_arrays: false, parameters, partition_conditions: None }
+        Self { lists, has_arrays: false, parameters, partitioned_key: None }
     }
 
     /// Returns the SQL of the FROM item, without an alias.
@@ -104,13 +104,13 @@ impl RowSource {
     }
 
     fn item(&self, from: String) -> String {
-        if self.partition_conditions.is_some() { partitioned::as_single_row(&from) } else { from }
+        if self.partitioned_key.is_some() { partitioned::as_single_row(&from) } else { from }
     }
 
     /// Combines this SQL with the source's parameters.
     pub(crate) fn bound(self, sql: String) -> BoundStatement {
         // A plan that is reused has to include all partitions.
-        let is_reusable = self.has_arrays && self.partition_conditions.is_none();
+        let is_reusable = self.has_arrays && self.partitioned_key.is_none();
         let prepared = if is_reusable { StatementReuse::Named } else { StatementReuse::Once };
         BoundStatement { sql, parameters: self.parameters, prepared }
     }

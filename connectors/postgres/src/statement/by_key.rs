@@ -44,15 +44,14 @@ pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
 
 /// Completes a statement that joins the table `t` with the rows `k` of a run.
 fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
-    let TableChanges { table, key, changes, .. } = run.step.work;
+    let TableChanges { table, changes, .. } = run.step.work;
     let statement = |rows| {
         let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
         let sql = format!(
-            "{beginning} {} AS k ({}) WHERE {}{}{}{}",
+            "{beginning} {} AS k ({}) WHERE {}{}{}",
             source.from(),
             expression::aliases(table, changes.merge(), &run.columns),
-            same_key(table, key, column_of(table, "k")),
-            source.partition_conditions(),
+            source.same_key(run.step.work),
             key_filter(run),
             unless_older(table, changes.merge(), &run.columns, "AND", column_of(table, "k"))
         );
@@ -132,12 +131,11 @@ fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
     let TableChanges { table, key, .. } = run.step.work;
     let source = RowSource::for_lookup(run.step.work, rows, key);
     let sql = format!(
-        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {}{} ORDER BY 1",
+        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.numbered(),
         quote::list(table.names(key)),
         table.sql(),
-        same_key(table, key, column_of(table, "k")),
-        source.partition_conditions()
+        source.same_key(run.step.work)
     );
     let mut sources = Vec::new();
     for (row, position) in rows.iter().zip(1..) {

@@ -42,10 +42,10 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
 
     let into = insert::into(table, &columns);
     let conflict = by_key::on_conflict(work, &stored, &[]);
-    statements(run, |source, partitions| {
+    statements(run, |source, same_key| {
         let mut values = new_values(work, &stored);
         for (sequence, oid) in sequences.iter().zip(&oids) {
-            let stored_id = select_stored(work, &column_of(table, "t")(sequence.column), partitions);
+            let stored_id = select_stored(work, &column_of(table, "t")(sequence.column), same_key);
             values += &format!(", COALESCE({stored_id}, pg_catalog.nextval('{oid}'::pg_catalog.regclass))");
         }
         format!("INSERT INTO {into} SELECT {values} FROM {source}{conflict}")
@@ -69,12 +69,11 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         return None;
     }
 
-    let update = |partitions: &str| {
+    let update = |same_key: &str| {
         format!(
-            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {}{partitions}{})",
+            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {same_key}{})",
             table.sql(),
             set.join(", "),
-            by_key::same_key(table, key, column_of(table, "k")),
             by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k"))
         )
     };
@@ -84,9 +83,9 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         new_values(work, &stored),
         by_key::on_conflict(work, &stored, &[])
     );
-    statements(run, |source, partitions| {
-        let found = select_stored(work, "1", partitions);
-        let update = if has_update { update(partitions) } else { String::new() };
+    statements(run, |source, same_key| {
+        let found = select_stored(work, "1", same_key);
+        let update = if has_update { update(same_key) } else { String::new() };
         format!(
             "WITH {ROWS} AS MATERIALIZED (SELECT k.*, EXISTS {found} AS {EXISTS} FROM {source}){update} {insert}"
         )
@@ -102,8 +101,8 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         return None;
     }
 
-    statements(run, |source, partitions| {
-        let found = select_stored(run.step.work, "1", partitions);
+    statements(run, |source, same_key| {
+        let found = select_stored(run.step.work, "1", same_key);
         format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
     })
 }
@@ -127,15 +126,14 @@ fn new_values(work: &TableChanges, stored: &[usize]) -> String {
 
 /// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to
 /// lock it.
-fn select_stored(work: &TableChanges, value: &str, partitions: &str) -> String {
+fn select_stored(work: &TableChanges, value: &str, same_key: &str) -> String {
     let table = &*work.table;
-    let same_key = by_key::same_key(table, &work.key, column_of(table, "k"));
     let lock = if work.mode.folds() { table.row_lock() } else { "" };
-    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{partitions}{lock})", table.sql())
+    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
 }
 
-/// Builds the statements from `sql`, which receives the FROM item `k` and the conditions that select its
-/// partitions. Returns `None` for the tables of TimescaleDB and Citus, which need the key as a constant to
+/// Builds the statements from `sql`, which receives the FROM item `k` and the condition that `t` has its
+/// key. Returns `None` for the tables of TimescaleDB and Citus, which need the key as a constant to
 /// choose a chunk or a shard.
 fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<WriteStatement>> {
     let TableChanges { table, changes, .. } = run.step.work;
@@ -146,7 +144,7 @@ fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<W
     let aliases = expression::aliases(table, changes.merge(), &run.columns);
     let statement = |rows| {
         let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
-        let sql = sql(&format!("{} AS k ({aliases})", source.from()), source.partition_conditions());
+        let sql = sql(&format!("{} AS k ({aliases})", source.from()), &source.same_key(run.step.work));
         WriteStatement::WithLookup(BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) })
     };
     Some(run.rows.chunks(ROWS_MAX.min(RowSource::rows_max(table, &run.columns))).map(statement).collect())

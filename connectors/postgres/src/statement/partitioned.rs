@@ -3,15 +3,16 @@
 //! The planner cannot know the partition of a key that comes from a join. It would lock all partitions, charge
 //! each key for a search in every one, and then prefer to read the whole table. Planner settings are no
 //! remedy, because they would reach the queries of triggers. Instead, the statement says which values of the
-//! partition key it has, and hides how many keys there are.
+//! partition key it has, hides how many keys there are, and makes every other way to a row look costly.
 
 use std::collections::BTreeSet;
 
 use oncesink_sql::internal::sink::StepRow;
 
-use super::by_key::column_of;
+use super::by_key::{self, column_of};
 use super::{BinaryParameter, append_cell};
 use crate::catalog::{ColumnType, ScalarType, Table};
+use crate::sink::TableChanges;
 
 /// Up to this many values of a column are listed. The planner examines each of them for each partition that
 /// remains, so more values are replaced by their range.
@@ -27,21 +28,61 @@ pub(super) fn as_single_row(from: &str) -> String {
     )
 }
 
-/// Returns conditions on the table `t` that hold for the keys of these rows, and adds their parameters. Each
-/// begins with AND. They exclude partitions only if the statement is planned for its parameters.
-pub(super) fn conditions(
-    table: &Table,
+/// Returns the condition that the stored row `t` has the key of `k`, for these rows, and adds its parameters.
+/// It excludes partitions only if the statement is planned for these parameters.
+pub(super) fn same_key(
+    work: &TableChanges,
     rows: &[StepRow<'_>],
     parameters: &mut Vec<BinaryParameter>,
 ) -> String {
+    let table = &*work.table;
     let is_partition_column =
         |column: &usize| table.partitioning.columns.contains(&table.columns[*column].name);
-    let columns = (0..table.columns.len()).filter(is_partition_column);
-    columns.filter_map(|column| condition(table, column, rows, parameters)).collect()
+    let partition_columns = Vec::from_iter(work.key.iter().copied().filter(is_partition_column));
+
+    let mut conditions = equalities(work, &partition_columns);
+    conditions
+        .extend(partition_columns.iter().filter_map(|column| has_value_of(table, *column, rows, parameters)));
+    conditions.push(cost_for_each_row(&column_of(table, "t")(work.key[0])));
+    conditions.join(" AND ")
 }
 
+/// Returns a comparison for each column of the key.
+///
+/// An index on a partition column alone can look as good as that of the key, although many rows share a value,
+/// as after an import. Listing the value twice makes the planner expect two rows from that index.
+fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
+    let table = &*work.table;
+    let has_own_index = |column: &usize| {
+        work.key.len() > 1
+            && table.indexed_columns.contains(&table.columns[*column].name)
+            && table.column_type(*column).is_some_and(|of| {
+                (of.kind == ScalarType::Text && of.element.is_none()) || sign_bit(of).is_some()
+            })
+    };
+    let repeated = partition_columns.iter().copied().find(has_own_index);
+
+    let new = column_of(table, "k");
+    let equality = |&column: &usize| {
+        if Some(column) != repeated {
+            return by_key::same_key(table, &[column], &new);
+        }
+        format!("{} = ANY (ARRAY[{value}, {value}])", column_of(table, "t")(column), value = new(column))
+    };
+    work.key.iter().map(equality).collect()
+}
+
+/// Returns a condition that holds for every row with a value in this column. Its second branch is then never
+/// evaluated, but the planner charges it for each row. That rules out scanning a small partition for each key.
+fn cost_for_each_row(column: &str) -> String {
+    let costly = (0..3).fold(column.to_owned(), |inner, _| format!("pg_catalog.to_tsvector({inner}::text)"));
+    format!("(pg_catalog.num_nulls({column}) = 0 OR {costly} IS NULL)")
+}
+
+/// Returns a condition that a column of `t` has one of the values of these rows, or is within their range.
+///
 /// The condition has two branches, so that no index on its column competes with the index of the key.
-fn condition(
+fn has_value_of(
     table: &Table,
     column: usize,
     rows: &[StepRow<'_>],
@@ -63,24 +104,30 @@ fn condition(
 
         let list = bind(array);
         let first = bind(single(values.first()?));
-        return Some(format!(" AND ({stored} = ANY ({list}[]) OR {stored} = {first})"));
+        return Some(format!("({stored} = ANY ({list}[]) OR {stored} = {first})"));
     }
 
     let (lowest, highest) = range(column_type, &values)?;
     let lowest = bind(single(lowest));
     let highest = bind(single(highest));
-    Some(format!(" AND ({stored} >= {lowest} AND {stored} < {highest} OR {stored} = {highest})"))
+    Some(format!("({stored} >= {lowest} AND {stored} < {highest} OR {stored} = {highest})"))
 }
 
 /// Returns the lowest and the highest of these values, if their order follows from their bytes.
 fn range<'v>(column_type: &ColumnType, values: &BTreeSet<&'v [u8]>) -> Option<(&'v [u8], &'v [u8])> {
-    use ScalarType::{BigInt, Date, Integer, SmallInt, Timestamp, TimestampTz, Uuid};
-
-    let sign_bit = match column_type.kind {
-        SmallInt | Integer | BigInt | Date | Timestamp(_) | TimestampTz(_) => 0x80,
-        Uuid => 0,
-        _ => return None,
-    };
+    let sign_bit = sign_bit(column_type)?;
     let order = |value: &&'v [u8]| value.split_first().map(|(first, rest)| (first ^ sign_bit, rest));
     Some((values.iter().copied().min_by_key(order)?, values.iter().copied().max_by_key(order)?))
+}
+
+/// If the values of a type are sent as big-endian numbers, returns the sign bit of their first byte.
+fn sign_bit(column_type: &ColumnType) -> Option<u8> {
+    use ScalarType::{BigInt, Date, Integer, SmallInt, Timestamp, TimestampTz, Uuid};
+
+    match column_type.kind {
+        _ if column_type.element.is_some() => None,
+        SmallInt | Integer | BigInt | Date | Timestamp(_) | TimestampTz(_) => Some(0x80),
+        Uuid => Some(0),
+        _ => None,
+    }
 }
