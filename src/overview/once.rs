@@ -24,6 +24,8 @@ use crate::output::now_ms;
 use crate::registry::AnyStore;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A store is kept for the next poll if reading its status takes this long.
+const SLOW_READ: Duration = Duration::from_millis(100);
 
 /// A snapshot of the sinks whose stores have answered.
 pub(crate) struct SingleSnapshot<'c> {
@@ -31,22 +33,17 @@ pub(crate) struct SingleSnapshot<'c> {
     pub(crate) unread: Vec<(&'c SinkSection, CliError)>,
 }
 
-/// The stores that a command polls, by the name of their sink. A store with an offsets table remembers the
-/// history that it has read, so it is kept until it fails.
+/// The stores that a command keeps between its polls, by the name of their sink.
+///
+/// A store with an offsets table remembers the history that it has read, but it also occupies a connection. It
+/// is therefore kept only once reading has been slow, and until it fails.
 #[derive(Default)]
 pub(crate) struct PolledStores(Mutex<HashMap<String, Arc<dyn AnyStore>>>);
 
 impl PolledStores {
     fn get(&self, context: &CommandContext, sink: &SinkSection) -> Result<Arc<dyn AnyStore>, CliError> {
-        if let Some(store) = self.locked().get(&sink.name) {
-            return Ok(Arc::clone(store));
-        }
-
-        let store = Arc::from(context.store(sink)?);
-        if context.registry.connector(sink)?.has_offsets_table() {
-            self.locked().insert(sink.name.clone(), Arc::clone(&store));
-        }
-        Ok(store)
+        let kept = self.locked().get(&sink.name).cloned();
+        kept.map_or_else(|| context.store(sink).map(Arc::from), Ok)
     }
 
     fn locked(&self) -> MutexGuard<'_, HashMap<String, Arc<dyn AnyStore>>> {
@@ -105,7 +102,12 @@ async fn read_store(
     sink: &SinkSection,
 ) -> Result<StoredGroupState, CliError> {
     let store = stores.get(context, sink)?;
+    let began = Instant::now();
     let mut rows = store_result(sink, store.status(&sink.group).await)?;
+    if began.elapsed() >= SLOW_READ && context.registry.connector(sink)?.has_offsets_table() {
+        stores.locked().insert(sink.name.clone(), Arc::clone(&store));
+    }
+
     let controls = store.controls();
     let pauses = match &controls {
         Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
