@@ -44,6 +44,8 @@ impl<'t> JsonForm<'t> {
             ColumnType::Time(_) => cast("TIME(6)"),
             ColumnType::Datetime(_) | ColumnType::Timestamp { .. } => cast("DATETIME(6)"),
             ColumnType::Uuid => cast("UUID"),
+            ColumnType::Inet4 => cast("INET4"),
+            ColumnType::Inet6 => cast("INET6"),
             _ => return None,
         })
     }
