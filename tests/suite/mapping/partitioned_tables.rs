@@ -140,7 +140,7 @@ async fn bad_records_are_found_while_an_old_partition_is_locked() {
 }
 
 #[tokio::test]
-async fn neither_a_small_partition_nor_an_index_on_its_column_is_read_for_each_key() {
+async fn misleading_statistics_do_not_make_each_key_read_its_partition() {
     // Nearly all values of `created_at` are unique, but the rows to change share one.
     let imported = format!(
         "CREATE INDEX ON t (created_at);
@@ -150,16 +150,23 @@ async fn neither_a_small_partition_nor_an_index_on_its_column_is_read_for_each_k
     let small =
         format!("INSERT INTO t SELECT id, '{}' FROM generate_series(1, 300) AS id", PartitionedTable::NEWEST);
 
-    for contents in [imported, small] {
+    let refilled = format!("{imported}; DELETE FROM t; ANALYZE t; {small}");
+
+    for (contents, written) in
+        [(format!("{imported}; ANALYZE t"), 20_000), (format!("{small}; ANALYZE t"), 300), (refilled, 40_300)]
+    {
         let table = PartitionedTable { partitions: 2, rows_per_partition: 0, ..PartitionedTable::new("t") };
         let url = own_database(Servers::shared().await.postgres()).await.url().to_owned();
         table.create(&url).await;
         migrate(&url).await;
 
         let mut session = Session::open(&url).await.unwrap();
-        session.execute(&format!("{contents}; ANALYZE t")).await.unwrap();
+        session
+            .execute(&format!("ALTER TABLE t_2 SET (autovacuum_enabled = off); {contents}"))
+            .await
+            .unwrap();
         session.close().await.unwrap();
-        TableStatistics::after_writes(&url, "t", 300).await;
+        TableStatistics::after_writes(&url, "t", written).await;
 
         let mut table =
             LargeTable { session: Session::open(&url).await.unwrap(), url, table, last_unused: 300 };

@@ -153,10 +153,13 @@ impl Table {
 
     /// Returns whether the table is partitioned, and a key has its partition and an index to search there.
     pub(crate) fn finds_partition_of(&self, key: &[usize]) -> bool {
+        !self.partitioning.columns.is_empty() && self.index_within(key).is_some() && !self.scans_for(key)
+    }
+
+    /// Returns the columns of a unique index that has only columns of this key.
+    pub(crate) fn index_within(&self, key: &[usize]) -> Option<&[String]> {
         let is_in_key = |name: &String| self.names(key).any(|column| column == name);
-        !self.partitioning.columns.is_empty()
-            && self.unique.iter().any(|index| index.iter().all(is_in_key))
-            && !self.scans_for(key)
+        self.unique.iter().map(Vec::as_slice).find(|index| index.iter().all(is_in_key))
     }
 
     /// Returns whether NULL in a new row is the same as omitting the column.

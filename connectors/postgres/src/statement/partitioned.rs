@@ -47,29 +47,39 @@ pub(super) fn same_key(
     conditions.join(" AND ")
 }
 
-/// Returns a comparison for each column of the key.
+/// Returns a comparison for each column of the key. Two of them list their value in an array.
 ///
-/// An index on a partition column alone can look as good as that of the key, although many rows share a value,
-/// as after an import. Listing the value twice makes the planner expect two rows from that index.
+/// - For the first column of the key's index, that rules out a merge join. A partition that was empty when it
+///   was analysed could otherwise be read in the order of that index, and compared with every key.
+/// - An index on a partition column alone can look as good as that of the key, although many rows share a
+///   value, as after an import. Listing the value twice makes the planner expect two rows from that index.
 fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
     let table = &*work.table;
-    let has_own_index = |column: &usize| {
-        work.key.len() > 1
-            && table.indexed_columns.contains(&table.columns[*column].name)
-            && table.column_type(*column).is_some_and(|of| {
-                (of.kind == ScalarType::Text && of.element.is_none()) || sign_bit(of).is_some()
-            })
-    };
+    let name = |column: usize| &table.columns[column].name;
+    let first_indexed = table.index_within(&work.key).and_then(<[String]>::first);
+
+    let has_own_index = |column: &usize| work.key.len() > 1 && table.indexed_columns.contains(name(*column));
     let repeated = partition_columns.iter().copied().find(has_own_index);
 
-    let new = column_of(table, "k");
     let equality = |&column: &usize| {
-        if Some(column) != repeated {
-            return by_key::same_key(table, &[column], &new);
+        let stored = column_of(table, "t")(column);
+        let new = column_of(table, "k")(column);
+        let can_be_listed = table.column_type(column).is_some_and(is_compared_without_cast);
+
+        if can_be_listed && repeated == Some(column) {
+            format!("{stored} = ANY (ARRAY[{new}, {new}])")
+        } else if can_be_listed && first_indexed == Some(name(column)) {
+            format!("{stored} = ANY (ARRAY[{new}])")
+        } else {
+            by_key::same_key(table, &[column], column_of(table, "k"))
         }
-        format!("{} = ANY (ARRAY[{value}, {value}])", column_of(table, "t")(column), value = new(column))
     };
     work.key.iter().map(equality).collect()
+}
+
+/// The server finds no partition through an array that it has to convert first, as one of `varchar`.
+fn is_compared_without_cast(column_type: &ColumnType) -> bool {
+    sign_bit(column_type).is_some() || (column_type.kind == ScalarType::Text && column_type.element.is_none())
 }
 
 /// Returns a condition that holds for every row with a value in this column. Its second branch is then never
