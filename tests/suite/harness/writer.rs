@@ -80,7 +80,10 @@ impl Writer {
         let url = settings.url;
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
-            let store = Mysql::new(mysql_config(url), &group).unwrap();
+            // Some tests hold a lock until they see that the writer waits for it.
+            let mut config = mysql_config(url);
+            config.timeouts.lock = Duration::from_secs(20);
+            let store = Mysql::new(config, &group).unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();

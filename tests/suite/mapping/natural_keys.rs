@@ -127,11 +127,11 @@ async fn a_key_of_any_type_finds_its_row() {
         let table = format!(
             "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, ext int, k {column_type} NOT NULL, n int, UNIQUE (ext, k))"
         );
-        let mut fixture = Fixture::on_mysql(
-            &table,
-            "table = { mode = 'upsert', key = ['ext', 'k'], key_from = 'value', delete = 'none' }",
-        )
-        .await;
+        let reading = if column_type.contains("binary") { ", columns.k.as = 'base64'" } else { "" };
+        let mapping = format!(
+            "table = {{ mode = 'upsert', key = ['ext', 'k'], key_from = 'value', delete = 'none'{reading} }}"
+        );
+        let mut fixture = Fixture::on_mysql(&table, &mapping).await;
 
         for (ext, n) in [(1, 1), (1, 2), (2, 2)] {
             let message = |value| Message {
