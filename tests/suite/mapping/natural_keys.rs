@@ -230,7 +230,12 @@ async fn updating_a_row_does_not_block_the_inserts_of_others() {
         let mut other = Session::open(&url).await.unwrap();
         other.execute("BEGIN; UPDATE gate SET n = 1").await.unwrap();
         let insert_meanwhile = async {
-            wait_for_lock_waits(&database, 1).await;
+            // Inside a trigger, the server lists a session under the trigger's definer.
+            let query = "SELECT 1 FROM information_schema.PROCESSLIST
+                         WHERE DB = DATABASE() AND ID <> CONNECTION_ID() AND TIME >= 1 AND INFO LIKE '%gate%'";
+            let waiting = async || Session::open(&database.root_url()).await.unwrap().texts(query).await;
+            eventually_within(TIMEOUT, waiting, |sessions| !sessions.is_empty()).await;
+
             other.execute("INSERT INTO t (ext) VALUES (5), (15), (25), (35), (95); COMMIT").await.unwrap();
         };
         let records = [(10, TWO), (20, ONE), (20, TWO), (30, TWO), (40, ONE), (40, TWO), (90, TWO)];
