@@ -7,8 +7,9 @@
 //! grow.
 //!
 //! A writer would not get its closed connection back in an outage, or if another program fills the pooler.
-//! Until a trial has helped, trials therefore use other connections, and take that of a writer only once,
-//! as a last resort.
+//! Until a trial has helped, trials therefore use other connections. As a last resort, they may leave the
+//! writers with one connection fewer than they had. If another oncesink process gets that session, it has one
+//! to spare for its own trial, so the session is passed on until a trial helps.
 
 use std::time::{Duration, Instant};
 
@@ -37,12 +38,17 @@ pub(super) struct QueueDetector {
     last_success: Option<Instant>,
     /// The time of the first trial since a login has last succeeded.
     unanswered_since: Option<Instant>,
-    /// The time at which a login was first overdue since one has last succeeded.
-    overdue_since: Option<Instant>,
-    /// Whether a writer has lost its connection since then.
-    has_closed_writer: bool,
+    shortage: Option<Shortage>,
     suspicion: Option<Suspicion>,
     queue: Option<Queue>,
+}
+
+/// A period in which logins keep being overdue, even if some of them succeed.
+struct Shortage {
+    first_overdue: Instant,
+    last_overdue: Instant,
+    /// The number of connections that the writers keep unless a trial has helped.
+    writers_min: usize,
 }
 
 /// A series of trials.
@@ -121,9 +127,17 @@ impl QueueDetector {
     /// Notes that a login is overdue, and returns whether it may take the connection of one of this many
     /// writers.
     pub(super) fn may_close_writer(&mut self, writers: usize, now: Instant) -> bool {
-        let overdue_since = *self.overdue_since.get_or_insert(now);
+        self.shortage.take_if(|earlier| {
+            self.last_success >= Some(earlier.last_overdue) && earlier.last_overdue + TRIALS_APART_MAX <= now
+        });
+
+        let writers_min = if writers > 1 { writers - 1 } else { writers };
+        let shortage =
+            self.shortage.get_or_insert(Shortage { first_overdue: now, last_overdue: now, writers_min });
+        shortage.last_overdue = now;
+
         let is_last_resort =
-            writers > 1 && !self.has_closed_writer && overdue_since + LAST_RESORT_AFTER <= now;
+            writers > shortage.writers_min && shortage.first_overdue + LAST_RESORT_AFTER <= now;
         let trial_has_helped = self.suspicion.as_ref().is_some_and(|suspicion| suspicion.successes > 0);
 
         self.queue.is_some() || trial_has_helped || is_last_resort
@@ -136,8 +150,7 @@ impl QueueDetector {
     }
 
     /// Records that one of this many connections is closed for an overdue login.
-    pub(super) fn record_close(&mut self, connections: usize, is_of_writer: bool, now: Instant) {
-        self.has_closed_writer |= is_of_writer;
+    pub(super) fn record_close(&mut self, connections: usize, now: Instant) {
         if self.queue.is_some() {
             return;
         }
@@ -161,8 +174,6 @@ impl QueueDetector {
     /// Records that a login has succeeded, after which there are this many connections.
     pub(super) fn record_success(&mut self, began: Instant, connections: usize, now: Instant) {
         let trial = self.unanswered_since.take();
-        self.overdue_since = None;
-        self.has_closed_writer = false;
         self.last_success = Some(now);
         self.last_login = now - trial.map_or(began, |trial| trial.max(began));
         self.fastest_login = Some(self.fastest_login.unwrap_or(Duration::MAX).min(now - began));

@@ -193,15 +193,31 @@ impl Simulation {
 
 #[test]
 fn every_writer_advances_behind_a_pooler_that_queues() {
-    for (processes, sinks, sessions) in [(1, 12, 20), (1, 12, 4), (1, 24, 20), (2, 12, 20), (3, 6, 20)] {
+    // In the last three, one process has all sessions, so the first trial cannot help it.
+    let deployments = [
+        (1, 12, 20, 0),
+        (1, 12, 4, 0),
+        (1, 24, 20, 0),
+        (3, 6, 20, 0),
+        (2, 12, 20, 0),
+        (2, 12, 20, 7),
+        (2, 6, 10, 0),
+    ];
+
+    for (processes, sinks, sessions, seconds_apart) in deployments {
         let mut simulation = Simulation::new(sessions);
-        simulation.start(processes, sinks);
+        for _ in 0..processes {
+            simulation.start(1, sinks);
+            simulation.run(seconds_apart * SECOND);
+        }
 
-        // A process may first have to wait for the trial of each other one, and then for its own.
-        let pause_max = 35 * SECOND * processes as u32 + 10 * SECOND;
-        let seen = simulation.run(pause_max + 5 * SECOND);
+        let seen = simulation.run(60 * SECOND);
 
-        assert!(seen.longest_pause < pause_max, "{processes} x {sinks} sinks, {sessions} sessions: {seen:?}");
+        // The first 30 seconds pass before a writer's connection is used for a trial.
+        assert!(
+            seen.longest_pause < 55 * SECOND,
+            "{processes} x {sinks} sinks, {sessions} sessions: {seen:?}"
+        );
     }
 }
 

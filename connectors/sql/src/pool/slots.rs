@@ -267,7 +267,7 @@ impl<C> Slots<C> {
         });
         let (.., closed) = ranked.min()?;
 
-        self.queue.record_close(connections, self.slots.get(&closed)?.request.is_for_rows(), now);
+        self.queue.record_close(connections, now);
         self.has_taken_turns |= self.is_queued();
         self.set_stage(id, Stage::Empty);
         Some((id, Grant::Replace(self.slots.remove(&closed)?.idle?.connection)))
