@@ -71,9 +71,10 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
-/// The partition columns of a table and of its partitions. An expression has no name.
+/// The partition columns of a table and of its partitions, and whether all are hashed. An expression has no
+/// name.
 const PARTITION_COLUMNS: &str = "
-    SELECT DISTINCT a.attname::text
+    SELECT DISTINCT a.attname::text, bool_and(p.partstrat = 'h') OVER ()
       FROM pg_catalog.pg_partitioned_table p
      CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
       LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
@@ -211,10 +212,11 @@ pub(crate) async fn read(
     }
     if relation.try_get::<String, _>("kind")? == "p" {
         let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
-        let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);
-        let names: Vec<Option<String>> = names.fetch_all(tx.sql()).await?;
-        table.partitioning.forbids_unique_index = names.contains(&None);
-        table.partitioning.columns = names.into_iter().flatten().collect();
+        let columns = sqlx::query_as(&query).persistent(!tx.is_pooled()).bind(table.oid);
+        let columns: Vec<(Option<String>, bool)> = columns.fetch_all(tx.sql()).await?;
+        table.has_only_hash_partitions = columns.iter().all(|(_, is_hashed)| *is_hashed);
+        table.partitioning.forbids_unique_index = columns.iter().any(|(name, _)| name.is_none());
+        table.partitioning.columns = columns.into_iter().filter_map(|(name, _)| name).collect();
 
         let query = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
         let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);

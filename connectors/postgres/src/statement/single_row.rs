@@ -167,8 +167,10 @@ impl RowStatements<'_> {
         RowCommands { first, locks_row, is_replanned: self.is_replanned(), if_found, if_missing }
     }
 
+    /// Records spread over all hash partitions, so replanning would cost time there and spare no lock.
     fn is_replanned(&self) -> bool {
-        self.step.work.table.finds_partition_of(&self.step.work.key)
+        let work = self.step.work;
+        work.table.finds_partition_of(&work.key) && !work.table.has_only_hash_partitions
     }
 
     /// Returns the command for a statement that finds the stored row.
