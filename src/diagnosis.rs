@@ -9,6 +9,7 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
+use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::internal::store::halts::{HaltKind, NeededReset};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
@@ -380,6 +381,11 @@ fn needs_operator(
         }
         (Some(HaltKind::NeedsReset(needed)), _) => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.reset(needed, row)));
+        }
+        (Some(HaltKind::StrayCommit), _) => {
+            let (purpose, options) = stray_commit::advice(reason.unwrap_or_default(), row.offset);
+            let advice = facts.advice(purpose, "reset", facts.place, &format!("{options} {REASON}"));
+            diagnosis.set(PartitionState::Stopped, reason, Some(advice));
         }
         _ if is_beyond => {
             let options = format!("--to OFFSET --expect {} {REASON}", row.offset);

@@ -464,6 +464,9 @@ async fn check_target(
             Err(error) => Err(error.to_string()),
         },
     ));
+    for problem in advice.problems.iter().filter(|problem| !preflight.problems.contains(problem)) {
+        findings.checks.push(CheckFinding::new("target", &shown, Err(problem.clone())));
+    }
     findings.checks.extend(CheckFinding::from_advice("target", &shown, advice));
     for warning in warnings {
         findings.checks.push(if warning.fails_check {

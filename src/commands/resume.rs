@@ -246,7 +246,13 @@ impl ResumePlan {
             None => {}
             Some(kind)
                 if expired.is_some()
-                    || matches!(kind, HaltKind::NeedsReset(_) | HaltKind::Renamed | HaltKind::OtherLog) =>
+                    || matches!(
+                        kind,
+                        HaltKind::NeedsReset(_)
+                            | HaltKind::Renamed
+                            | HaltKind::OtherLog
+                            | HaltKind::StrayCommit
+                    ) =>
             {
                 let diagnosis = diagnose(&PartitionFacts {
                     sink: Some(&sink.name),

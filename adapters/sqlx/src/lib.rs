@@ -30,7 +30,7 @@ use std::error::Error;
 
 use oncesink::async_trait;
 use oncesink::handler::driver::{BoxError, Driver, DriverError};
-use sqlx::{AssertSqlSafe, Database, Pool, Row, Transaction};
+use sqlx::{AssertSqlSafe, Connection, Database, Pool, Row, Transaction};
 
 pub use self::outbox::{OutboxConnection, emit, emit_with_headers};
 
@@ -76,6 +76,10 @@ macro_rules! driver {
                     query.fetch_all(&mut **tx).await?
                 };
                 Ok(rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<_, _>>()?)
+            }
+
+            fn is_open(tx: &Self::Transaction) -> bool {
+                tx.is_in_transaction()
             }
 
             async fn release(tx: Self::Transaction) -> Result<(), BoxError> {

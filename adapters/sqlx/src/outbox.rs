@@ -44,12 +44,20 @@ pub trait OutboxConnection {
     async fn insert_event(&mut self, values: &[String]) -> sqlx::Result<()>;
 }
 
+/// A cached statement saves a round trip, but does not work behind every pooler. It is safe where the
+/// application caches its own.
+#[cfg(feature = "postgres")]
+fn has_cached_statements(connection: &sqlx::PgConnection) -> bool {
+    sqlx::Connection::cached_statements_size(connection) > 0
+}
+
 macro_rules! outbox_connection {
-    ($connection:ty, $sqlx:ty, $oncesink:ty) => {
+    ($connection:ty, $sqlx:ty, $oncesink:ty, $may_cache:expr) => {
         #[async_trait]
         impl OutboxConnection for $connection {
             async fn insert_event(&mut self, values: &[String]) -> sqlx::Result<()> {
                 let insert = sqlx::query(AssertSqlSafe(event_statement::<$oncesink>(values)));
+                let insert = insert.persistent($may_cache(&*self));
                 values.iter().fold(insert, |insert, value| insert.bind(value)).execute(self).await?;
                 Ok(())
             }
@@ -65,6 +73,6 @@ macro_rules! outbox_connection {
 }
 
 #[cfg(feature = "postgres")]
-outbox_connection!(sqlx::PgConnection, sqlx::Postgres, oncesink::postgres::Postgres);
+outbox_connection!(sqlx::PgConnection, sqlx::Postgres, oncesink::postgres::Postgres, has_cached_statements);
 #[cfg(feature = "mysql")]
-outbox_connection!(sqlx::MySqlConnection, sqlx::MySql, oncesink::mysql::Mysql);
+outbox_connection!(sqlx::MySqlConnection, sqlx::MySql, oncesink::mysql::Mysql, |_| true);

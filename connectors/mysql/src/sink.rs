@@ -1,6 +1,7 @@
 //! The MySQL-specific part of the shared table sink.
 
 use async_trait::async_trait;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
 use oncesink_sql::internal::offline::TableFactory;
@@ -98,9 +99,14 @@ impl Database for Mysql {
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
-        if same.is_empty() {
-            return write::write(tx, batch, mappings, plan).await;
-        }
-        write::write(tx, batch, mappings, &BatchChanges::new(mappings, batch, &same)?).await
+        let written = if same.is_empty() {
+            write::write(tx, batch, mappings, plan).await
+        } else {
+            write::write(tx, batch, mappings, &BatchChanges::new(mappings, batch, &same)?).await
+        };
+
+        // A procedure may have ended the transaction before the error.
+        tx.check_after_call(written.as_ref().err(), std::time::Duration::ZERO).await?;
+        written
     }
 }

@@ -10,7 +10,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::{DeadLetterLimit, Step};
-use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Isolation, OperableStore, SinkError};
+use oncesink_engine::{
+    Class, CommitFailure, DeadLetter, Failure, Isolation, OperableStore, SinkError, TopicPartition,
+};
 
 use crate::offsets::{QueryParameter, ResultRow, ResultValue, SqlStore};
 use crate::outbox::OutboxStore;
@@ -41,12 +43,19 @@ pub struct ServerError {
     pub has_position: bool,
 }
 
-/// An open transaction of the application's driver.
+/// An open transaction of any driver, including our own.
 #[async_trait]
-pub trait DriverConnection: Send {
+pub trait ScriptConnection: Send {
     /// Runs statements that have no parameters, until one fails.
     async fn execute(&mut self, script: &str) -> Result<(), Failure>;
 
+    /// Returns false if the driver knows, without asking the server, that it has ended the transaction.
+    fn is_open(&mut self) -> bool;
+}
+
+/// An open transaction of the application's driver.
+#[async_trait]
+pub trait DriverConnection: ScriptConnection {
     /// Runs one statement, and returns the column `value` of its rows.
     async fn query(&mut self, statement: &str, parameters: &[Option<&str>]) -> Result<Vec<String>, Failure>;
 }
@@ -74,8 +83,9 @@ pub trait DriverDatabase: SqlStore + OperableStore + OutboxStore {
 
 /// The statements of one writer. Each of its transactions may run on another connection of the pool.
 ///
-/// The methods correspond to those of `Store`, `SqlStore` and `HandlerDatabase`. After a successful `commit`
-/// or `rollback`, the connection has none of our settings and locks, and the driver's transaction is empty.
+/// The methods correspond to those of `Store`, `SqlStore`, `TransactionProbe` and `HandlerDatabase`. After a
+/// successful `commit` or `rollback`, the connection has none of our settings and locks, and the driver's
+/// transaction is empty.
 #[async_trait]
 pub trait DriverSession: Send + Sync + 'static {
     /// The id of a session on the server.
@@ -92,6 +102,21 @@ pub trait DriverSession: Send + Sync + 'static {
 
     /// Advances the offsets, and returns whether each step matched.
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure>;
+
+    /// Arranges that a COMMIT of a handler would stop the partition of a replay, and returns whether it has.
+    async fn prepare_stop(
+        &mut self,
+        _db: &mut dyn DriverConnection,
+        _place: &TopicPartition,
+        _reason: &str,
+    ) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// Returns the qualified name of the outbox, if the pool would not find it otherwise.
+    fn outbox(&self) -> Option<Arc<str>> {
+        None
+    }
 
     /// Stores all dead letters, or fails.
     async fn dead_letters(
@@ -127,10 +152,10 @@ pub trait DriverSession: Send + Sync + 'static {
     ) -> Result<Vec<ResultRow>, Failure>;
 
     /// Checks that the handlers have left the transaction intact.
-    async fn guard(&self, db: &mut dyn DriverConnection) -> Result<(), Failure>;
+    async fn guard(&mut self, db: &mut dyn DriverConnection) -> Result<(), Failure>;
 
     /// Sends COMMIT exactly once.
-    async fn commit(&self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure>;
+    async fn commit(&mut self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure>;
 
     /// Rolls back. If that fails, the connection must be closed.
     async fn rollback(&self, db: &mut dyn DriverConnection) -> Result<(), Failure>;
@@ -142,7 +167,7 @@ pub trait DriverSession: Send + Sync + 'static {
 
     /// If a rejection needs a confirmation, begins the transaction for it and returns true.
     async fn restart_without_conflicts(
-        &self,
+        &mut self,
         _db: &mut dyn DriverConnection,
         _patience: Duration,
     ) -> Result<bool, Failure> {
@@ -151,13 +176,11 @@ pub trait DriverSession: Send + Sync + 'static {
 
     /// Fails if a call that has just ended may have hidden a conflict, or has lost its transaction.
     async fn check_after_call(
-        &self,
-        _db: &mut dyn DriverConnection,
-        _error: Option<&SinkError>,
-        _took: Duration,
-    ) -> Result<(), Failure> {
-        Ok(())
-    }
+        &mut self,
+        db: &mut dyn DriverConnection,
+        error: Option<&SinkError>,
+        took: Duration,
+    ) -> Result<(), Failure>;
 }
 
 /// Returns the failure for a pool that leads to another database than the consumer's URL.

@@ -4,7 +4,6 @@
 //! cannot choose the class of a failure, and its record is often known.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use oncesink_engine::internal::custom_sink::{self, CallSupervisor};
 use oncesink_engine::{Class, Failure, Record, SinkError, Topics};
@@ -31,12 +30,10 @@ impl<D: HandlerDatabase> TopicHandler<D> {
         let call = async {
             self.route.call_next(D::connection(tx), inputs).await.map_err(HandlerError::into_sink_error)
         };
-        let began = Instant::now();
         let ended = self.calls.run(records, call).await;
         let result = self.calls.examine(ended, records, D::probe(tx)).await;
-        let hidden = D::check_after_call(tx, result.as_ref().err(), began.elapsed()).await;
 
-        let error = match hidden.map_err(SinkError::from).and(result) {
+        let error = match result {
             Ok(()) => return Ok(()),
             Err(SinkError::Failed(failure)) if is_of_call::<D>(tx, &failure).await => {
                 custom_sink::unavailable(failure.to_string()).into()

@@ -1,9 +1,10 @@
 //! The databases that handlers can write to.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::{Failure, OperableStore, SinkError};
+use oncesink_engine::{Failure, OperableStore};
 
 /// A store that gives handlers a connection. It is implemented for Postgres, MySQL and SQLite, and for an
 /// application's own driver.
@@ -28,15 +29,10 @@ pub trait HandlerDatabase: OperableStore {
         Ok(false)
     }
 
-    /// Fails if a call that has just ended may have hidden a conflict, or has lost its transaction, and the
-    /// connection cannot have recorded that.
+    /// Returns the qualified name of the outbox, if the connection would not find it otherwise.
     #[doc(hidden)]
-    async fn check_after_call(
-        _tx: &mut Self::Tx,
-        _error: Option<&SinkError>,
-        _took: Duration,
-    ) -> Result<(), Failure> {
-        Ok(())
+    fn outbox(_tx: &Self::Tx) -> Option<Arc<str>> {
+        None
     }
 }
 

@@ -20,6 +20,7 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 /// | [`reject`](standard::reject), a violated constraint, or `fetch_one` without a row | `on_bad_record` applies. |
 /// | A lost connection or a conflict | The transaction is retried. |
 /// | A panic, an invalid statement or an ignored SQL error | The partition stops at the record. |
+/// | [`retry_for`](standard::retry_for) | The partition waits for a limited time, and `on_bad_record` then applies. |
 /// | [`retry`](standard::retry), a timeout or any other error | The partition waits, and tries it again. |
 ///
 /// `?` converts standard errors and `anyhow::Error`. A driver's error and a [`standard::Error`] keep their

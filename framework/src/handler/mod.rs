@@ -43,6 +43,7 @@
 
 mod call;
 pub(crate) mod consumer;
+mod context;
 mod database;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub mod driver;

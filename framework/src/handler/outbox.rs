@@ -6,6 +6,7 @@ use oncesink_engine::relay::OUTBOX;
 use serde::Serialize;
 use serde_json::Map;
 
+use super::context::QUALIFIED_OUTBOX;
 use super::driver::DriverDatabase;
 use super::error::{HandlerError, HandlerResult};
 use super::standard::Error;
@@ -121,8 +122,10 @@ pub fn event_statement<D: DriverDatabase>(values: &[String]) -> String {
 }
 
 fn insert_statement(parameters: &[&str]) -> String {
+    let qualified = QUALIFIED_OUTBOX.try_with(Clone::clone).ok().flatten();
     format!(
-        "INSERT INTO {OUTBOX} ({}) VALUES ({})",
+        "INSERT INTO {} ({}) VALUES ({})",
+        qualified.as_deref().unwrap_or(OUTBOX),
         COLUMNS[..parameters.len()].join(", "),
         parameters.join(", ")
     )

@@ -8,11 +8,12 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use oncesink_engine::internal::custom_sink;
+use oncesink_engine::internal::custom_sink::{self, AfterCommit};
 use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
 use super::call::TopicHandler;
+use super::context;
 use super::database::HandlerDatabase;
 use super::route::Inputs;
 
@@ -67,21 +68,26 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         decoded.iter().any(|parts| !self.handlers[parts.route].route.is_batch())
     }
 
+    /// Returns the work that the handlers have registered for after the commit.
     async fn call_handlers(
         &self,
         tx: &mut D::Tx,
         batch: &Batch,
         decoded: Vec<DecodedParts>,
-    ) -> Result<(), SinkError> {
-        for DecodedParts { route, parts, mut inputs } in decoded {
-            let handler = &self.handlers[route];
-            let records = Vec::from_iter(batch.parts()[parts].iter().flat_map(Part::records));
-            let per_call = if handler.route.is_batch() { usize::MAX } else { 1 };
-            for records in records.chunks(per_call) {
-                handler.call(tx, &mut inputs, records).await?;
+    ) -> Result<Vec<AfterCommit>, SinkError> {
+        let outbox = D::outbox(tx);
+        let calls = async {
+            for DecodedParts { route, parts, mut inputs } in decoded {
+                let handler = &self.handlers[route];
+                let records = Vec::from_iter(batch.parts()[parts].iter().flat_map(Part::records));
+                let per_call = if handler.route.is_batch() { usize::MAX } else { 1 };
+                for records in records.chunks(per_call) {
+                    handler.call(tx, &mut inputs, records).await?;
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        };
+        context::run_calls(outbox, calls).await
     }
 
     /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
@@ -118,7 +124,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
         match tokio::time::timeout(patience, repeated).await {
             Ok(Err(error)) => error,
-            Ok(Ok(())) => {
+            Ok(Ok(_)) => {
                 let conflict = Failure::new(
                     Class::Transient,
                     "the handler rejected a record because of a concurrent transaction",
@@ -170,7 +176,10 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         }
         let began = Instant::now();
         match self.call_handlers(tx, batch, decoded).await {
-            Ok(()) => Ok(Written::records(batch.len())),
+            Ok(after_commit) => {
+                batch.replace_after_commit(after_commit);
+                Ok(Written::records(batch.len()))
+            }
             Err(error) if custom_sink::is_rejection(&error) => {
                 Err(self.confirm(tx, batch, error, began.elapsed()).await)
             }

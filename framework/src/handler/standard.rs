@@ -1,4 +1,5 @@
-//! The functions with which a handler rejects a record, asks for a retry or publishes an event.
+//! The functions with which a handler rejects a record, asks for a retry, publishes an event or registers
+//! work for after the commit.
 //!
 //! They return a standard [`Error`], which keeps its meaning inside `anyhow::Error` and your own error types.
 //!
@@ -17,10 +18,12 @@
 
 use std::cell::RefCell;
 use std::fmt;
+use std::time::Duration;
 
-use oncesink_engine::SinkError;
-use oncesink_engine::internal::custom_sink::copy_error;
+use oncesink_engine::internal::custom_sink::{self, copy_error};
+use oncesink_engine::{BadRecord, SinkError};
 
+pub use super::context::after_commit;
 use super::error::HandlerError;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub use super::outbox::{emit, emit_with_headers};
@@ -42,6 +45,17 @@ pub fn reject(code: &'static str) -> Error {
 #[must_use = "return the error, as in `bail!(retry(..))`"]
 pub fn retry(reason: impl fmt::Display) -> Error {
     super::retry(reason).into()
+}
+
+/// Does the same as [`retry`] until the record has waited for `limit`, and then the same as [`reject`].
+///
+/// An outage of the database, a restart and a move to another process start the wait anew. The records that
+/// were read together with one that has waited in vain do not wait again for the same code.
+#[must_use = "return the error, as in `bail!(retry_for(..))`"]
+pub fn retry_for(limit: Duration, code: &'static str) -> Error {
+    let message = format!("the handler asks for retries for up to {limit:?}: {code}");
+    let waiting = |code| custom_sink::not_ready_for(message, limit, code);
+    Error(Box::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, waiting).into()))
 }
 
 thread_local! {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::internal::custom_sink::{classify_guard_failure, is_not_ready};
+use oncesink_engine::internal::custom_sink::{AfterCommitQueue, classify_guard_failure, is_not_ready};
 use oncesink_engine::internal::store::begin_for;
 use oncesink_engine::relay::OUTBOX;
 use oncesink_engine::schemas::Schemas;
@@ -45,6 +45,7 @@ pub struct HandlerTest<D: HandlerDatabase> {
     store: D,
     sink: HandlerSink<D>,
     schemas: Schemas,
+    after_commit: AfterCommitQueue,
     next_offset: i64,
 }
 
@@ -88,6 +89,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
             store: self.store(section)?,
             sink: self.handlers()()?,
             schemas: section.schemas.clone(),
+            after_commit: AfterCommitQueue::new(section.timeout),
             next_offset: 0,
         })
     }
@@ -101,7 +103,8 @@ impl<D: HandlerDatabase> HandlerTest<D> {
     }
 
     /// Decodes a record and calls its handler in a transaction, which commits if the handler succeeds. The
-    /// records get consecutive offsets in partition 0. No offset, event ID or dead letter is stored.
+    /// records get consecutive offsets in partition 0. No offset, event ID or dead letter is stored. It waits a
+    /// few seconds for the work that the handler has registered with `after_commit`.
     ///
     /// # Errors
     /// Returns any error of the handler that is neither a rejection nor a request for a retry.
@@ -144,7 +147,11 @@ impl<D: HandlerDatabase> HandlerTest<D> {
         }
         let committed = self.store.commit(tx).await.map(drop);
         committed
-            .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure.into())
+            .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)?;
+
+        self.after_commit.start(&batch);
+        self.after_commit.finish().await;
+        Ok(())
     }
 
     /// Returns all events in the outbox, in order.

@@ -194,6 +194,13 @@ impl<S: Store> Store for ScriptedStore<S> {
         Ok(tx)
     }
 
+    async fn begin_plain(&self, session: S::Session, statements: Statements) -> Result<S::Tx, Failure> {
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Begin).await;
+        let tx = self.inner.begin_plain(session, statements).await?;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Begin).await;
+        Ok(tx)
+    }
+
     async fn begin_serializable(&self, session: S::Session) -> Result<S::Tx, Failure> {
         self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Begin).await;
         let tx = self.inner.begin_serializable(session).await?;

@@ -1,5 +1,6 @@
 //! Handlers, and custom sinks that are embedded in a program.
 
+mod after_commit;
 mod bank;
 mod concurrency;
 mod emitted_headers;
@@ -12,7 +13,9 @@ mod identity;
 mod kit;
 mod nested;
 mod rejections;
+mod retry_limit;
 mod settings;
 mod sink_faults;
 mod sinks;
+mod stray_commits;
 mod time_zone;

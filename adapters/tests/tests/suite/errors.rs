@@ -62,41 +62,6 @@ async fn an_error_without_a_code_makes_its_record_wait<A: Adapter>() {
     assert!(fixture.dead_letters().await.is_empty());
 }
 
-on!(a_handler_that_ends_its_transaction_skips_no_record: sqlx_postgres, sea_orm_postgres, uncoded_postgres);
-async fn a_handler_that_ends_its_transaction_skips_no_record<A: Adapter>() {
-    for (end, last) in [
-        ("COMMIT", "SELECT 1"),
-        ("ignore: COMMIT", "SELECT 1"),
-        ("ignore: BEGIN; COMMIT", DUPLICATE),
-        ("ignore: COMMIT", "fail: reject"),
-        ("ROLLBACK; BEGIN", "SELECT 1"),
-        ("ROLLBACK", DUPLICATE),
-    ] {
-        let fixture = Fixture::<A>::new(1).await;
-        fixture.send(0, &[&apply(0), end, last]).await;
-        fixture.send(0, &["SELECT 1"]).await;
-
-        let ended = in_time(fixture.consumer().await.dead_letters().run_until(std::future::pending())).await;
-
-        let error = ended.unwrap_err().to_string();
-        assert!(error.contains("ended the transaction by itself"), "{end}, {last}: {error}");
-        assert_eq!(fixture.database.integers("SELECT last_offset FROM kafka_offsets").await, [0], "{end}");
-        assert!(fixture.applied().await.is_empty(), "{end}, {last}");
-    }
-}
-
-on!(a_handler_cannot_commit_on_mysql: sqlx_mysql, sea_orm_mysql);
-async fn a_handler_cannot_commit_on_mysql<A: Adapter>() {
-    let fixture = Fixture::<A>::new(2).await;
-    fixture.send(0, &[&apply(0), "COMMIT"]).await;
-    fixture.send(1, &[&apply(1), "CREATE TABLE other (id int)"]).await;
-
-    in_time(fixture.consumer().await.run_to_end()).await.unwrap_err();
-
-    assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 stopped"; 2]);
-    assert!(fixture.applied().await.is_empty());
-}
-
 on!(a_write_that_cannot_be_rolled_back_is_not_repeated: sqlx_mysql, sea_orm_mysql);
 async fn a_write_that_cannot_be_rolled_back_is_not_repeated<A: Adapter>() {
     let fixture = Fixture::<A>::new(1).await;

@@ -7,7 +7,7 @@ use crate::adapter::{Adapter, on};
 use crate::fixture::{Fixture, TIMEOUT, apply, in_time, wait_for_problem};
 
 fn commit<A: Adapter>() -> Point {
-    Point::Statement(if A::IS_MYSQL { "XA COMMIT" } else { "COMMIT; BEGIN" }.to_owned())
+    Point::Statement(if A::IS_MYSQL { "COMMIT AND NO CHAIN" } else { "COMMIT; BEGIN" }.to_owned())
 }
 
 on!(a_lost_commit_is_settled: all, uncoded_postgres, uncoded_mysql);

@@ -6,5 +6,6 @@ mod errors;
 mod examples;
 mod faults;
 mod fixture;
+mod guard;
 mod kit;
 mod pool;

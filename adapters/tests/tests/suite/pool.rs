@@ -3,7 +3,6 @@
 use oncesink::handler::Consumer;
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::{Pooler, PostgresServer};
-use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::{Servers, unique, url};
 
 use crate::adapter::{Adapter, on};
@@ -14,14 +13,13 @@ async fn describe_session<A: Adapter>(application: &A) -> Vec<String> {
     let query = if A::IS_MYSQL {
         "SELECT CAST(CONCAT_WS(' ', CONNECTION_ID(), @@autocommit, @@wait_timeout, @@net_write_timeout,
                 @@innodb_lock_wait_timeout, @@lock_wait_timeout, @@time_zone, @@sql_mode, RELEASE_ALL_LOCKS(),
-                @oncesink_result, @oncesink_autocommit) AS CHAR) AS value"
+                @oncesink_result, @oncesink_start_Com_commit, @oncesink_autocommit) AS CHAR) AS value"
     } else {
         "SELECT concat(pg_backend_pid(), ' ', txid_current_if_assigned(), ' ', name, ' ', setting) AS value
          FROM pg_settings
          UNION ALL SELECT 'lock' FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'"
     };
 
-    // On MySQL, this BEGIN fails if the connection is still in an XA transaction.
     let mut tx = application.begin().await.unwrap();
     let described = A::query(&mut tx, query, &[]).await.unwrap();
     A::release(tx).await.unwrap();
@@ -144,14 +142,47 @@ async fn a_pool_of_another_kind_of_database_is_refused<A: Adapter>() {
     assert!(refusal.contains("pool is for MySql"), "{refusal}");
 }
 
-on!(a_mysql_server_without_xa_is_refused: sqlx_mysql);
-async fn a_mysql_server_without_xa_is_refused<A: Adapter>() {
-    let fixture = Fixture::<A>::new(1).await;
-    let proxy = Proxy::start(&fixture.url);
-    proxy.arm(Point::Statement("XA START".to_owned()), Action::ReplaceText("XA START", "XY START"));
+/// Returns a driver whose only connection has run this statement.
+async fn driver_after<A: Adapter>(fixture: &Fixture<A>, setting: &str) -> A {
+    let (driver, application) = A::connect(&fixture.url, 1).await;
+    let mut tx = application.begin().await.unwrap();
+    A::execute(&mut tx, setting).await.unwrap();
+    A::release(tx).await.unwrap();
+    driver
+}
 
-    let refusal = refusal(&fixture, proxy.url()).await;
-    assert!(refusal.contains("refuses XA transactions") && refusal.contains("Consumer::mysql"), "{refusal}");
+on!(a_privilege_that_only_the_pool_lacks_is_reported: sqlx_postgres, uncoded_postgres);
+async fn a_privilege_that_only_the_pool_lacks_is_reported<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    in_time(fixture.consumer().await.run_to_end()).await.unwrap();
+    fixture.send_numbers(0, 0..1).await;
+    let driver = driver_after(&fixture, "SET ROLE pg_monitor").await;
+    let consumer = fixture.consumer_with(driver).option("into_rows", "accept");
+
+    let reported = async { drop(wait_for_problem(&consumer.health(), "permission denied").await) };
+    consumer.run_until(reported).await.unwrap();
+}
+
+on!(emit_finds_the_outbox_outside_the_search_path_of_the_pool: sqlx_postgres, sea_orm_postgres);
+async fn emit_finds_the_outbox_outside_the_search_path_of_the_pool<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    let driver = driver_after(&fixture, "SET search_path = elsewhere").await;
+    let mut test = fixture.consumer_with(driver).relay("events").test().await.unwrap();
+
+    test.send(&fixture.topic, r#"["emit: found"]"#).await.unwrap();
+
+    assert_eq!(fixture.lines("SELECT aggregate_id FROM oncesink_outbox").await, ["found"]);
+}
+
+on!(emit_caches_no_statement_unless_the_application_does: sqlx_postgres);
+async fn emit_caches_no_statement_unless_the_application_does<A: Adapter>() {
+    let fixture = Fixture::<A>::new(1).await;
+    let mut test = fixture.consumer().await.relay("events").test().await.unwrap();
+
+    let steps = r#"["emit: one", "INSERT INTO applied SELECT count(*) FROM pg_prepared_statements"]"#;
+    test.send(&fixture.topic, steps).await.unwrap();
+
+    assert_eq!(fixture.applied().await, [0]);
 }
 
 on!(the_pool_can_be_behind_a_transaction_pooler: sqlx_postgres);

@@ -1,95 +1,134 @@
 //! Advances the stored offsets. A row is updated only if it has our fence and the expected offset.
 //!
 //! MySQL reports how many rows a statement matched, but not which. If it matched fewer than expected, the
-//! updated rows are found by a unique marker that the statement wrote.
+//! updated rows are found by the unique holder that the statement wrote.
 
 use std::collections::HashSet;
-use std::fmt::Write;
+use std::fmt::{Display, Write};
+use std::sync::Arc;
 
+use oncesink_engine::Failure;
 use oncesink_engine::store::Step;
-use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
 use super::frozen_sessions;
 use super::names::literal;
 use super::partition_lists::{by_topic, list, place};
 use super::script::Command;
+use super::session::SessionId;
 use super::tx::Tx;
 
-/// Advances all offsets in sorted order in one script, with one statement for every 200 partitions of a
-/// topic.
+/// Advances or marks all offsets in sorted order in one script, with one statement for every 200 partitions of
+/// a topic.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-    let mark = frozen_sessions::mark(&tx.session_id(), &Uuid::new_v4().simple().to_string());
-    tx.places.extend(steps.iter().map(|step| step.place.clone()));
+    let names = Arc::clone(&tx.names);
+    let rows = OffsetRows::new(&names.offsets, group, &tx.session_id());
     let lists = by_topic(steps, |step| &step.place);
-    let commands: Vec<Command<'_>> = lists
-        .iter()
-        .map(|(topic, steps)| Command::new(statement(&tx.names.offsets, group, topic, steps, &mark)))
-        .collect();
-    let replies = tx.run(&commands).await.all().map_err(|error| Failure::from(error).context("advance"))?;
+    tx.places.extend(steps.iter().map(|step| step.place.clone()));
+
+    let updates = Vec::from_iter(lists.iter().map(|(topic, steps)| {
+        Command::new(match tx.marking_guard() {
+            Some(guard) => guard.mark(&rows, topic, steps),
+            None => rows.update(&OffsetRows::moved(steps), &rows.owned(topic, steps)),
+        })
+    }));
+    let replies = tx.run(&updates).await.all().map_err(|error| Failure::from(error).context("advance"))?;
     let matched: u64 = replies.iter().map(|reply| reply.matched).sum();
     if matched == steps.len() as u64 {
         return Ok(vec![true; steps.len()]);
     }
-    let moved = marked(tx, group, &lists, &mark).await?;
-    Ok(steps.iter().map(|step| moved.contains(&step.place)).collect())
+
+    let queries = Vec::from_iter(
+        lists.iter().map(|(topic, steps)| Command::query(rows.held_query(topic, &partitions(steps)))),
+    );
+    let replies = tx.run(&queries).await.all()?;
+    let held: HashSet<_> =
+        replies.iter().flat_map(|reply| &reply.rows).map(place).collect::<Result<_, _>>()?;
+    Ok(steps.iter().map(|step| held.contains(&step.place)).collect())
 }
 
-pub(super) fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &str) -> String {
-    let mut cases = [const { String::new() }; 6];
-    let [from, to, epochs, tokens, leaders, times] = &mut cases;
+/// Builds the statements of one transaction on the offset rows. Each `topic` is a literal.
+pub(super) struct OffsetRows<'a> {
+    table: &'a str,
+    group: &'a str,
+    /// The unique value that the transaction writes into the column `holder`.
+    holder: String,
+}
+
+impl<'a> OffsetRows<'a> {
+    pub(super) fn new(table: &'a str, group: &'a str, session: &SessionId) -> Self {
+        Self { table, group, holder: frozen_sessions::mark(session, &Uuid::new_v4().simple().to_string()) }
+    }
+
+    /// Returns an UPDATE that also sets the holder.
+    pub(super) fn update(&self, assignments: &str, condition: &str) -> String {
+        format!("UPDATE {} SET {assignments}, holder = '{}' WHERE {condition}", self.table, self.holder)
+    }
+
+    /// Returns the assignments that move the offsets.
+    pub(super) fn moved(steps: &[&Step]) -> String {
+        let null = || "NULL".to_owned();
+        format!(
+            "last_offset = {}, leader_epoch = {},
+             record_timestamp = COALESCE(CAST({} AS DATETIME(6)), record_timestamp),
+             updated_at = UTC_TIMESTAMP(6)",
+            for_each_partition(steps, |step| step.interval.to),
+            for_each_partition(steps, |step| step
+                .end
+                .leader_epoch
+                .map_or_else(null, |epoch| epoch.to_string())),
+            for_each_partition(steps, |step| {
+                step.end.timestamp.and_then(storable).map_or_else(null, |time| format!("'{time}'"))
+            }),
+        )
+    }
+
+    /// Returns the condition for the rows of these partitions.
+    pub(super) fn listed(&self, topic: &str, partitions: &[i32]) -> String {
+        format!(
+            "consumer_group = {} AND topic = {topic} AND partition_id IN ({})",
+            literal(self.group),
+            list(partitions)
+        )
+    }
+
+    /// Returns the condition for the rows that have the fences and the offsets of these steps.
+    pub(super) fn owned(&self, topic: &str, steps: &[&Step]) -> String {
+        let epoch = for_each_partition(steps, |step| step.fence.epoch);
+        let token = for_each_partition(steps, |step| format!("'{}'", step.fence.token));
+        let offset = for_each_partition(steps, |step| step.interval.from);
+        format!(
+            "{}
+             AND NOT (CAST(state AS BINARY) <=> 'paused')
+             AND owner_epoch = {epoch}
+             AND owner_token = {token}
+             AND last_offset = {offset}",
+            self.listed(topic, &partitions(steps))
+        )
+    }
+
+    /// Returns the condition for those rows of these partitions that the transaction has updated.
+    pub(super) fn held(&self, topic: &str, partitions: &[i32]) -> String {
+        format!("{} AND holder = '{}'", self.listed(topic, partitions), self.holder)
+    }
+
+    /// Returns a query for the topic and the partition of the rows of [`Self::held`].
+    pub(super) fn held_query(&self, topic: &str, partitions: &[i32]) -> String {
+        format!("SELECT topic, partition_id FROM {} WHERE {}", self.table, self.held(topic, partitions))
+    }
+}
+
+pub(super) fn partitions(steps: &[&Step]) -> Vec<i32> {
+    steps.iter().map(|step| step.place.partition).collect()
+}
+
+/// Returns an expression that has each step's value in the row of its partition.
+pub(super) fn for_each_partition<V: Display>(steps: &[&Step], value: impl Fn(&Step) -> V) -> String {
+    let mut cases = String::new();
     for step in steps {
-        let partition = step.place.partition;
-        let _ = write!(from, " WHEN {partition} THEN {}", step.interval.from);
-        let _ = write!(to, " WHEN {partition} THEN {}", step.interval.to);
-        let _ = write!(epochs, " WHEN {partition} THEN {}", step.fence.epoch);
-        let _ = write!(tokens, " WHEN {partition} THEN '{}'", step.fence.token);
-        let leader = step.end.leader_epoch.map_or("NULL".to_owned(), |epoch| epoch.to_string());
-        let _ = write!(leaders, " WHEN {partition} THEN {leader}");
-        let time =
-            step.end.timestamp.and_then(storable).map_or("NULL".to_owned(), |time| format!("'{time}'"));
-        let _ = write!(times, " WHEN {partition} THEN {time}");
+        let _ = write!(cases, " WHEN {} THEN {}", step.place.partition, value(step));
     }
-    format!(
-        "UPDATE {offsets}
-         SET last_offset = CASE partition_id{to} END,
-             leader_epoch = CASE partition_id{leaders} END,
-             record_timestamp = COALESCE(CAST(CASE partition_id{times} END AS DATETIME(6)), record_timestamp),
-             holder = '{mark}',
-             updated_at = UTC_TIMESTAMP(6)
-         WHERE consumer_group = {}
-           AND NOT (CAST(state AS BINARY) <=> 'paused')
-           AND topic = {topic}
-           AND partition_id IN ({})
-           AND owner_epoch = CASE partition_id{epochs} END
-           AND owner_token = CASE partition_id{tokens} END
-           AND last_offset = CASE partition_id{from} END",
-        literal(group),
-        list(steps.iter().map(|step| step.place.partition))
-    )
-}
-
-/// Returns the partitions whose rows have this transaction's marker. It takes no locks.
-async fn marked(
-    tx: &mut Tx,
-    group: &str,
-    lists: &[(String, Vec<&Step>)],
-    mark: &str,
-) -> Result<HashSet<TopicPartition>, Failure> {
-    let mut commands = Vec::new();
-    for (topic, steps) in lists {
-        commands.push(Command::query(marked_query(&tx.names.offsets, group, topic, steps, mark)));
-    }
-    let replies = tx.run(&commands).await.all()?;
-    Ok(replies.iter().flat_map(|reply| &reply.rows).map(place).collect::<Result<_, _>>()?)
-}
-
-pub(super) fn marked_query(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &str) -> String {
-    format!(
-        "SELECT topic, partition_id FROM {offsets} WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({}) AND holder = '{mark}'",
-        literal(group),
-        list(steps.iter().map(|step| step.place.partition))
-    )
+    format!("CASE partition_id{cases} END")
 }
 
 /// Formats a record's timestamp if it is in the supported range of `datetime`, the years 1000 to 9999 without

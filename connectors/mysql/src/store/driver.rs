@@ -1,12 +1,12 @@
 //! Runs a writer's transaction on a connection of the application's own driver.
 //!
-//! We replace the driver's transaction with an XA transaction. A handler cannot commit that, and cannot write
-//! in it after a deadlock. We do not see the errors of the handler's statements, so we ask the server instead.
-//! A savepoint shows whether it has rolled back the transaction, and its counters show whether it has rolled
-//! back a statement.
+//! We replace the driver's transaction with one that has a [`Guard`]. We do not see the errors of the
+//! handler's statements, so the server's counters must show whether it has rolled back a statement.
 //!
 //! Invariants: the session variables that we change are restored before the connection returns to its pool.
 //! Nothing is committed after a lock timeout that the handler may have hidden.
+
+mod counters;
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
@@ -15,36 +15,29 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_engine::internal::{FailureCause, custom_sink};
+use oncesink_engine::internal::custom_sink;
 use oncesink_engine::store::{DeadLetterLimit, Step};
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Isolation, SinkError, TopicPartition};
 use oncesink_sql::internal::bookkeeping;
 use oncesink_sql::internal::driver::{self, DriverConnection, DriverDatabase, DriverSession, ServerError};
 use oncesink_sql::internal::offsets::{QueryParameter, ResultRow};
 use sqlx::Executor;
-use uuid::Uuid;
 
+use self::counters::{PoolConnection, RollbackCounts};
+use super::advance::OffsetRows;
+use super::guard::{self, Guard, ROLLBACK, SAVEPOINT, conflict};
 use super::partition_lists::{by_topic, maybe_text};
 use super::session::{Session, SessionId, new_lock_name};
 use super::session_settings::seconds;
-use super::sql::is_recoverable;
 use super::tables::filled;
-use super::tx::{self, GUARD_SAVEPOINT};
-use super::{Mysql, ServerInfo, advance, classify, dead_letters, frozen_sessions, inbox};
+use super::{Mysql, ServerInfo, advance, classify, dead_letters, inbox, tx};
 use crate::error_numbers::{
     ER_DATA_TOO_LONG, ER_DIVISION_BY_ZERO, ER_LOCK_DEADLOCK, ER_SIGNAL_EXCEPTION, ER_TRUNCATED_WRONG_VALUE,
-    ER_WARN_DATA_OUT_OF_RANGE, ER_WARNING_NOT_COMPLETE_ROLLBACK, ER_XAER_RMFAIL,
+    ER_WARN_DATA_OUT_OF_RANGE, ER_WARNING_NOT_COMPLETE_ROLLBACK,
 };
-
-/// Ends a plain transaction, whatever `completion_type` is.
-const ROLLBACK: &str = "ROLLBACK AND NO CHAIN NO RELEASE";
 
 /// Reads the number that a script has left behind.
 const RESULT: &str = "SELECT CAST(@oncesink_result AS CHAR) AS value";
-
-/// These expressions read the server's counters from the table of status variables.
-const STATEMENT_ROLLBACKS: &str = "SUM(IF(VARIABLE_NAME = 'Handler_rollback', VARIABLE_VALUE, 0))";
-const SAVEPOINT_ROLLBACKS: &str = "SUM(IF(VARIABLE_NAME = 'Handler_savepoint_rollback', VARIABLE_VALUE, 0))";
 
 /// How long transactions have no lock timeout after a handler may have hidden one.
 const WITHOUT_LOCK_TIMEOUT_FOR: Duration = Duration::from_secs(300);
@@ -60,12 +53,6 @@ impl SuspectedLockTimeout {
     }
 }
 
-/// What the server has rolled back since the transaction began.
-struct RollbackCounts {
-    statements: i64,
-    savepoints: i64,
-}
-
 /// The state of a writer that uses the application's driver.
 pub struct PoolSession {
     store: Arc<Mysql>,
@@ -74,9 +61,10 @@ pub struct PoolSession {
     database: String,
     /// A session of our own, whose named lock the pool must see. It is kept only until the check.
     own: Option<Session>,
-    /// The name of the lock that each transaction holds. It also names the XA transaction.
+    /// The name of the lock that each transaction holds.
     name: Arc<str>,
     // The other fields describe the current transaction.
+    guard: Guard,
     has_lock_timeout: bool,
     places: Vec<TopicPartition>,
 }
@@ -104,6 +92,7 @@ impl DriverDatabase for Mysql {
             own: Some(own),
             name: new_lock_name(&self.group).into(),
             store: self,
+            guard: Guard::default(),
             has_lock_timeout: true,
             places: Vec::new(),
         })
@@ -150,13 +139,7 @@ impl PoolSession {
     }
 
     async fn counts(&self, db: &mut dyn DriverConnection) -> Result<RollbackCounts, Failure> {
-        let query = format!(
-            "SELECT {STATEMENT_ROLLBACKS} - @oncesink_statements, {SAVEPOINT_ROLLBACKS} - @oncesink_savepoints \
-             FROM {}",
-            self.status_table()
-        );
-        let row = single_row(db, &query, &[]).await?;
-        Ok(RollbackCounts { statements: row.int(0)?, savepoints: row.int(1)? })
+        RollbackCounts::read(db, self.status_table()).await
     }
 
     /// Runs our statements in UTC, and returns the number of rows that they have changed.
@@ -186,21 +169,10 @@ impl PoolSession {
         let restored = self.saved_variables().map(|name| format!("{name} = @oncesink_{name}")).join(", ");
         let cleared = self.saved_variables().map(|name| format!("@oncesink_{name} = NULL")).join(", ");
         format!(
-            "SET SESSION {restored}; SET {cleared}, @oncesink_result = NULL, @oncesink_statements = NULL, \
-             @oncesink_savepoints = NULL; DO RELEASE_LOCK('{}')",
+            "SET SESSION {restored}; SET {cleared}, @oncesink_result = NULL, {}; DO RELEASE_LOCK('{}')",
+            counters::cleared(),
             self.name
         )
-    }
-
-    /// Fails with a conflict if the server has rolled back the transaction.
-    async fn require_transaction(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
-        let renew = format!("RELEASE SAVEPOINT {GUARD_SAVEPOINT}; SAVEPOINT {GUARD_SAVEPOINT}");
-        match db.execute(&renew).await {
-            Err(failure) if failure.session_alive => Err(conflict(
-                "the server has rolled back the handler's transaction, as it does after a deadlock",
-            )),
-            other => other,
-        }
     }
 }
 
@@ -213,21 +185,8 @@ fn usual_number(state: &str) -> Option<u16> {
         "22012" => ER_DIVISION_BY_ZERO,
         "40001" => ER_LOCK_DEADLOCK,
         "45000" => ER_SIGNAL_EXCEPTION,
-        "XAE07" => ER_XAER_RMFAIL,
         _ => return None,
     })
-}
-
-/// Returns a failure that is retried like a deadlock.
-fn conflict(message: &str) -> Failure {
-    Failure { message: message.to_owned(), ..classify::classify_error(ER_LOCK_DEADLOCK, "40001", "") }
-}
-
-fn error_number(failure: &Failure) -> Option<u16> {
-    match failure.source.as_ref()?.downcast_ref()? {
-        FailureCause::ErrorNumber(number) => Some(*number),
-        _ => None,
-    }
 }
 
 #[async_trait]
@@ -240,7 +199,10 @@ impl DriverSession for PoolSession {
 
     async fn check(&mut self, db: &mut dyn DriverConnection) -> Result<Vec<String>, Failure> {
         let Some((lock, own)) = self.own.take().and_then(|own| Some((own.id.name.clone()?, own))) else {
-            return Err(Failure::configuration(format!("the server has no named locks. {NEEDS_OWN_DRIVER}")));
+            return Err(Failure::configuration(
+                "the server has no named locks. Another driver cannot be made safe without them, so use \
+                 Consumer::mysql",
+            ));
         };
         let query = "SELECT IS_USED_LOCK(?), DATABASE(), CURRENT_USER(), @@sql_mode FROM DUAL";
         let row = single_row(db, query, &[Some(&lock)]).await?;
@@ -259,16 +221,6 @@ impl DriverSession for PoolSession {
                 "Driver::execute has ignored the error of a second statement. It must read all results",
             ));
         }
-
-        let try_xa = format!("{ROLLBACK}; XA START '{0}'; XA END '{0}'; XA ROLLBACK '{0}'", self.name);
-        db.execute(&try_xa).await.map_err(|failure| {
-            if !(failure.session_alive && is_recoverable(&failure)) {
-                return failure;
-            }
-            Failure::configuration(format!(
-                "the server refuses XA transactions: {failure}. {NEEDS_OWN_DRIVER}"
-            ))
-        })?;
 
         let mut warnings = Vec::new();
         let account = row.text(2)?;
@@ -298,6 +250,7 @@ impl DriverSession for PoolSession {
         let suspected = *self.store.suspected_lock_timeout.time();
         self.has_lock_timeout = suspected.is_none_or(|time| time.elapsed() > WITHOUT_LOCK_TIMEOUT_FOR);
         self.places.clear();
+        self.guard = Guard::default();
 
         // A handler is cancelled before a wait of this length can end. We could not detect the hidden
         // timeout of a statement or of a metadata lock, so those never have a shorter limit.
@@ -313,40 +266,46 @@ impl DriverSession for PoolSession {
         let script = format!(
             "{ROLLBACK}; SET {saved}; SET SESSION autocommit = 0, wait_timeout = {idle}, \
              net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, lock_wait_timeout = {unlimited}, \
-             {} = 0; {}; DO GET_LOCK('{name}', 0); SET TRANSACTION ISOLATION LEVEL {level}; XA START '{name}'; \
-             DO (SELECT 1 FROM {} WHERE false); SAVEPOINT {GUARD_SAVEPOINT}; \
-             SELECT {STATEMENT_ROLLBACKS}, {SAVEPOINT_ROLLBACKS} INTO @oncesink_statements, @oncesink_savepoints \
-             FROM {} LIMIT 1",
+             {} = 0; {}; DO GET_LOCK('{name}', 0); SET TRANSACTION ISOLATION LEVEL {level}; START TRANSACTION; \
+             DO (SELECT 1 FROM {} WHERE false); {SAVEPOINT}; {}",
             self.statement_timeout_variable(),
             self.set_time_zone(),
             self.store.names.offsets,
-            self.status_table(),
+            counters::save("start"),
             name = self.name
         );
         db.execute(&script).await
     }
 
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        let offsets = &self.store.names.offsets;
-        let group = self.store.group();
-        let mark = frozen_sessions::mark(&self.id(), &Uuid::new_v4().simple().to_string());
+        let rows = OffsetRows::new(&self.store.names.offsets, self.store.group(), &self.id());
         let lists = by_topic(steps, |step| &step.place);
         self.places.extend(steps.iter().map(|step| step.place.clone()));
 
-        let updates =
-            lists.iter().map(|(topic, steps)| advance::statement(offsets, group, topic, steps, &mark));
-        if self.change(db, &Vec::from_iter(updates)).await? == steps.len() as u64 {
+        let marks = Vec::from_iter(lists.iter().map(|(topic, steps)| self.guard.mark(&rows, topic, steps)));
+        if self.change(db, &marks).await? == steps.len() as u64 {
             return Ok(vec![true; steps.len()]);
         }
 
         let mut moved = Vec::new();
         for (topic, steps) in &lists {
-            let query = packed(&advance::marked_query(offsets, group, topic, steps, &mark));
+            let query = packed(&rows.held_query(topic, &advance::partitions(steps)));
             for row in driver::unpack(&db.query(&query, &[]).await?)? {
                 moved.push(row.partition(0)?);
             }
         }
         Ok(steps.iter().map(|step| moved.contains(&step.place)).collect())
+    }
+
+    async fn prepare_stop(
+        &mut self,
+        db: &mut dyn DriverConnection,
+        place: &TopicPartition,
+        reason: &str,
+    ) -> Result<bool, Failure> {
+        let rows = OffsetRows::new(&self.store.names.offsets, self.store.group(), &self.id());
+        db.execute(&self.guard.mark_for_replay(&rows, place, reason)).await?;
+        Ok(true)
     }
 
     async fn dead_letters(
@@ -422,48 +381,30 @@ impl DriverSession for PoolSession {
     }
 
     /// A rollback to a savepoint forgives the failed statements, as the counters do not say which it undid.
-    async fn guard(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
+    async fn guard(&mut self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
         let counts = self.counts(db).await;
         if counts.as_ref().is_ok_and(|counts| counts.statements == 0) {
             return Ok(());
         }
 
-        self.require_transaction(db).await?;
-        if counts?.savepoints != 0 {
-            return Ok(());
-        }
-
-        let ignored =
-            Failure::fatal("the server has rolled back a statement, and its error was not returned");
-        Err(Failure { session_alive: true, ..ignored.with_source(FailureCause::IgnoredError) })
+        self.guard.require_transaction(&mut PoolConnection(db)).await?;
+        if counts?.savepoints == 0 { Err(guard::hidden_error()) } else { Ok(()) }
     }
 
-    async fn commit(&self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure> {
+    async fn commit(&mut self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure> {
         let id = self.id();
-        let script = format!(
-            "RELEASE SAVEPOINT {GUARD_SAVEPOINT}; XA END '{name}'; XA COMMIT '{name}' ONE PHASE; {}",
-            self.restore(),
-            name = self.name
-        );
-
         self.store.record_commit_sent(&id, &self.places);
-        let answer = match db.execute(&script).await {
-            Ok(()) => Ok(()),
-            Err(failure) if error_number(&failure).is_some_and(tx::is_rollback) => {
-                Err(CommitFailure::RolledBack(Failure { class: Class::Transient, ..failure }))
-            }
-            Err(failure) => return Err(CommitFailure::InDoubt(failure)),
-        };
-        self.store.answered(&id);
+
+        let answer = self.guard.commit(&mut PoolConnection(db), &format!("; {}", self.restore())).await;
+        if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
+            self.store.answered(&id);
+        }
         answer
     }
 
     async fn rollback(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
-        // XA END fails if the server has already rolled back. Only the result of XA ROLLBACK matters.
-        let _ = db.execute(&format!("XA END '{}'", self.name)).await;
         let rollback = format!(
-            "SET @oncesink_result = 0; XA ROLLBACK '{}'; GET DIAGNOSTICS CONDITION 1 @oncesink_result = MYSQL_ERRNO",
-            self.name
+            "SET @oncesink_result = 0; {ROLLBACK}; GET DIAGNOSTICS CONDITION 1 @oncesink_result = MYSQL_ERRNO"
         );
         db.execute(&rollback).await?;
 
@@ -478,19 +419,16 @@ impl DriverSession for PoolSession {
             self.store.incomplete_rollback.store(true, Ordering::Relaxed);
         }
 
-        db.execute(&format!("{ROLLBACK}; {}", self.restore())).await
+        db.execute(&format!("{ROLLBACK}; UNLOCK TABLES; {}", self.restore())).await
     }
 
     async fn check_after_call(
-        &self,
+        &mut self,
         db: &mut dyn DriverConnection,
         error: Option<&SinkError>,
         took: Duration,
     ) -> Result<(), Failure> {
-        // The call was cancelled, or has returned its conflict.
-        if let Some(SinkError::Failed(failure)) = error
-            && !(failure.session_alive && is_recoverable(failure))
-        {
+        if error.is_some_and(guard::is_retried) {
             return Ok(());
         }
 
@@ -501,7 +439,7 @@ impl DriverSession for PoolSession {
         let may_have_timed_out =
             self.has_lock_timeout && took.as_secs() >= seconds(self.store.timeouts().lock);
         if error.is_some() || may_have_timed_out {
-            self.require_transaction(db).await?;
+            self.guard.require_transaction(&mut PoolConnection(db)).await?;
         }
 
         if may_have_timed_out && self.counts(db).await?.statements != 0 {
@@ -512,8 +450,6 @@ impl DriverSession for PoolSession {
         last_error?.map_or(Ok(()), |failure| Err(custom_sink::rejected_after(&failure)))
     }
 }
-
-const NEEDS_OWN_DRIVER: &str = "Another driver cannot be made safe without them, so use Consumer::mysql";
 
 /// Runs a query that returns exactly one row.
 async fn single_row(

@@ -45,10 +45,12 @@ mod claim;
 mod dead_letters;
 mod driver;
 mod frozen_sessions;
+mod guard;
 pub(crate) mod ignored;
 mod inbox;
 mod partition_lists;
 
+mod prepared;
 mod settle;
 mod tables;
 
@@ -115,6 +117,8 @@ pub struct Mysql {
     /// that.
     incomplete_rollback: AtomicBool,
     suspected_lock_timeout: SuspectedLockTimeout,
+    /// Set once the server has refused to list its prepared transactions.
+    hides_prepared: AtomicBool,
 }
 
 /// Registers the MySQL error classifier. Call it before running a query without a store.
@@ -159,6 +163,7 @@ impl Mysql {
             summaries: offsets::Summaries::default(),
             incomplete_rollback: AtomicBool::new(false),
             suspected_lock_timeout: SuspectedLockTimeout::default(),
+            hides_prepared: AtomicBool::new(false),
         })
     }
 
@@ -349,6 +354,12 @@ oncesink_sql::with_shared_methods! {
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             self.begin_rows(session, statements, Isolation::ReadCommitted).await
+        }
+
+        async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
+            let mut tx = self.begin(session, statements).await?;
+            tx.may_commit = false;
+            Ok(tx)
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {

@@ -46,6 +46,7 @@ oncesink_sql::with_shared_methods! {
         async fn advice(&self) -> Result<TargetCheck, Failure> {
             let mut advice = Self::advice(self)?;
             advice.capacity = Some(self.capacity().await?);
+            advice.problems = super::prepared::problems(self).await?;
             Ok(advice)
         }
 

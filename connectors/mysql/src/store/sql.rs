@@ -5,6 +5,8 @@
 //! hides, and the guard rejects a transaction that had one. A connector must never get the raw connection,
 //! which would bypass this.
 
+mod counters;
+mod refused;
 mod savepoints;
 
 use std::fmt;
@@ -20,6 +22,7 @@ use oncesink_engine::internal::store::SessionSharing;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
+pub(super) use self::counters::Counters;
 pub(super) use self::savepoints::is_recoverable;
 use self::savepoints::{SavepointStatement, Savepoints};
 use super::ignored;
@@ -31,11 +34,13 @@ use super::sharing::LeasedConnection;
 ///
 /// The transaction cannot commit after a statement has failed, or if a result was not read to its end. To
 /// recover from an error, use [`begin`](Self::begin), or run `SAVEPOINT x` and `ROLLBACK TO x` as separate
-/// statements.
+/// statements. A statement that would end the transaction, such as COMMIT or DDL, fails without being sent.
 pub struct SqlExecutor {
     connection: LeasedConnection,
     tracker: StatementTracker,
     savepoints: Savepoints,
+    /// The server's counters when the transaction began, if its statements are arbitrary.
+    pub(super) at_start: Option<Counters>,
     pub(super) nested_depth: usize,
     /// The savepoint of a nested transaction that was dropped, and has not been rolled back yet.
     pub(super) pending_rollback: Option<String>,
@@ -66,6 +71,7 @@ impl SqlExecutor {
             connection,
             tracker: StatementTracker::default(),
             savepoints: Savepoints::default(),
+            at_start: None,
             nested_depth: 0,
             pending_rollback: None,
         }
@@ -108,6 +114,11 @@ impl SqlExecutor {
         self.tracker.note(error);
     }
 
+    /// Returns whether the result of a statement has not been read to its end.
+    pub(super) fn is_busy(&self) -> bool {
+        self.tracker.open
+    }
+
     /// Returns the error that prevents the commit, if there is one.
     pub(super) async fn unrecovered_error(&mut self) -> Option<Failure> {
         // The tracker records a failure of the rollback.
@@ -121,9 +132,11 @@ impl SqlExecutor {
         query: E,
     ) -> BoxStream<'e, QueryResultOrRow> {
         self.savepoints.note_other_statement(query.sql());
-        let SqlExecutor { connection, tracker, .. } = self;
+        let SqlExecutor { connection, tracker, at_start, .. } = self;
         tracker.open = true;
-        let answer = if ignored::may_hide(query.sql()) {
+        let answer = if at_start.is_some() && refused::ends_transaction(query.sql()) {
+            connection.fetch_many(refused::REFUSAL)
+        } else if ignored::may_hide(query.sql()) {
             run_with_ignore(connection, query).flatten_stream().boxed()
         } else {
             connection.fetch_many(query)

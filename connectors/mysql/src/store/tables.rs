@@ -10,7 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::Store;
-use oncesink_engine::{Class, Failure, Statements};
+use oncesink_engine::{Class, Failure, Statements, TopicPartition};
 use oncesink_sql::internal::bookkeeping::Migrations;
 use oncesink_sql::internal::offsets::inbox::InboxSql;
 use oncesink_sql::internal::offsets::{
@@ -21,6 +21,7 @@ use oncesink_sql::internal::time_zone::DatabaseZone;
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
+use super::advance::OffsetRows;
 use super::control_transaction::ControlTransaction;
 use super::names::{self, literal, quote};
 use super::tx::Tx;
@@ -160,6 +161,22 @@ impl SqlStore for Mysql {
         let sql = filled(&tx.names, statement, values);
         let rows = tx.connection().fetch_all(&*sql).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+
+    async fn prepare_stop(&self, tx: &mut Tx, place: &TopicPartition, reason: &str) -> Result<bool, Failure> {
+        let rows = OffsetRows::new(&self.names.offsets, &self.group, &tx.session_id());
+        let Some(guard) = tx.marking_guard() else { return Ok(false) };
+
+        let mark = guard.mark_for_replay(&rows, place, reason);
+        tx.connection().execute(&*mark).await?;
+        Ok(true)
+    }
+
+    async fn abandoned_locks(
+        &self,
+        control: &mut ControlTransaction,
+    ) -> Result<offsets::AbandonedLocks, Failure> {
+        super::prepared::locked_rows(self, control.sql()).await
     }
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {

@@ -88,8 +88,13 @@ fn is_invalid_statement(state: &str, error: &driver::ServerError, session_alive:
         "42601" => error.has_position && error.context.is_none(),
         // A parameter or a savepoint does not exist, or a parameter has no type.
         "42P02" | "3B001" | "42P18" => true,
-        _ => false,
+        _ => is_refused_commit(state, &error.message),
     }
+}
+
+/// Returns whether the guard's cursor has made a COMMIT fail.
+fn is_refused_commit(state: &str, message: &str) -> bool {
+    state == "42704" && message.contains(super::guard::REFUSED_COMMIT)
 }
 
 /// An error that a block has caught. It arrives as a JSON array.
@@ -135,6 +140,7 @@ fn classify(error: ServerError<'_>) -> Failure {
     let own_text = lacks_partition
         .then_some(NO_PARTITION)
         .or(ends_transaction)
+        .or(is_refused_commit(state, error.message).then_some(SENT_COMMIT))
         .or((state == "23503").then(|| foreign_key_condition(error.message)))
         .or(condition(state))
         .or(raised.then_some(RAISED));
@@ -186,6 +192,8 @@ const RAISED: &str =
 const WITHHELD: &str = "the message may quote a value, so it is only in the server's log";
 
 const ENDS_TRANSACTION: &str = "invalid transaction termination: a procedure must not commit or roll back";
+
+const SENT_COMMIT: &str = "a statement must not end the sink's transaction with COMMIT";
 
 const NO_PARTITION: &str = "the table has no partition for the row, so one must be created or attached";
 

@@ -7,7 +7,8 @@ use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::internal::bookkeeping;
 
-use super::tx::{RECORD_TIMESTAMP, Tx, blame_connector, storable};
+use super::guard::blame_connector;
+use super::tx::{RECORD_TIMESTAMP, Tx, storable};
 
 /// The target size of the keys and values in one statement. A larger dead letter gets a statement of its own.
 const CHUNK_BYTES: usize = 1 << 20;

@@ -4,24 +4,24 @@
 //! advisory lock identifies it. The role, the search path and the time zone stay as the application set them.
 //!
 //! Invariant: we send COMMIT ourselves, so that the connection can still be closed if no reply arrives. We
-//! then begin an empty transaction for the driver to end. A handler's own COMMIT fails, because it would
-//! store the offsets of records that have not been handled yet.
+//! then begin an empty transaction for the driver to end.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_engine::internal::{FailureCause, custom_sink};
+use oncesink_engine::relay::OUTBOX;
 use oncesink_engine::store::{DeadLetterLimit, Step};
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Isolation, SinkError};
 use oncesink_sql::internal::bookkeeping;
 use oncesink_sql::internal::driver::{self, DriverConnection, DriverDatabase, DriverSession, ServerError};
 use oncesink_sql::internal::offsets::{self, OwnTableNames, QueryParameter, ResultRow, SqlStore};
 
+use super::guard::{Guard, blame_connector};
 use super::session::SessionId;
 use super::tables::DIALECT;
-use super::tx::{self, GUARD_SAVEPOINT, blame_connector, storable};
+use super::tx::{self, storable};
 use super::{Postgres, classify, dead_letters, handlers, inbox, serializable, unnamed};
 
 /// Returns the server's start time, the database and the role. Unlike the system identifier, the start time
@@ -30,8 +30,9 @@ const IDENTITY: &str =
     "SELECT unnest(ARRAY[(EXTRACT(EPOCH FROM pg_postmaster_start_time()) * 1000000)::bigint::text,
                                             current_database()::text, session_user::text]) AS value";
 
-/// The name of the cursor that prevents a COMMIT until we close it.
-const GUARD_CURSOR: &str = "oncesink_guard";
+/// Returns the qualified name of the table `$1`, if the search path has it.
+const QUALIFIED_NAME: &str = "SELECT format('%s.%I', relnamespace::regnamespace, relname) AS value
+                              FROM pg_catalog.pg_class WHERE oid = to_regclass($1::text)";
 
 /// The state of a writer that uses the application's driver.
 pub struct PoolSession {
@@ -40,7 +41,10 @@ pub struct PoolSession {
     id: SessionId,
     /// The result of [`IDENTITY`] on our own connection.
     identity: Vec<String>,
+    /// The outbox that our own connection finds. The check keeps it only if the pool finds none.
+    outbox: Option<Arc<str>>,
     isolation: Isolation,
+    guard: Guard,
 }
 
 #[async_trait]
@@ -58,23 +62,27 @@ impl DriverDatabase for Postgres {
         let mut control = self.begin_query().await?;
         let names = control.names();
         let identity = unnamed::query_scalar(IDENTITY).fetch_all(control.sql()).await?;
+        let outbox: Option<String> =
+            unnamed::query_scalar(QUALIFIED_NAME).bind(OUTBOX).fetch_optional(control.sql()).await?;
         self.finish(control).await?;
 
         let id = SessionId::pooled(&self.group);
-        Ok(PoolSession { store: self, names, id, identity, isolation: Isolation::ReadCommitted })
+        Ok(PoolSession {
+            store: self,
+            names,
+            id,
+            identity,
+            outbox: outbox.map(Arc::from),
+            isolation: Isolation::ReadCommitted,
+            guard: Guard::default(),
+        })
     }
 }
 
 impl PoolSession {
-    /// Returns the statements that follow BEGIN. COMMIT evaluates a cursor that is declared WITH HOLD, and
-    /// this one then fails.
-    fn start(&self, level: &str, cursor: &str) -> String {
-        format!(
-            "{}{}; DECLARE {cursor} NO SCROLL CURSOR WITH HOLD FOR \
-             SELECT current_setting('a handler must not send COMMIT'); SAVEPOINT {GUARD_SAVEPOINT}",
-            self.store.settings.for_driver(level),
-            self.id.mark()
-        )
+    /// Returns the settings that follow BEGIN.
+    fn settings(&self, level: &str) -> String {
+        format!("{}{}", self.store.settings.for_driver(level), self.id.mark())
     }
 
     /// Runs a statement whose parameters are text, or are cast to their type.
@@ -104,23 +112,6 @@ impl PoolSession {
         let placeholder = |number: usize| format!("${number}::text{}", typed[number - 1].0);
         let statement = offsets::fill(statement, &self.names, &DIALECT, placeholder);
         db.query(&statement, &Vec::from_iter(typed.iter().map(|(_, text)| text.as_deref()))).await
-    }
-}
-
-/// Undoes the work of a transaction that cannot commit. The failure is fatal if it is no longer ours.
-async fn roll_back_to_start(db: &mut dyn DriverConnection) -> Result<(), Failure> {
-    const ENDED: &str = "a handler ended the transaction by itself, with COMMIT or ROLLBACK. Use a savepoint \
-                         instead. Any later statements were committed without their offsets, so check the rows \
-                         of the next records before you start the consumer again";
-
-    match db.execute(&format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await {
-        Err(failure)
-            if failure.session_alive
-                && matches!(failure.sql_state.as_deref(), None | Some("25P01" | "3B001")) =>
-        {
-            Err(Failure::fatal(ENDED).with_source(FailureCause::UnsafeToRestart))
-        }
-        other => other,
     }
 }
 
@@ -165,6 +156,10 @@ impl DriverSession for PoolSession {
             return Err(driver::other_database(&format!("{pool_database:?} and {database:?}")));
         }
 
+        if self.outbox.is_some() && !db.query(QUALIFIED_NAME, &[Some(OUTBOX)]).await?.is_empty() {
+            self.outbox = None;
+        }
+
         let other_role = format!(
             "the application's pool logs in as {pool_role:?} and the consumer's URL as {role:?}, so a frozen \
              session of the pool ends only by its timeouts. Use one role for both"
@@ -175,7 +170,8 @@ impl DriverSession for PoolSession {
     async fn begin(&mut self, db: &mut dyn DriverConnection, isolation: Isolation) -> Result<(), Failure> {
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
         self.isolation = isolation;
-        db.execute(&self.start(level, GUARD_CURSOR)).await
+        self.guard = Guard::for_custom_code(&self.store.is_code_suspect);
+        db.execute(&format!("{}; {}", self.settings(level), self.guard.start())).await
     }
 
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -274,45 +270,36 @@ impl DriverSession for PoolSession {
         driver::unpack(&self.query_shared(db, &driver::with_packed_columns(query, pack), values).await?)
     }
 
-    /// Some drivers report no SQLSTATE. The savepoint is therefore set again, so that it can show after any
-    /// failure whether this is still our transaction.
-    async fn guard(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
-        let guard = format!(
-            "RELEASE SAVEPOINT {GUARD_SAVEPOINT}; SAVEPOINT {GUARD_SAVEPOINT}; SET CONSTRAINTS ALL IMMEDIATE"
-        );
-        let failure = match db.execute(&guard).await {
-            Err(failure) if failure.session_alive => failure,
-            other => return other,
-        };
-
-        roll_back_to_start(db).await?;
-        Err(match failure.sql_state {
-            Some(_) => blame_connector(failure),
-            None => custom_sink::unavailable(
-                "the handler continued after a statement had failed, or violated a deferred constraint",
-            ),
-        })
+    fn outbox(&self) -> Option<Arc<str>> {
+        self.outbox.clone()
     }
 
-    /// A failed call never reaches the guard, so a handler that has ended the transaction is found here.
+    async fn guard(&mut self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
+        self.guard.check(db).await
+    }
+
     async fn check_after_call(
-        &self,
+        &mut self,
         db: &mut dyn DriverConnection,
         error: Option<&SinkError>,
         _: Duration,
     ) -> Result<(), Failure> {
-        match error {
-            None | Some(SinkError::Failed(Failure { session_alive: false, .. })) => Ok(()),
-            Some(_) => roll_back_to_start(db).await,
-        }
+        self.guard.check_after_call(db, error).await
     }
 
-    async fn commit(&self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure> {
-        db.execute(&format!("CLOSE {GUARD_CURSOR}; COMMIT; BEGIN")).await.map_err(tx::commit_failure)
+    async fn commit(&mut self, db: &mut dyn DriverConnection) -> Result<(), CommitFailure> {
+        self.guard.allow_commit(db).await.map_err(CommitFailure::RolledBack)?;
+        db.execute("COMMIT; BEGIN").await.map_err(tx::commit_failure)
     }
 
     async fn rollback(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
-        db.execute("ROLLBACK; BEGIN").await
+        db.execute("ROLLBACK; BEGIN").await?;
+
+        // The driver may believe that it has no transaction, and would then leave this one open in its pool.
+        if self.guard.was_ended || !db.is_open() {
+            return Err(Failure::fatal("a handler has ended the driver's transaction"));
+        }
+        Ok(())
     }
 
     async fn shorten_lock_waits(&self, db: &mut dyn DriverConnection) -> Result<(), Failure> {
@@ -323,12 +310,11 @@ impl DriverSession for PoolSession {
     }
 
     async fn restart_without_conflicts(
-        &self,
+        &mut self,
         db: &mut dyn DriverConnection,
         patience: Duration,
     ) -> Result<bool, Failure> {
-        // This transaction has not advanced the offsets. Nothing closes its cursor, so it cannot commit.
-        let begin = format!("BEGIN; {}", self.start("READ COMMITTED", "oncesink_confirmation"));
+        let begin = format!("BEGIN; {}; {}", self.settings("READ COMMITTED"), self.guard.restart());
         db.execute(&handlers::restart_statement(&begin, patience)).await?;
         Ok(true)
     }

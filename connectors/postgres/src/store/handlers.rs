@@ -20,7 +20,7 @@ impl Tx {
     }
 
     /// Rolls back, and begins a transaction that has no serialization failures and no lock timeout. That one
-    /// has not advanced the offsets. It lacks the guard's savepoint, and therefore cannot commit.
+    /// has not advanced the offsets, and cannot commit.
     #[doc(hidden)]
     pub async fn restart_without_conflicts(&mut self, patience: Duration) -> Result<(), Failure> {
         let begin = self.begin_text.replacen(
@@ -28,7 +28,8 @@ impl Tx {
             "BEGIN ISOLATION LEVEL READ COMMITTED",
             1,
         );
-        let restart = restart_statement(&(begin + &self.session.id.mark()), patience);
+        let begin = format!("{begin}{}; {}", self.session.id.mark(), self.guard.restart());
+        let restart = restart_statement(&begin, patience);
         self.sql().execute(&*restart).await?;
         Ok(())
     }

@@ -34,6 +34,7 @@ mod partition_lists;
 mod claim;
 mod frozen_sessions;
 
+mod guard;
 mod tx;
 pub use tx::Tx;
 mod driver;
@@ -74,6 +75,7 @@ use oncesink_sql::internal::time_zone::SessionZone;
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
+use self::guard::Guard;
 use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
 use self::sharing::PostgresDriver;
@@ -103,6 +105,8 @@ pub struct Postgres {
     pool: PoolMember<PostgresDriver>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
+    /// Whether the next transaction of custom code is checked after each call.
+    is_code_suspect: Arc<AtomicBool>,
     sessions_ended: AtomicU64,
     summaries: offsets::Summaries,
 }
@@ -153,6 +157,7 @@ impl Postgres {
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
             has_user_queries: Arc::default(),
+            is_code_suspect: Arc::default(),
             sessions_ended: AtomicU64::new(0),
             summaries: offsets::Summaries::default(),
         })
@@ -271,6 +276,24 @@ impl Postgres {
         }
     }
 
+    /// Begins the transaction for a sink's rows, at the level READ COMMITTED.
+    async fn begin_rows(
+        &self,
+        session: Session,
+        statements: Statements,
+        guard: Guard,
+    ) -> Result<Tx, Failure> {
+        let is_own = statements == Statements::Known && !self.has_user_queries.load(Ordering::Relaxed);
+        let start = if is_own { SessionSettings::begin_own_rows } else { SessionSettings::begin_rows };
+        let begin = |session, settings| tx::begin_rows(session, settings, guard.clone());
+
+        let mut tx = self.begin_on(session, start, begin).await?;
+        tx.is_jit_disabled = is_own;
+        tx.needs_guard = statements == Statements::Foreign;
+        tx.session.expect_statements(statements);
+        Ok(tx)
+    }
+
     /// Begins a control transaction on this session.
     async fn begin_control_on(&self, session: Session) -> Result<ControlTransaction, Failure> {
         self.begin_on(session, SessionSettings::begin_control, ControlTransaction::begin).await
@@ -365,18 +388,22 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-            let is_own = statements == Statements::Known && !self.has_user_queries.load(Ordering::Relaxed);
-            let start = if is_own { SessionSettings::begin_own_rows } else { SessionSettings::begin_rows };
+            let guard = match statements {
+                Statements::Known => Guard::default(),
+                Statements::Foreign => Guard::for_custom_code(&self.is_code_suspect),
+            };
+            self.begin_rows(session, statements, guard).await
+        }
 
-            let mut tx = self.begin_on(session, start, tx::begin_rows).await?;
-            tx.is_jit_disabled = is_own;
-            tx.needs_guard = statements == Statements::Foreign;
-            tx.session.expect_statements(statements);
-            Ok(tx)
+        async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
+            self.begin_rows(session, statements, Guard::default()).await
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
-            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, tx::begin_rows).await?;
+            let guard = Guard::for_custom_code(&self.is_code_suspect);
+            let begin = |session, settings| tx::begin_rows(session, settings, guard.clone());
+
+            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, begin).await?;
             tx.is_serializable = true;
             tx.session.expect_statements(Statements::Foreign);
             Ok(tx)

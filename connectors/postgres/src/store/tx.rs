@@ -6,28 +6,28 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::FailureCause;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::Step;
-use oncesink_engine::{Class, CommitFailure, Failure};
+use oncesink_engine::{Class, CommitFailure, Failure, SinkError};
+use oncesink_sql::internal::driver::ScriptConnection;
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::{Database, Executor, PgConnection, Row, TransactionManager};
 use uuid::Uuid;
 
-use super::classify::IN_FAILED_TRANSACTION;
 use super::control_transaction::begin_failed;
+use super::guard::Guard;
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
 use super::session_settings::DISABLE_JIT;
 
 type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
-/// A savepoint ends with its transaction, so a constant name reveals a COMMIT too. A random name would add an
-/// entry to the server's statement statistics for each transaction.
-pub(super) const GUARD_SAVEPOINT: &str = "oncesink_guard";
+/// How long the check after a failed call may wait behind a statement that the call has abandoned.
+const CHECK_MAX: Duration = Duration::from_secs(2);
 
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
@@ -36,6 +36,7 @@ pub struct Tx {
     /// Whether a statement may have failed, ended the transaction or deferred a check. Every use of the
     /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
     pub(crate) needs_guard: bool,
+    pub(super) guard: Guard,
     pub(super) is_serializable: bool,
     pub(super) is_jit_disabled: bool,
     /// The BEGIN statement and the settings that followed it.
@@ -43,8 +44,8 @@ pub struct Tx {
 }
 
 impl Tx {
-    /// Returns the connection for running statements. If you send COMMIT or ROLLBACK through it, the
-    /// framework detects that and stops the sink.
+    /// Returns the connection for running statements. A COMMIT through it fails, and a ROLLBACK stops the
+    /// partitions of the batch unless you then return an error.
     pub fn sql(&mut self) -> &mut PgConnection {
         self.needs_guard = true;
         &mut self.session.connection
@@ -100,6 +101,27 @@ impl TransactionProbe for Tx {
         let answer = self.sql().execute("SELECT 1").await.map_err(Failure::from);
         answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)
     }
+
+    async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
+        let checking = self.guard.check_after_call(&mut self.session, error);
+        match error {
+            Some(_) => tokio::time::timeout(CHECK_MAX, checking).await.unwrap_or(Ok(())),
+            None => checking.await,
+        }
+    }
+}
+
+#[async_trait]
+impl ScriptConnection for Session {
+    async fn execute(&mut self, script: &str) -> Result<(), Failure> {
+        self.connection.execute(script).await?;
+        Ok(())
+    }
+
+    /// If a nested `begin()` fails or is cancelled, sqlx rolls back the transaction around it.
+    fn is_open(&mut self) -> bool {
+        SqlxTransactionManager::get_transaction_depth(&self.connection) > 0
+    }
 }
 
 /// Deallocates the statements that other clients of a pool have left under the names that the driver will
@@ -109,11 +131,14 @@ const FREE_STATEMENT_NAMES: &str = "; DO $$ DECLARE taken text; BEGIN
         EXECUTE format('DEALLOCATE %I', taken);
     END LOOP; END $$";
 
-/// Begins the transaction in one round trip. It applies the session settings, and sets the savepoint by
-/// which the guard recognizes this transaction.
-pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, Failure> {
+/// Begins the transaction in one round trip. It applies the session settings.
+pub(super) async fn begin(session: Session, settings: String) -> Result<Tx, Failure> {
+    begin_with(session, settings, Guard::default()).await
+}
+
+async fn begin_with(mut session: Session, settings: String, guard: Guard) -> Result<Tx, Failure> {
     let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
-    let begin = format!("{settings}{}{free_names}; SAVEPOINT {GUARD_SAVEPOINT}", session.id.mark());
+    let begin = format!("{settings}{}{free_names}; {}", session.id.mark(), guard.start());
     session.was_used = true;
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
         .await
@@ -121,6 +146,7 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     Ok(Tx {
         session,
         needs_guard: true,
+        guard,
         is_serializable: false,
         is_jit_disabled: false,
         begin_text: settings,
@@ -128,9 +154,9 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
 }
 
 /// Begins a transaction that writes a sink's rows, in replica mode if the store has it.
-pub(super) async fn begin_rows(session: Session, settings: String) -> Result<Tx, Failure> {
+pub(super) async fn begin_rows(session: Session, settings: String, guard: Guard) -> Result<Tx, Failure> {
     let settings = settings + session.replica_setting();
-    begin(session, settings).await
+    begin_with(session, settings, guard).await
 }
 
 /// Returns the statement that advances all offsets. A row is updated only if it has our fence and the expected
@@ -191,46 +217,23 @@ pub(super) fn storable(milliseconds: i64) -> Option<i64> {
     (-210_866_803_200_000..253_402_207_200_000).contains(&milliseconds).then_some(milliseconds)
 }
 
-/// Checks that this is still the transaction that [`begin`] opened, and that none of its statements failed.
-/// It also checks deferred constraints now, so that a violation is classified as such and not as a failed
-/// commit.
+/// See [`Guard::check`].
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
-    if tx.depth() != 1 {
-        return Err(Failure::fatal(
-            "the connector left a transaction of its own open inside the sink's transaction",
-        ));
+    match tx.depth() {
+        0 => return Err(tx.guard.ended()),
+        1 => {}
+        _ => {
+            return Err(Failure::fatal(
+                "the connector left a transaction of its own open inside the sink's transaction",
+            ));
+        }
     }
     if !tx.needs_guard {
         return Ok(());
     }
-    let guard = format!("RELEASE SAVEPOINT {GUARD_SAVEPOINT}; SET CONSTRAINTS ALL IMMEDIATE");
-    let guarded = match tx.sql().execute(&*guard).await {
-        Ok(_) => tx.session.clear_statements().await,
-        Err(error) => Err(error),
-    };
-    let Err(mut failure) = guarded.map_err(Failure::from) else { return Ok(()) };
 
-    // The statement may have failed in a transaction that the connector began after a COMMIT of its own.
-    if failure.has_cause(FailureCause::IgnoredError)
-        && let Err(error) = tx.sql().execute(&*format!("ROLLBACK TO SAVEPOINT {GUARD_SAVEPOINT}")).await
-    {
-        failure = error.into();
-    }
-    Err(blame_connector(failure).context("guard"))
-}
-
-/// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
-pub(super) fn blame_connector(mut failure: Failure) -> Failure {
-    let broken = match failure.sql_state.as_deref() {
-        Some(IN_FAILED_TRANSACTION) => Some("the connector swallowed an error of a statement and continued"),
-        Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
-        _ => None,
-    };
-    if let Some(broken) = broken {
-        failure.class = Class::Fatal;
-        failure.message = format!("{broken}: {}", failure.message);
-    }
-    failure
+    tx.guard.check(&mut tx.session).await?;
+    Ok(tx.session.clear_statements().await?)
 }
 
 /// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
@@ -241,6 +244,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
             Failure::fatal("the connector left a transaction of its own open inside the sink's transaction");
         return Err(CommitFailure::InDoubt(failure));
     }
+    tx.guard.allow_commit(&mut tx.session).await.map_err(CommitFailure::RolledBack)?;
     if let Err(error) = tx.session.clear_statements().await {
         return Err(CommitFailure::RolledBack(Failure::from(error).context("commit")));
     }

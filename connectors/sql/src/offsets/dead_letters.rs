@@ -185,8 +185,10 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
         history(&self.query(&offset_query(), &self.partition(place)).await?, &events)
     }
 
+    /// After too many bad records, a replay is part of the repair, so that stop does not count.
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
-        is_paused(&self.query(&state_query(), &self.partition(place)).await?)
+        let halt = halt_of(&self.query(&state_query(), &self.partition(place)).await?)?;
+        Ok(matches!(halt, Some(HaltKind::Paused | HaltKind::StrayCommit)))
     }
 }
 
@@ -195,6 +197,21 @@ impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
     async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         let row = S::fetch(tx, &format!("{} @lock@", offset_query()), &self.partition(place)).await?;
         history(&row, &self.history_events(place).read_in(&mut Session::<S>::Rows(tx)).await?)
+    }
+
+    async fn prepare_stop(
+        &self,
+        tx: &mut S::Tx,
+        place: &TopicPartition,
+        reason: &str,
+    ) -> Result<bool, Failure> {
+        // The stop would hide a pause from `mark`.
+        let halt = halt_of(&S::fetch(tx, &state_query(), &self.partition(place)).await?)?;
+        if matches!(halt, Some(HaltKind::Paused | HaltKind::StrayCommit)) {
+            return Err(just_paused());
+        }
+
+        self.0.prepare_stop(tx, place, reason).await
     }
 
     async fn mark(
@@ -207,8 +224,8 @@ impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
         let values = self.partition(place);
         // The caller has locked the partition's row, so a pause either shows here or waits for this
         // transaction.
-        if is_paused(&S::fetch(tx, &state_query(), &values).await?)? {
-            return Err(Failure::new(Class::Transient, "the partition has just been paused"));
+        if halt_of(&S::fetch(tx, &state_query(), &values).await?)? == Some(HaltKind::Paused) {
+            return Err(just_paused());
         }
         let statement = format!(
             "UPDATE @dead_letters@ SET status = '{REPLAYED}'
@@ -229,10 +246,13 @@ fn state_query() -> String {
     format!("SELECT state, state_reason FROM @offsets@ WHERE {PARTITION}")
 }
 
-/// Only an operator's pause prevents a replay. After too many bad records, a replay is part of the repair.
-fn is_paused(row: &[ResultRow]) -> Result<bool, Failure> {
-    let Some(row) = row.first() else { return Ok(false) };
-    Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()) == Some(HaltKind::Paused))
+fn just_paused() -> Failure {
+    Failure::new(Class::Transient, "the partition has just been paused")
+}
+
+fn halt_of(row: &[ResultRow]) -> Result<Option<HaltKind>, Failure> {
+    let Some(row) = row.first() else { return Ok(None) };
+    Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()))
 }
 
 fn history(row: &[ResultRow], events: &[LoggedEvent]) -> Result<Option<OffsetHistory>, Failure> {

@@ -11,7 +11,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use oncesink_engine::internal::store::events::EventKind;
-use oncesink_engine::internal::store::halts::TOO_MANY_BAD_RECORDS;
+use oncesink_engine::internal::store::halts::{HaltKind, STRAY_COMMIT, TOO_MANY_BAD_RECORDS};
 use oncesink_engine::internal::store::{is_other_cluster, skipped_record, waits_at_record};
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
@@ -53,9 +53,7 @@ pub async fn skip(
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
-    let found =
-        transaction.fetch(&format!("SELECT state_reason FROM @offsets@ WHERE {ROW} @lock@"), &key).await?;
-    let state_reason = found.first().map(|row| row.maybe_text(0)).transpose()?.flatten();
+    let state_reason = state_reason(store, &mut transaction, place).await?;
     let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
     if waits_at_record(&row, state_reason.as_deref()) {
         // The stored leader epoch is that of the previous record, and may have ended with that record.
@@ -93,6 +91,12 @@ pub(super) async fn resume_with(
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let moved = resumed(place, &row)?;
+    if let Some(why) = state_reason(store, &mut transaction, place).await?
+        && HaltKind::of(row.state.as_deref(), Some(&why)) == Some(HaltKind::StrayCommit)
+    {
+        return Err(CommandError::Refused(format!("{place} needs a reset, because {why}")));
+    }
+
     let reason = reason.unwrap_or("resumed");
     write_moves(
         store,
@@ -225,6 +229,18 @@ async fn lock<S: SqlStore>(
         )
         .await?;
     found.first().map(|row| Ok(LockedRow { offset: row.int(0)?, state: row.maybe_text(1)? })).transpose()
+}
+
+/// Returns why a partition is in its state.
+async fn state_reason<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    place: &TopicPartition,
+) -> Result<Option<String>, Failure> {
+    let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
+    let found =
+        transaction.fetch(&format!("SELECT state_reason FROM @offsets@ WHERE {ROW} @lock@"), &key).await?;
+    Ok(found.first().map(|row| row.maybe_text(0)).transpose()?.flatten())
 }
 
 /// Locks all rows of a topic in partition order, and returns each partition with its offset.
@@ -367,7 +383,7 @@ async fn move_rows<S: SqlStore>(
             let _ = write!(offsets, " WHEN {partition} THEN {to}");
         }
         let partitions: Vec<i32> = targets.iter().map(|(partition, _)| *partition).collect();
-        end_bad_record_pauses(store, transaction, &reset.topic.name, &partitions).await?;
+        end_own_pauses(store, transaction, &reset.topic.name, &partitions).await?;
 
         let statement = format!(
             "UPDATE @offsets@
@@ -397,8 +413,8 @@ async fn move_rows<S: SqlStore>(
     Ok(())
 }
 
-/// Ends the pauses that `bad_records_max` caused. Their reason refers to the offset that is being replaced.
-async fn end_bad_record_pauses<S: SqlStore>(
+/// Ends the pauses that the sink itself has stored. Their reason refers to the offset that is being replaced.
+async fn end_own_pauses<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &str,
@@ -408,9 +424,11 @@ async fn end_bad_record_pauses<S: SqlStore>(
         "UPDATE @offsets@
          SET state = 'waiting', state_reason = NULL, state_since = @now@
          WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})
-           AND state = 'paused' AND substr(state_reason, 1, {}) = '{TOO_MANY_BAD_RECORDS}'",
+           AND state = 'paused'
+           AND (substr(state_reason, 1, {}) = '{TOO_MANY_BAD_RECORDS}' OR substr(state_reason, 1, {}) = '{STRAY_COMMIT}')",
         list(partitions),
-        TOO_MANY_BAD_RECORDS.len()
+        TOO_MANY_BAD_RECORDS.len(),
+STRAY_COMMIT.len()
     );
     transaction.execute(&statement, &[store.group().into(), topic.into()]).await.map(drop)
 }

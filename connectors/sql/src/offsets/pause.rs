@@ -10,8 +10,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_engine::internal::store::StoredState;
 use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::internal::store::pauses::{PauseScope, Pauses, stored_reason};
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
@@ -68,10 +68,15 @@ async fn pause_once<S: SqlStore>(
     let (mut all, mut changed) = (Vec::new(), Vec::new());
     for row in transaction.fetch(&statement, &values).await? {
         let moved = OffsetMove { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
-        // A row that was paused with another reason may have been edited by hand, without a new fence.
-        if row.maybe_text(3)?.as_deref().map(StoredState::parse) != Some(StoredState::Paused)
-            || row.maybe_text(4)?.as_ref() != Some(&state_reason)
-        {
+        let reason = row.maybe_text(4)?;
+        let is_kept = match HaltKind::of(row.maybe_text(3)?.as_deref(), reason.as_deref()) {
+            // A row that was paused with another reason may have been edited by hand, without a new fence.
+            Some(HaltKind::Paused) => reason.as_ref() == Some(&state_reason),
+            // An ordinary pause would let `resume` write the records again.
+            Some(HaltKind::StrayCommit) => true,
+            _ => false,
+        };
+        if !is_kept {
             changed.push(moved.clone());
         }
         all.push(moved);

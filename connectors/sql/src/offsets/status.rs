@@ -35,6 +35,7 @@ pub(super) async fn status_within<S: SqlStore>(
     // The summaries are read afterwards, so that a row that was just paused comes with its pause.
     let letters = store.summaries().letters(transaction, group).await?;
     let events = store.summaries().events(transaction, group).await?;
+    let mut abandoned = store.abandoned_locks(transaction).await?;
 
     let mut counts = HashMap::new();
     for pending in letters.iter() {
@@ -48,7 +49,8 @@ pub(super) async fn status_within<S: SqlStore>(
 
         // A newer `blocked` event replaces the state, because the row itself could not be updated.
         let failed_claim = events.blocked.get(&key).filter(|logged| logged.at >= row.updated_at);
-        rows.push(store.complete_status(row.unclaimed(failed_claim.map(|logged| logged.event.reason()))));
+        let why = abandoned.remove(&key).or_else(|| failed_claim.map(|logged| logged.event.reason()));
+        rows.push(store.complete_status(row.unclaimed(why)));
     }
     Ok(Status { rows, letters, events })
 }

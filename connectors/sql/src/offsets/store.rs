@@ -1,14 +1,15 @@
 //! The two traits through which the shared statements reach a database.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::Store;
 use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::tables::TableAlteration;
+use oncesink_engine::{Failure, TopicPartition};
 
 use super::inbox::InboxSql;
 use super::{Dialect, OwnTableNames, QueryParameter, ResultRow, Summaries};
@@ -76,6 +77,22 @@ pub trait SqlStore: Store {
         values: &[QueryParameter<'_>],
     ) -> Result<Vec<ResultRow>, Failure>;
 
+    /// See `ReplayOperations::prepare_stop`. The caller has locked the partition's row.
+    async fn prepare_stop(
+        &self,
+        _tx: &mut Self::Tx,
+        _place: &TopicPartition,
+        _reason: &str,
+    ) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// Returns the offset rows that a transaction without a session has locked, by consumer group and
+    /// partition. Each comes with a message for the operator.
+    async fn abandoned_locks(&self, _transaction: &mut Self::Transaction) -> Result<AbandonedLocks, Failure> {
+        Ok(AbandonedLocks::new())
+    }
+
     /// Runs a user's DDL statements verbatim. The error is the driver's message.
     async fn run_ddl(tx: &mut Self::Tx, script: &str) -> Result<(), String>;
 
@@ -104,6 +121,9 @@ pub trait SqlStore: Store {
     /// Returns the SQL with which a DBA creates the inbox table and grants access to it.
     async fn inbox_migration_text(&self) -> Result<String, Failure>;
 }
+
+/// See [`SqlStore::abandoned_locks`].
+pub type AbandonedLocks = BTreeMap<(String, TopicPartition), String>;
 
 /// An open transaction on oncesink's own tables. Dropping it rolls it back.
 #[async_trait]

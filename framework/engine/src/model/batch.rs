@@ -11,7 +11,9 @@ use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::sync::{Mutex, PoisonError};
 
+use crate::model::custom_sink::AfterCommit;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::BadRecord;
 use crate::model::position::{Interval, after};
@@ -317,13 +319,27 @@ pub struct Batch {
     pub(crate) encoded_by: Option<(u64, Result<(), Vec<BadRecord>>)>,
     /// Whether the writer is searching this batch for bad records.
     suspected: bool,
+    /// The work that the last successful write has registered.
+    after_commit: Mutex<Vec<AfterCommit>>,
 }
 
 impl Batch {
     /// Creates a batch. The parts are sorted by partition, because offset rows are locked in that order.
     pub fn new(mut parts: Vec<Part>) -> Self {
         parts.sort_by(|a, b| a.topic_partition().cmp(b.topic_partition()));
-        Self { parts, encoded: Encoded::default(), encoded_by: None, suspected: false }
+        Self {
+            parts,
+            encoded: Encoded::default(),
+            encoded_by: None,
+            suspected: false,
+            after_commit: Mutex::default(),
+        }
+    }
+
+    /// Sets the work that runs if this write is committed, and returns the earlier work.
+    #[doc(hidden)]
+    pub fn replace_after_commit(&self, work: Vec<AfterCommit>) -> Vec<AfterCommit> {
+        std::mem::replace(&mut self.after_commit.lock().unwrap_or_else(PoisonError::into_inner), work)
     }
 
     /// Returns the parts, sorted by partition.

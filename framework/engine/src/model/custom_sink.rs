@@ -1,6 +1,8 @@
 //! Turns the failures of a custom sink's own code into errors whose record the writer can find.
 
+mod after_commit;
 mod call;
+pub mod stray_commit;
 mod time_limit;
 
 use std::fmt;
@@ -9,6 +11,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+pub use self::after_commit::{AfterCommit, AfterCommitQueue};
 pub use self::call::{CallSupervisor, EndedCall, TransactionProbe};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
@@ -55,6 +58,18 @@ pub fn classify_guard_failure(failure: Failure, kind: &str) -> Failure {
 /// Returns a failure that makes the partition wait at the record that causes it.
 pub fn not_ready(message: impl Into<String>) -> Failure {
     caused_by_a_record(SuspectedCause::NotReady, "not_ready", message.into())
+}
+
+/// Does the same as [`not_ready`], until the record has waited for `limit`. It is then rejected with `code`,
+/// which comes from `BadRecord::custom_code`.
+pub fn not_ready_for(message: impl Into<String>, limit: Duration, code: &'static str) -> Failure {
+    let mut failure = not_ready(message);
+    if let Some(source) = &mut failure.source
+        && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
+    {
+        mark.retry_limit = Some((limit, code));
+    }
+    failure
 }
 
 /// Does the same as [`not_ready`] for an error that the sink did not expect.

@@ -96,6 +96,9 @@ pub enum FailureCause {
     /// A connector has continued after one of its statements had failed. It has committed nothing.
     #[error("ignored error")]
     IgnoredError,
+    /// Custom code has ended its transaction, and may have committed rows without their offsets.
+    #[error("stray commit")]
+    StrayCommit,
     /// Starting the sink again could damage data, or disturb another process.
     #[error("an operator must restart the sink")]
     UnsafeToRestart,

@@ -21,8 +21,7 @@ pub enum Statements {
     /// and the sink never ignores an error. The bundled table sinks use this.
     Known,
     /// Arbitrary statements. A procedure may run COMMIT, and an ignored deadlock may have ended the
-    /// transaction. A store prevents this if it can, because the check before COMMIT detects it only
-    /// afterwards.
+    /// transaction. A store ensures that the offsets are not stored in either case.
     Foreign,
 }
 
@@ -136,6 +135,13 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// the configuration.
     fn statements(&self) -> Statements {
         Self::STATEMENTS
+    }
+
+    /// Returns whether the statements of [`write`](Sink::write) could end the transaction. Expressions,
+    /// functions and triggers cannot.
+    #[doc(hidden)]
+    fn may_commit(&self) -> bool {
+        self.statements() == Statements::Foreign
     }
 
     /// Returns the isolation level for [`write`](Sink::write). A sink that reads rows without locking them,

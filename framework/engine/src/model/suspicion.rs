@@ -9,6 +9,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::time::Duration;
 
 use crate::model::error::{Failure, FailureCause};
 use crate::model::record::TopicPartition;
@@ -45,6 +46,8 @@ pub(super) struct SuspectedCauseMarker {
     is_invalid_statement: bool,
     /// The partition and the offset of the record, if a custom sink knows them.
     pub(super) record: Option<(TopicPartition, i64)>,
+    /// How long the record is retried, and the reason code with which it is then rejected.
+    pub(super) retry_limit: Option<(Duration, &'static str)>,
 }
 
 impl fmt::Debug for SuspectedCauseMarker {
@@ -75,6 +78,7 @@ impl Failure {
             is_active: false,
             is_invalid_statement: false,
             record: None,
+            retry_limit: None,
         })
     }
 
@@ -129,6 +133,11 @@ impl Failure {
     /// Returns the partition and the offset of the record that a custom sink has named as the cause.
     pub(crate) fn named_record(&self) -> Option<(TopicPartition, i64)> {
         self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.record.clone()
+    }
+
+    /// Returns how long the record may be retried, and the reason code with which it is then rejected.
+    pub(crate) fn retry_limit(&self) -> Option<(Duration, &'static str)> {
+        self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.retry_limit
     }
 
     /// Returns whether the server has rejected a row for its data, so that no examination is needed.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-const MAX: Duration = Duration::from_secs(5);
+pub(crate) const MAX: Duration = Duration::from_secs(5);
 
 /// Returns a delay that starts at `first` and doubles with each attempt, up to 5 s. It has jitter, so that
 /// callers that failed together do not retry together.

@@ -53,6 +53,7 @@ pub struct TableSink<D: Database, C = Config> {
     mappings: TopicMappings<D::Table>,
     tables: TableCache<D>,
     statements: Statements,
+    calls_procedure: bool,
     keys: PhantomData<fn() -> C>,
 }
 
@@ -60,7 +61,13 @@ impl<D: Database, C> TableSink<D, C> {
     /// Creates a sink from mappings whose tables have already been read.
     #[doc(hidden)]
     pub fn of(mappings: TopicMappings<D::Table>) -> Self {
-        Self { mappings, tables: TableCache::new(), statements: Statements::Known, keys: PhantomData }
+        Self {
+            mappings,
+            tables: TableCache::new(),
+            statements: Statements::Known,
+            calls_procedure: false,
+            keys: PhantomData,
+        }
     }
 
     /// Returns the mappings from topics to tables.
@@ -166,6 +173,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     fn statements(&self) -> Statements {
         self.statements
+    }
+
+    fn may_commit(&self) -> bool {
+        self.calls_procedure
     }
 
     fn target(&self, topic: &str) -> String {

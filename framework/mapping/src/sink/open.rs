@@ -47,6 +47,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     sink.statements = Statements::Foreign;
                     let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
                     let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
+                    sink.calls_procedure |= statement.verb == "CALL";
                     Arc::new(
                         Self::prepare(tx, statement, |failure| {
                             wrong(format!("the database rejects the statement: {failure}"))

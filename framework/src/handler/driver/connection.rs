@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::internal::driver::DriverConnection;
+use oncesink_sql::internal::driver::{DriverConnection, ScriptConnection};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -88,11 +88,18 @@ impl<D: Driver> PoolConnection<D> {
 }
 
 #[async_trait]
-impl<D: Driver> DriverConnection for PoolConnection<D> {
+impl<D: Driver> ScriptConnection for PoolConnection<D> {
     async fn execute(&mut self, script: &str) -> Result<(), Failure> {
         D::execute(self.transaction(), script).await.map_err(|error| self.classify(&error))
     }
 
+    fn is_open(&mut self) -> bool {
+        D::is_open(self.transaction())
+    }
+}
+
+#[async_trait]
+impl<D: Driver> DriverConnection for PoolConnection<D> {
     async fn query(&mut self, statement: &str, parameters: &[Option<&str>]) -> Result<Vec<String>, Failure> {
         D::query(self.transaction(), statement, parameters).await.map_err(|error| self.classify(&error))
     }

@@ -58,6 +58,13 @@ pub trait Driver: Send + Sync + 'static {
         parameters: &[Option<&str>],
     ) -> Result<Vec<String>, BoxError>;
 
+    /// Returns false if the driver knows that its transaction has ended, as sqlx does after a nested `begin`
+    /// was cancelled. On Postgres, that keeps the later calls of a batch from running without a transaction.
+    fn is_open(tx: &Self::Transaction) -> bool {
+        let _ = tx;
+        true
+    }
+
     /// Commits the transaction, which is empty by now, and returns its connection to the pool.
     async fn release(tx: Self::Transaction) -> Result<(), BoxError>;
 

@@ -18,9 +18,9 @@ use oncesink_engine::{
     Class, CommitFailure, DeadLetter, Failure, Isolation, OperableStore, SinkError, SinkSettings, Statements,
     TopicPartition, Uuid,
 };
-use oncesink_sql::internal::driver::{DriverConnection, DriverSession};
+use oncesink_sql::internal::driver::{DriverSession, ScriptConnection};
 use oncesink_sql::internal::offsets::inbox::InboxSql;
-use oncesink_sql::internal::offsets::{QueryParameter, ResultRow, SqlStore};
+use oncesink_sql::internal::offsets::{AbandonedLocks, QueryParameter, ResultRow, SqlStore};
 
 use super::connection::PoolConnection;
 use super::{Driver, DriverDatabase, classify};
@@ -245,6 +245,19 @@ impl<D: Driver> SqlStore for DriverStore<D> {
         tx.session.fetch(&mut tx.db, query, values).await
     }
 
+    async fn prepare_stop(
+        &self,
+        tx: &mut DriverTx<D>,
+        place: &TopicPartition,
+        reason: &str,
+    ) -> Result<bool, Failure> {
+        tx.session.prepare_stop(&mut tx.db, place, reason).await
+    }
+
+    async fn abandoned_locks(&self, transaction: &mut Self::Transaction) -> Result<AbandonedLocks, Failure> {
+        self.database.abandoned_locks(transaction).await
+    }
+
     async fn run_ddl(tx: &mut DriverTx<D>, script: &str) -> Result<(), String> {
         tx.db.execute(script).await.map_err(|failure| failure.to_string())
     }
@@ -310,17 +323,17 @@ impl<D: Driver> HandlerDatabase for DriverStore<D> {
         tx.session.restart_without_conflicts(&mut tx.db, patience).await
     }
 
-    async fn check_after_call(
-        tx: &mut DriverTx<D>,
-        error: Option<&SinkError>,
-        took: Duration,
-    ) -> Result<(), Failure> {
-        tx.session.check_after_call(&mut tx.db, error, took).await
+    fn outbox(tx: &DriverTx<D>) -> Option<Arc<str>> {
+        tx.session.outbox()
     }
 }
 
 #[async_trait]
 impl<D: Driver> TransactionProbe for DriverTx<D> {
+    async fn check_after_call(&mut self, error: Option<&SinkError>, took: Duration) -> Result<(), Failure> {
+        self.session.check_after_call(&mut self.db, error, took).await
+    }
+
     async fn is_disconnected(&mut self) -> bool {
         let answer = self.db.execute("SELECT 1").await;
         answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)

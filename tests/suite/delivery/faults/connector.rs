@@ -138,8 +138,6 @@ async fn assert_fatal(name: &str, fault: Fault, expected_message: &str) {
         format!("kafka_offsets WHERE state = 'ended' AND position('{expected_message}' IN state_reason) > 0");
     assert!(pipeline.schema.count(&ended_rows).await > 0, "{fault:?}");
 
-    // If the connector committed rows, it committed their offsets too, so those records are not written
-    // again.
     let stored = pipeline.stored_offset(0).await + pipeline.stored_offset(1).await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, stored, "{fault:?}");
 
@@ -154,19 +152,34 @@ async fn run_correct_sink(pipeline: &TestPipeline) -> SinkOutcome {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connector_that_commits_is_stopped_and_named() {
-    assert_fatal("commits", Fault::Commits, "ended the transaction by itself").await;
-    assert_fatal("begins", Fault::CommitsAndBeginsAgain, "ended the transaction by itself").await;
+async fn commit_of_a_connector_is_refused_and_stops_its_partition() {
+    for fault in [Fault::Commits, Fault::CommitsAndBeginsAgain] {
+        let mut pipeline = TestPipeline::new("commits", 1).await;
+        pipeline.produce(20).await;
+
+        run_sink(&pipeline, fault).await.into_result().unwrap_err();
+        let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
+        assert!(reason.contains("\"faulty\"") && reason.contains("with COMMIT"), "{reason}");
+        assert_eq!((pipeline.stored_offset(0).await, pipeline.count().await), (0, 0));
+
+        run_correct_sink(&pipeline).await.into_result().unwrap();
+        pipeline.assert_exactly_once().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connector_that_rolls_back_is_stopped_and_named() {
-    assert_fatal("rolls", Fault::RollsBack, "ended the transaction by itself").await;
-}
+async fn connector_that_continues_without_its_transaction_stays_stopped_after_a_restart() {
+    for fault in [Fault::RollsBack, Fault::CommitsAndIgnoresAnError] {
+        let mut pipeline = TestPipeline::new("rolls", 1).await;
+        pipeline.produce(20).await;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn ignored_error_after_a_commit_still_ends_the_sink() {
-    assert_fatal("swallows", Fault::CommitsAndIgnoresAnError, "ended the transaction by itself").await;
+        run_sink(&pipeline, fault).await.into_result().unwrap_err();
+        run_correct_sink(&pipeline).await.into_result().unwrap_err();
+
+        let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
+        assert!(reason.contains("may have committed rows for offset"), "{reason}");
+        assert_eq!((pipeline.stored_offset(0).await, pipeline.count().await), (0, 0));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,5 @@
-//! On MySQL, a hook that would separate rows from their offset changes nothing. Its partition stops, unless the
-//! cause was a lock, in which case the transaction is retried.
+//! On MySQL, a hook that would separate rows from their offset stores no offset. Its partition stops, unless
+//! the cause was a lock, in which case the transaction is retried.
 
 use oncesink::sqlx::{Connection, Executor, MySqlConnection};
 use oncesink_test_support::eventually_within;
@@ -137,18 +137,19 @@ async fn hook_that_ends_the_transaction_commits_nothing_on_mysql() {
     ] {
         let fixture = HookPipeline::new(stem, 200, &format!("hook = \"{hook}\"")).await;
         let ended = fixture.until_end().await;
-        fixture.assert_failed_without_changes(ended, "XA").await;
+        fixture.assert_failed_without_changes(ended, "must not end the sink").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_committed_on_mysql() {
+async fn a_procedure_that_commits_or_runs_ddl_stores_no_offset_on_mysql() {
     for (stem, body) in [("proccommit", "COMMIT;"), ("procddl", "CREATE TABLE made (n int);")] {
         let fixture = HookPipeline::new(stem, 200, "hook = \"CALL ends()\"").await;
         fixture.procedure("ends()", body).await;
         let ended = fixture.until_end().await;
-        fixture.assert_failed_without_changes(ended, "XA").await;
+        ended.assert_failure(4, "may have committed rows");
+        assert_eq!(fixture.stored().await, 0);
     }
 }
 
@@ -241,6 +242,5 @@ async fn ignored_deadlock_is_retried_on_mysql() {
 #[ignore = "slow"]
 async fn deadlock_that_a_procedure_ignores_is_retried_on_mysql() {
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
-    // MariaDB hides the deadlock, but it rejects the next statement of the XA transaction.
     deadlocked("procdead", "hook = \"CALL crosses()\"", handler).await;
 }

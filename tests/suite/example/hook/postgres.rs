@@ -100,10 +100,9 @@ async fn run_faulty_hook(stem: &str, options: &str, expected: &str) -> HookPipel
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hook_that_commits_is_fatal_and_its_rows_match_the_offset() {
-    let fixture = run_faulty_hook("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
-    // The hook's COMMIT included the offset, so nothing is written twice.
-    assert_eq!(fixture.pipeline.schema.count("bookings").await, fixture.stored().await);
+async fn hook_that_commits_is_refused_and_changes_nothing() {
+    let fixture = run_faulty_hook("hookcommit", "hook = \"COMMIT\"", "must not end the sink").await;
+    assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));
 
     let fixed = HookPipeline { options: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
     fixed.until_end().await.assert_success();
@@ -126,7 +125,7 @@ async fn a_procedure_that_commits_is_fatal_and_named_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hook_that_rolls_back_is_fatal_and_changes_nothing() {
+async fn hook_that_rolls_back_stores_no_offset() {
     let fixture = run_faulty_hook("hookback", "hook = \"ROLLBACK\"", "ended the transaction by itself").await;
     // The event was inserted after the rollback, outside our transaction, so it is not checked.
     assert_eq!((fixture.pipeline.schema.count("bookings").await, fixture.stored().await), (0, 0));

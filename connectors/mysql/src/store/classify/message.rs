@@ -167,12 +167,7 @@ pub(super) fn is_known(number: u16) -> bool {
 pub(super) fn fix(number: u16) -> &'static str {
     match number {
         ER_XAER_RMFAIL | ER_XAER_OUTSIDE => {
-            ". A statement must not end the sink's transaction with COMMIT, ROLLBACK or DDL, not even in a \
-             procedure, and a connector must not continue after a deadlock"
-        }
-        ER_XA_TEMP_TABLE => {
-            ". A connector's statements run in an XA transaction, where MySQL allows no temporary tables, not \
-             even in a procedure. Use a permanent table, or ask an administrator to SET GLOBAL xa_detach_on_prepare = OFF"
+            ". A statement must not end the sink's transaction with COMMIT, ROLLBACK or DDL"
         }
         ER_BEFORE_DML_VALIDATION_ERROR => {
             ". Each table needs InnoDB and a primary key, and a multi-primary group allows no cascading foreign \

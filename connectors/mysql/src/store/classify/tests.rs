@@ -97,7 +97,6 @@ fn missing_sequence_of_mariadb_is_not_mistaken_for_a_temporary_table_of_mysql() 
 
     let temporary = classify_error(4091, "HY000", "XA: Temporary tables cannot be accessed");
     assert_eq!(temporary.class, Class::Fatal);
-    assert!(temporary.message.contains("Use a permanent table"), "{temporary}");
 }
 
 #[test]

@@ -10,8 +10,8 @@ use oncesink_engine::{Class, Failure};
 use sqlx::Executor;
 
 use super::SqlExecutor;
+use super::counters::{ROLLBACK_COUNT, rollback_count};
 use crate::error_numbers::ER_LOCK_WAIT_TIMEOUT;
-use crate::store::tx::{ROLLBACK_COUNT, rollback_count};
 
 /// A statement that sets the savepoint with this name, or rolls back to it.
 #[derive(Debug, PartialEq, Eq)]
@@ -107,7 +107,7 @@ impl SqlExecutor {
     }
 
     /// Returns how many of the statements that the server has rolled back were undone by a savepoint.
-    pub(in crate::store) fn forgiven_rollbacks(&self) -> u64 {
+    pub(super) fn forgiven_rollbacks(&self) -> u64 {
         self.savepoints.forgiven_rollbacks
     }
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 
 use super::time_limit::CallTimeLimit;
-use super::{IDLE_MAX, cancelled, catch_async_panic, failed, ignored_error, is_rejection};
+use super::{IDLE_MAX, cancelled, catch_async_panic, failed, ignored_error, is_cancelled, is_rejection};
 use crate::model::accounting::Written;
 use crate::model::batch::Batch;
 use crate::model::error::{Class, Failure, FailureCause, SinkError};
@@ -36,6 +36,11 @@ pub trait TransactionProbe: Send {
     /// Returns whether the server has ended the session.
     async fn is_disconnected(&mut self) -> bool {
         false
+    }
+
+    /// Fails if a call that has just ended has lost its transaction, or may have hidden a conflict.
+    async fn check_after_call(&mut self, _error: Option<&SinkError>, _took: Duration) -> Result<(), Failure> {
+        Ok(())
     }
 }
 
@@ -101,11 +106,11 @@ impl CallSupervisor {
         &self,
         EndedCall { result, took }: EndedCall<T>,
         records: &[Record<'_>],
-        probe: Option<&mut dyn TransactionProbe>,
+        mut probe: Option<&mut dyn TransactionProbe>,
     ) -> Result<T, SinkError> {
         let Some(mut result) = result else { return Err(self.overdue(records, took)) };
 
-        if let Some(probe) = probe {
+        if let Some(probe) = &mut probe {
             if took >= IDLE_MAX && probe.is_disconnected().await {
                 return Err(self.overdue(records, took));
             }
@@ -117,13 +122,27 @@ impl CallSupervisor {
             }
         }
 
-        match result {
+        let result = match result {
             Ok(value) => {
                 self.time_limit.succeeded(took);
                 Ok(value)
             }
             Err(SinkError::Failed(failure)) => Err(self.classify(failure, records, took)),
             Err(bad) => Err(bad),
+        };
+
+        let Some(probe) = probe else { return result };
+        let is_session_lost = match &result {
+            Err(SinkError::Failed(failure)) if is_cancelled(failure) => return result,
+            Err(SinkError::Failed(failure)) => failure.class == Class::Transient && !failure.session_alive,
+            _ => false,
+        };
+        match probe.check_after_call(result.as_ref().err(), took).await {
+            // The first error says best why a session was lost.
+            Err(failure) if !is_session_lost || failure.has_cause(FailureCause::StrayCommit) => {
+                Err(failure.into())
+            }
+            _ => result,
         }
     }
 

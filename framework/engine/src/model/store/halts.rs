@@ -10,6 +10,8 @@ use super::{Refusal, StoredState};
 pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
 /// The prefix of the reason for a pause that a partly committed Kafka transaction caused.
 pub(crate) const PARTIAL_COMMIT: &str = "Kafka committed only part of a transaction";
+/// The prefix of the reason for a pause after custom code has ended its transaction.
+pub const STRAY_COMMIT: &str = "custom code may have committed rows";
 /// The prefix of the reason for a claim that was refused. The part of the identity that differs follows it.
 pub(crate) const REFUSED: &str = "refused: ";
 /// The prefix of the reason for a stop that only a reset can end.
@@ -85,6 +87,8 @@ pub enum HaltKind {
     TooManyBadRecords,
     /// Kafka committed only part of a transaction.
     PartialCommit,
+    /// Custom code may have committed rows without their offsets. Only a reset ends this stop.
+    StrayCommit,
     /// It cannot continue at its stored offset.
     NeedsReset(NeededReset),
     /// It stopped for another reason, and `resume` tries again. Earlier versions stored no kind, so their
@@ -103,6 +107,7 @@ impl HaltKind {
         Some(match StoredState::parse(state?) {
             StoredState::Paused if reason.starts_with(TOO_MANY_BAD_RECORDS) => Self::TooManyBadRecords,
             StoredState::Paused if reason.starts_with(PARTIAL_COMMIT) => Self::PartialCommit,
+            StoredState::Paused if reason.starts_with(STRAY_COMMIT) => Self::StrayCommit,
             StoredState::Paused => Self::Paused,
             StoredState::Stopped => Self::BadRecord,
             StoredState::Stuck => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),

@@ -205,6 +205,12 @@ pub trait Store: Send + Sync + 'static {
     /// sent in the same round trip. `statements` says what kind of statements the sink will run.
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
 
+    /// Does the same as [`begin`](Store::begin), but need not protect the offsets from a COMMIT of the sink.
+    #[doc(hidden)]
+    async fn begin_plain(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure> {
+        self.begin(session, statements).await
+    }
+
     /// Begins a transaction like [`begin`](Store::begin), at the level [`Isolation::Serializable`].
     ///
     /// # Errors
@@ -362,7 +368,8 @@ pub async fn begin_for<S: Store, K: Sink<S>>(
     session: S::Session,
 ) -> Result<S::Tx, Failure> {
     match sink.isolation() {
-        Isolation::ReadCommitted => store.begin(session, sink.statements()).await,
+        Isolation::ReadCommitted if sink.may_commit() => store.begin(session, sink.statements()).await,
+        Isolation::ReadCommitted => store.begin_plain(session, sink.statements()).await,
         Isolation::Serializable => store.begin_serializable(session).await,
     }
 }

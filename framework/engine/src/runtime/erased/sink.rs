@@ -86,6 +86,7 @@ impl ErasedSink {
 #[async_trait]
 trait OpenSink: Any + Send + Sync {
     fn statements(&self) -> Statements;
+    fn may_commit(&self) -> bool;
     fn isolation(&self) -> Isolation;
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
@@ -115,6 +116,10 @@ struct TypedSink<S, K> {
 impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
     fn statements(&self) -> Statements {
         self.sink.statements()
+    }
+
+    fn may_commit(&self) -> bool {
+        self.sink.may_commit()
     }
 
     fn isolation(&self) -> Isolation {
@@ -229,6 +234,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn statements(&self) -> Statements {
         self.0.statements()
+    }
+
+    fn may_commit(&self) -> bool {
+        self.0.may_commit()
     }
 
     fn isolation(&self) -> Isolation {

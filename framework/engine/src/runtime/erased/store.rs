@@ -246,6 +246,10 @@ forward_store!(impl<S> for BoxingStore<S> {
         self.store.begin(unbox(session.value), statements).await.map(ErasedHandle::transaction::<S>)
     }
 
+    async fn begin_plain(&self, session: ErasedHandle, statements: Statements) -> Result<ErasedHandle, Failure> {
+        self.store.begin_plain(unbox(session.value), statements).await.map(ErasedHandle::transaction::<S>)
+    }
+
     async fn begin_serializable(&self, session: ErasedHandle) -> Result<ErasedHandle, Failure> {
         self.store.begin_serializable(unbox(session.value)).await.map(ErasedHandle::transaction::<S>)
     }
@@ -298,6 +302,10 @@ forward_store!(impl for ErasedStore {
 
     async fn begin(&self, session: ErasedHandle, statements: Statements) -> Result<ErasedHandle, Failure> {
         self.store.begin(session, statements).await
+    }
+
+    async fn begin_plain(&self, session: ErasedHandle, statements: Statements) -> Result<ErasedHandle, Failure> {
+        self.store.begin_plain(session, statements).await
     }
 
     async fn begin_serializable(&self, session: ErasedHandle) -> Result<ErasedHandle, Failure> {

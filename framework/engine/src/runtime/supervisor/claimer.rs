@@ -204,6 +204,7 @@ impl<S: Store> Claimer<S> {
         let (mut stall_table, now) = (self.live.stall_table(), Instant::now());
         let mut is_new = false;
         for place in places {
+            self.live.retry_waits.forget(place);
             is_new |= stall_table.raise_stall(place.into(), StallCause::Claim, kind, why, now);
         }
         is_new

@@ -16,6 +16,7 @@ use crate::runtime::supervisor::lag_ages::WaitingRecord;
 use crate::runtime::supervisor::rollout::RolloutProgress;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
+use crate::runtime::writer::RetryWaits;
 use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
 
 /// A loop that has not iterated for this long is considered hung.
@@ -70,6 +71,8 @@ pub struct LiveSink {
     ended: AtomicBool,
     /// Whether the future that ran the sink was dropped or has panicked.
     abandoned: AtomicBool,
+    /// How long the records have waited whose handlers limit their retries.
+    pub(crate) retry_waits: Arc<RetryWaits>,
     /// The sink's first partition, which is the only one of a relay's ledger. Only a relay subscribes to it.
     pub(crate) held: watch::Sender<Option<RunningPartition>>,
 }
@@ -87,6 +90,7 @@ impl LiveSink {
         Self {
             name,
             group,
+            retry_waits: Arc::default(),
             partitions: Mutex::default(),
             stall_table: Mutex::default(),
             topics: AtomicUsize::new(0),

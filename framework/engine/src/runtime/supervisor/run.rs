@@ -30,6 +30,7 @@ use tokio::sync::watch::Receiver;
 
 use crate::clients::kafka::{self, ClaimNumber, ConsumerCommand, ConsumerHandle, FatalErrorKind, TopicState};
 use crate::config::SinkConfig;
+use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{BadRecord, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
@@ -107,7 +108,12 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             shutdown.clone(),
         );
         let session_end = match session {
-            Ok(session) => session.run().await,
+            Ok(session) => {
+                let after_commit = Arc::clone(&session.after_commit);
+                let session_end = session.run().await;
+                after_commit.finish().await;
+                session_end
+            }
             // These settings have created a client before, so the failure is temporary, such as a secret that
             // cannot be read right now.
             Err(failure) if attempts > 0 => {
@@ -248,6 +254,7 @@ struct Supervisor<S: Store> {
     /// The ids of the claimed topics, or `None` if the brokers reported none.
     topic_ids: HashMap<Arc<str>, Option<String>>,
     /// The records that are waiting for the rows that their foreign keys refer to.
+    after_commit: Arc<AfterCommitQueue>,
     foreign_key_waits: ForeignKeyWaitTracker,
     outside_changes: ExternalChangeDetector,
     /// The schemas that stopped partitions wait for.

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::clients::kafka::PartitionBounds;
 use crate::config::SinkConfig;
+use crate::model::custom_sink::stray_commit;
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
@@ -307,6 +308,18 @@ impl StatusLogger {
                      written.\n  After fixing the table or the producer, run: {to_resume}\n  \
                      A change of the configuration or of your own code needs a restart of the sink.\n  \
                      To skip the record, run: {to_skip}{or_dead_letter}",
+                    halt.reason
+                );
+            }
+            HaltCategory::TooManyBadRecords if halt.is_stray_commit() => {
+                let (purpose, options) = stray_commit::advice(&halt.reason, stored.unwrap_or(0));
+                let reset =
+                    command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. {purpose}, run: {reset}",
                     halt.reason
                 );
             }

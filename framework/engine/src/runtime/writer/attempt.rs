@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::Statements;
 use crate::model::batch::Batch;
+use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::inbox::DedupePlan;
 use crate::model::schemas::are_unfetched;
@@ -176,11 +177,23 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         let ended = transaction(self, &*sink.sink, session, &dedupe_plan.new, &mut took).await;
         self.took = took;
         match ended {
+            (outcome, _) if outcome.is_stray_commit() => (self.stop_partitions(outcome).await, None),
             (TransactionOutcome::Bad(refused), session) => {
                 (TransactionOutcome::Bad(dedupe_plan.certain(refused)), session)
             }
             ended => ended,
         }
+    }
+
+    /// Stops all partitions of the transaction after a stray commit, and returns the outcome to report.
+    pub(super) async fn stop_partitions(&self, outcome: TransactionOutcome) -> TransactionOutcome {
+        for step in &self.steps {
+            let reason = stray_commit::reason(step.interval);
+            if let Err(failure) = stray_commit::stop(&*self.store, &step.place, step.fence, &reason).await {
+                return TransactionOutcome::RolledBack(failure);
+            }
+        }
+        outcome
     }
 
     /// Returns the session if it is still open after encoding. Otherwise returns a timeout, so that the batch
@@ -302,7 +315,7 @@ async fn open_reusing<S: Store, K: Sink<S>>(
 ) -> Result<(S::Session, K), Failure> {
     // This tells the store that a custom sink may leave anything in its session.
     let statements = if K::is_built_in_on(store) { K::statements_on(store) } else { Statements::Foreign };
-    let mut tx = store.begin(session, statements).await?;
+    let mut tx = store.begin_plain(session, statements).await?;
 
     let topics: Vec<String> = topics.iter().cloned().collect();
     let opened = match before {

@@ -28,6 +28,7 @@ use crate::clients::kafka::{ClaimNumber, QueueItem, RawRecord, WriterQueueReader
 use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
+use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{BadRecord, Class, DataError, Failure, Reason};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
@@ -44,6 +45,7 @@ use crate::runtime::writer::buffered::BufferedCounts;
 use crate::runtime::writer::examination::ExaminationResult;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
+use crate::runtime::writer::retry_waits::RetryWaits;
 use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
 use crate::runtime::writer::state::{
     DataErrorDescription, GiveUpReason, ReadInterruption, RecordAcceptance, SettleOutcome, WriterEffect,
@@ -127,6 +129,8 @@ pub(crate) struct WriterSettings {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.
     pub(crate) bad_record_log: Arc<BadRecordLog>,
+    pub(crate) retry_waits: Arc<RetryWaits>,
+    pub(crate) after_commit: Arc<AfterCommitQueue>,
     /// Whether to report to the supervisor when the end of a partition is reached.
     pub(crate) reports_ends: bool,
     /// The deduplication state, if the sink has `dedupe`.

@@ -154,6 +154,11 @@ impl WriterState {
         }
     }
 
+    /// Returns the offset up to which the records of a partition have been read.
+    pub(crate) fn read_until(&self, place: &TopicPartition) -> Option<i64> {
+        self.partition_states.get(place).map(|partition_state| partition_state.next)
+    }
+
     /// Handles one event, and returns the effects that the writer's loop must carry out.
     pub(crate) fn step(&mut self, event: WriterEvent) -> Vec<WriterEffect> {
         let mut effects = Vec::new();

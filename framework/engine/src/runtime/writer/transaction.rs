@@ -49,6 +49,13 @@ pub enum TransactionOutcome {
     InDoubt(Failure, Option<Box<[TopicCounts]>>),
 }
 
+impl TransactionOutcome {
+    /// Returns whether custom code has ended the transaction, and may have committed some of its rows.
+    pub(super) fn is_stray_commit(&self) -> bool {
+        matches!(self, Self::RolledBack(failure) if failure.has_cause(FailureCause::StrayCommit))
+    }
+}
+
 /// The duration of each phase of a transaction, for the metrics.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PhaseDurations {
@@ -137,6 +144,9 @@ pub(super) async fn trial<S: Store, K: Sink<S>>(
         Ok(topics) => (Ok(topics), roll_back(store, tx).await),
         Err(stop) => {
             let (outcome, session) = end_early(store, tx, id, stop).await;
+            if outcome.is_stray_commit() {
+                return (Err(attempt.stop_partitions(outcome).await), None);
+            }
             (Err(outcome), session)
         }
     }
@@ -230,7 +240,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 failure = classify_guard_failure(failure, K::kind_on(&self.store));
             }
             // The connector may have committed a part of the batch, and would do so again.
-            if failure.class == Class::Fatal {
+            if failure.class == Class::Fatal && !failure.has_cause(FailureCause::StrayCommit) {
                 failure = failure.with_source(FailureCause::UnsafeToRestart);
             }
             TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
@@ -330,10 +340,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Handles a lock timeout on the offset rows. It finds the locked rows from outside the transaction, so
-    /// that the other partitions can continue.
+    /// that the other partitions can continue. Any other failure, such as a missing privilege, is reported.
     async fn contended(&self, failure: Failure) -> TransactionAbortReason {
         match self.call("looking for locks", self.store.locked(&self.steps)).await {
-            Ok(Ok(locked)) => TransactionAbortReason::Outcome(TransactionOutcome::Contended(locked)),
+            Ok(Ok(locked)) if !locked.is_empty() || self.store.is_conflict(&failure) => {
+                TransactionAbortReason::Outcome(TransactionOutcome::Contended(locked))
+            }
             Err(TransactionOutcome::Withdrawn) => {
                 TransactionAbortReason::Outcome(TransactionOutcome::Withdrawn)
             }

@@ -203,6 +203,21 @@ pub trait ReplayOperations<Tx>: DeadLetterStore {
     /// replays.
     async fn lock(&self, tx: &mut Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure>;
 
+    /// Arranges that a COMMIT of the sink would stop the partition with this reason. Returns false if the store
+    /// has no need for that. Otherwise the dead letters must be marked after their rows are written.
+    #[doc(hidden)]
+    async fn prepare_stop(
+        &self,
+        _tx: &mut Tx,
+        _place: &TopicPartition,
+        _reason: &str,
+    ) -> Result<bool, Failure>
+    where
+        Tx: Send,
+    {
+        Ok(false)
+    }
+
     /// Marks the dead letters at these offsets as replayed if they are new, and increments
     /// [`OffsetHistory::replays`]. Returns how many were marked.
     async fn mark(

@@ -18,6 +18,7 @@ use super::{
 use crate::clients::kafka::{LogReader, Monitor, TopicState};
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
+use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
@@ -89,10 +90,12 @@ pub async fn replay<S: Store, K: Sink<S>>(
         permissions,
         session: None,
         in_doubt: Vec::new(),
+        after_commit: AfterCommitQueue::new(settings.timeout),
         report: ReplayReport::default(),
     };
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
     replay.publish_progress();
+    replay.after_commit.finish().await;
     ReplayReport { failure, ..replay.report }
 }
 
@@ -109,6 +112,7 @@ pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
     pub(super) session: Option<S::Session>,
     /// The offsets of the dead letters whose COMMIT got no answer.
     pub(super) in_doubt: Vec<i64>,
+    pub(super) after_commit: AfterCommitQueue,
     pub(super) report: ReplayReport,
 }
 

@@ -92,7 +92,9 @@ impl fmt::Display for NotReplayedReason {
             Self::Duplicate => {
                 f.write_str("another record with the same event id was already written. Discard it")
             }
-            Self::Paused => f.write_str("an operator has paused its partition. Resume the partition first"),
+            Self::Paused => f.write_str(
+                "its partition is paused or needs a reset. The command status shows how to continue",
+            ),
             Self::OtherSink => write!(
                 f,
                 "this sink has no stored offset of its own for the record's partition. Check that the sink \

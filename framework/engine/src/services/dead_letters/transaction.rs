@@ -1,5 +1,6 @@
 //! The transactions of a replay. Each locks the offset row, checks the records that were applied up to it,
-//! marks the dead letters, stores their event ids, writes the rows, runs the guard and commits.
+//! marks the dead letters, stores their event ids, writes the rows, runs the guard and commits. If the sink
+//! could commit by itself, the dead letters are marked last.
 //!
 //! Invariants: rows are written only if all their dead letters change from new to replayed in the same
 //! transaction. COMMIT is sent once. If it gets no answer, the status of the dead letters shows its outcome.
@@ -10,8 +11,12 @@ use super::replay::{DeadLetterReplay, PartitionReplay};
 use super::{DeadLetterContent, DeadLetterFilter, NotReplayedReason, REPLAYED, records};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
-use crate::model::custom_sink::{CallSupervisor, catch_panic, classify_guard_failure, classify_missing_row};
-use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+use crate::model::custom_sink::{
+    CallSupervisor, catch_panic, classify_guard_failure, classify_missing_row, stray_commit,
+};
+use crate::model::error::{
+    BadRecord, Class, CommitFailure, DataError, Failure, FailureCause, Reason, SinkError,
+};
 use crate::model::inbox::{self, BatchEventIds, DedupePlan};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
@@ -135,10 +140,33 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             let encoded = self.schemas.answer(&records, encode).await???;
             batch.set_encoded(encoded);
             let written = self.apply_encoded(pass, &batch, dedupe_plan).await;
+            if let Err(SinkError::Failed(failure)) = &written
+                && failure.has_cause(FailureCause::StrayCommit)
+            {
+                return Err(self.stop_partition(&pass.place, &batch, failure).await.into());
+            }
             if !are_unfetched(batch.parts()) {
                 return written;
             }
         }
+    }
+
+    /// Stops a partition after a stray commit, and returns the failure that ends the replay.
+    async fn stop_partition(&self, place: &TopicPartition, batch: &Batch, cause: &Failure) -> Failure {
+        let offsets = Vec::from_iter(batch.records().map(|letter| letter.offset()));
+        let reason = stray_commit::reason_of_replay(span(&offsets));
+
+        let stopping = async {
+            for row in self.timed(self.store.rows(std::slice::from_ref(place))).await? {
+                stray_commit::stop(&**self.store, place, row.fence, &reason).await?;
+            }
+            Ok::<_, Failure>(())
+        };
+        let status = crate::util::command_hints::command("status");
+        Failure::fatal(match stopping.await {
+            Ok(()) => format!("{cause}. The partition has stopped, because {reason}. See: {status}"),
+            Err(failure) => format!("{cause}. The partition could not be stopped: {failure}"),
+        })
     }
 
     async fn apply_encoded(
@@ -152,7 +180,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut tx = self.timed(begin_for(&**self.store, &pass.sink, session)).await?;
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
-                .rows(&pass.sink, &mut tx, batch, dedupe_plan)
+                .mark_and_write(pass, &mut tx, batch, dedupe_plan, &offsets)
                 .await
                 .map(|()| !are_unfetched(batch.parts())),
             false => Ok(false),
@@ -164,6 +192,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                     _ => failure.into(),
                 })?;
                 pass.history.replays += 1;
+                self.after_commit.start(batch);
             }
             // Part of a reply may be left on the connection, so it is closed, which rolls back.
             Err(SinkError::Failed(failure)) if !failure.session_alive => drop(tx),
@@ -172,16 +201,13 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         written
     }
 
-    /// Locks the partition and marks the dead letters as replayed. Returns false if one of them has been
-    /// superseded in the meantime.
+    /// Locks the partition. Returns false if one of the dead letters has been superseded in the meantime.
     async fn take(
         &self,
         pass: &mut PartitionReplay<K>,
         tx: &mut S::Tx,
         offsets: &[i64],
     ) -> Result<bool, Failure> {
-        let changed =
-            || Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time");
         let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
         let known = &pass.history;
         if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
@@ -191,11 +217,36 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         if offsets.iter().any(|offset| pass.order.obstacle(*offset).is_some()) {
             return Ok(false);
         }
+        Ok(true)
+    }
+
+    async fn mark_and_write(
+        &self,
+        pass: &PartitionReplay<K>,
+        tx: &mut S::Tx,
+        batch: &Batch,
+        dedupe_plan: &DedupePlan,
+        offsets: &[i64],
+    ) -> Result<(), SinkError> {
+        let reason = stray_commit::reason_of_replay(span(offsets));
+        let may_commit = self.timed(self.letters.prepare_stop(tx, &pass.place, &reason)).await;
+
+        if may_commit.map_err(own_table_failure)? {
+            self.rows(&pass.sink, tx, batch, dedupe_plan).await?;
+            Ok(self.mark(pass, tx, offsets).await.map_err(own_table_failure)?)
+        } else {
+            self.mark(pass, tx, offsets).await.map_err(own_table_failure)?;
+            self.rows(&pass.sink, tx, batch, dedupe_plan).await
+        }
+    }
+
+    /// Marks the dead letters as replayed.
+    async fn mark(&self, pass: &PartitionReplay<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<(), Failure> {
         let marked = self.timed(self.letters.mark(tx, &pass.place, offsets, &self.note(offsets))).await?;
         if marked != offsets.len() as u64 {
             return Err(changed());
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Returns the text of the event that records this replay.
@@ -283,6 +334,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         self.session = self.timed(async { Ok::<_, Failure>(self.store.rollback(tx).await) }).await?;
         Ok(())
     }
+}
+
+fn changed() -> Failure {
+    Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time")
 }
 
 /// Returns the interval from the first to the last of some sorted offsets.

@@ -84,10 +84,10 @@ pub const fn option(choice: OptionalFeature) -> CapabilityRow {
         ),
 
         OptionalFeature::OwnStatements => row(
+            With("a COMMIT by the connector is rejected"),
             With(
-                "if the connector runs COMMIT, oncesink detects the commit and stops the sink with an error. The committed rows remain in the table",
+                "COMMIT and DDL are rejected. If a procedure commits, its rows remain and the partition stops",
             ),
-            With("the statements run in an XA transaction, in which the server rejects DDL and COMMIT"),
             With("a COMMIT by the connector is rejected"),
         ),
     }

@@ -1,5 +1,4 @@
-//! A connector's misuse of a transaction is refused by the server or detected before COMMIT, with or without
-//! XA.
+//! A connector's misuse of a transaction is refused or detected, and never stores its offsets.
 
 use std::time::Duration;
 
@@ -8,7 +7,6 @@ use oncesink::mysql::{Mysql, Tx};
 use oncesink::store::Store;
 use oncesink::{Class, CommitFailure, Failure, Statements};
 use oncesink_test_support::eventually;
-use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::{Executor, MySqlConnection};
 
 use super::{DEADLINE, StoreFixture};
@@ -42,7 +40,6 @@ async fn assert_commit_refused(fixture: &StoreFixture, store: &Mysql, tx: Tx, ex
 #[tokio::test]
 async fn hook_cannot_run_ddl_or_end_the_transaction() {
     let fixture = StoreFixture::with_rows("guard_ended", 1).await;
-    fixture.schema.execute("CREATE PROCEDURE ends() BEGIN INSERT INTO items VALUES (7); COMMIT; END").await;
     let store = fixture.store();
 
     for sql in [
@@ -54,7 +51,6 @@ async fn hook_cannot_run_ddl_or_end_the_transaction() {
         "BEGIN",
         "SET autocommit = 1",
         "LOCK TABLES items WRITE",
-        "CALL ends()",
         "COMMIT; SAVEPOINT oncesink_x",
     ] {
         let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
@@ -154,10 +150,10 @@ async fn partly_read_result_prevents_the_commit() {
     assert_commit_refused(&fixture, &store, tx, "did not read a statement's result to the end").await;
 }
 
-/// Without XA, the check runs in the same round trip as COMMIT. If the transaction has ended, COMMIT is not
+/// The check runs in the same round trip as COMMIT. If the transaction has ended, COMMIT is not
 /// executed.
 #[tokio::test]
-async fn transaction_ended_without_xa_is_detected_at_commit() {
+async fn transaction_ended_by_known_statements_is_detected_at_commit() {
     for sql in ["ROLLBACK", "ROLLBACK; START TRANSACTION; SAVEPOINT oncesink_x"] {
         let fixture = StoreFixture::with_rows("guard_known", 1).await;
         let store = fixture.store();
@@ -219,14 +215,11 @@ async fn lock_timeout_ignored_by_connector_or_procedure_prevents_commit() {
         "INSERT INTO items VALUES (101) ON DUPLICATE KEY UPDATE n = VALUES(n)",
         "SAVEPOINT mine; INSERT INTO items VALUES (102); ROLLBACK TO mine",
         "SELECT count(*) FROM information_schema.tables",
+        "CREATE TEMPORARY TABLE brief (n int); INSERT INTO brief VALUES (1); DROP TEMPORARY TABLE brief",
     ] {
         tx.sql().execute(sql).await.unwrap();
     }
 
-    if fixture.is_mariadb().await {
-        let temporary_table = "CREATE TEMPORARY TABLE brief (n int) ENGINE = InnoDB; INSERT INTO brief VALUES (1); DROP TEMPORARY TABLE brief";
-        tx.sql().execute(temporary_table).await.unwrap();
-    }
     guard_and_commit(&store, tx).await.map_err(|(failure, _)| failure).unwrap();
     assert_eq!(fixture.offset_and_row_count().await, (12, 2));
 }
@@ -269,10 +262,8 @@ async fn deadlock_ignored_by_connector_or_procedure_prevents_commit() {
             lose_a_deadlock(&fixture, &mut tx, "UPDATE held SET n = 1 WHERE id = 2").await.unwrap_err();
         assert_eq!(Failure::from(error).class, Class::Transient);
 
-        // The deadlock has undone all earlier work, so a commit would store only this row. XA rejects the
-        // statement.
-        let after = tx.sql().execute("INSERT INTO items VALUES (2)").await;
-        assert_eq!(after.is_err(), statements == Statements::Foreign);
+        // The deadlock has undone all earlier work, so a commit would store only this row.
+        tx.sql().execute("INSERT INTO items VALUES (2)").await.unwrap();
         assert_commit_refused(&fixture, &store, tx, "1213").await;
     }
 
@@ -283,12 +274,21 @@ async fn deadlock_ignored_by_connector_or_procedure_prevents_commit() {
         let mut tx = fixture.begin_and_advance(&store, statements).await;
         let called = lose_a_deadlock(&fixture, &mut tx, "CALL touches(2)").await;
         called.unwrap();
-        assert_commit_refused(&fixture, &store, tx, "swallowed a deadlock").await;
+        tx.sql().execute("INSERT INTO items VALUES (2)").await.unwrap();
+
+        // Only with the server's counters can a deadlock be told from a ROLLBACK, and be retried.
+        let (failure, _) = guard_and_commit(&store, tx).await.expect_err("the commit should be refused");
+        assert!(failure.message.contains("deadlock"), "{failure}");
+        assert_eq!(
+            failure.class,
+            if statements == Statements::Known { Class::Fatal } else { Class::Transient }
+        );
+        assert_eq!(fixture.offset_and_row_count().await, (10, 0));
     }
 }
 
 #[tokio::test]
-async fn dropped_transaction_leaves_no_rows_locks_or_xa_state() {
+async fn dropped_transaction_leaves_no_rows_or_locks() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("guard_dropped", 1).await;
         let store = fixture.store();
@@ -305,9 +305,6 @@ async fn dropped_transaction_leaves_no_rows_locks_or_xa_state() {
         });
         assert_eq!(super::expect_claimed(&claim.await).offset, 10);
         assert_eq!(fixture.offset_and_row_count().await, (10, 0));
-
-        let mut root = fixture.schema.root().await;
-        assert!(root.fetch_all("XA RECOVER").await.unwrap().is_empty());
     }
 }
 
@@ -334,54 +331,54 @@ async fn settings_changed_by_a_hook_are_restored_for_next_transaction() {
     assert!(store.rollback(tx).await.is_some());
 }
 
-/// If the server rejects XA, the store uses a savepoint and the server's count of rolled-back statements. An
-/// ignored error still prevents the commit, and a transaction that has ended is detected before anything more
-/// is committed.
+async fn stored_state(fixture: &StoreFixture) -> String {
+    fixture.schema.value("SELECT CONCAT_WS(', ', QUOTE(state), QUOTE(state_reason)) FROM kafka_offsets").await
+}
+
 #[tokio::test]
-async fn hooks_are_still_guarded_when_the_server_rejects_xa() {
-    let fixture = StoreFixture::with_rows("guard_no_xa", 1).await;
-    let _holder = lock_second_row(&fixture).await;
-    let proxy = Proxy::start(fixture.schema.url());
-
-    let point = Point::Statement("XA START".to_owned());
-    proxy.arm_times(u32::MAX, point, Action::ReplaceText("XA START", "XX START"));
-    let store = fixture.store_at(proxy.url());
-
-    for (sql, expected_text) in [
-        ("CALL touches(2)", "swallowed an error of one of its statements"),
-        ("ROLLBACK", "the connector rolled the transaction back by itself"),
-        (
-            "ROLLBACK; START TRANSACTION; SAVEPOINT oncesink_x",
-            "the connector rolled the transaction back by itself",
-        ),
-    ] {
-        let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
-        tx.sql().execute(sql).await.unwrap();
-        tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap();
-        assert_commit_refused(&fixture, &store, tx, expected_text).await;
-    }
+async fn commit_of_a_procedure_stops_the_partition_even_if_the_process_dies() {
+    let fixture = StoreFixture::with_rows("guard_mark", 1).await;
+    fixture.schema.execute("CREATE PROCEDURE ends() BEGIN INSERT INTO items VALUES (7); COMMIT; END").await;
+    let store = fixture.store();
 
     let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
-    tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap();
-    tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap_err();
-    assert_commit_refused(&fixture, &store, tx, "the connector swallowed an error").await;
+    tx.sql().execute("CALL ends(); INSERT INTO items VALUES (8)").await.unwrap();
+    drop(tx);
 
-    // Without XA, the server executes a hook's own COMMIT. The earlier rows are stored together with the
-    // offset, and the later rows are not.
-    let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
-    tx.sql().execute("INSERT INTO items VALUES (1); COMMIT; INSERT INTO items VALUES (2)").await.unwrap();
-    let (failure, _) = guard_and_commit(&store, tx).await.expect_err("the commit should be refused");
-    assert_eq!(failure.class, Class::Fatal, "{failure}");
-    assert!(failure.message.contains("Anything it committed that way remains"), "{failure}");
-    assert_eq!(fixture.offset_and_row_count().await, (12, 1));
+    assert_eq!(fixture.offset_and_row_count().await, (10, 1));
+    assert!(fixture.claim(&store, 0).await.paused);
+    assert!(stored_state(&fixture).await.contains("offsets 10 to 11"));
+    store.resume(&oncesink::TopicPartition::new("t", 0), None).await.unwrap_err();
+}
 
+#[tokio::test]
+async fn own_commit_restores_the_state_that_the_mark_has_replaced() {
+    let fixture = StoreFixture::with_rows("guard_unmark", 1).await;
+    let store = fixture.store();
     let fence = fixture.claim(&store, 0).await.fence;
-    let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
-    assert_eq!(store.advance(&mut tx, &[super::step(0, fence, 12, 13)]).await.unwrap(), [true]);
 
-    tx.sql().execute("CALL touches(1)").await.unwrap();
-    guard_and_commit(&store, tx).await.map_err(|(failure, _)| failure).unwrap();
-    assert_eq!(fixture.offset_and_row_count().await, (13, 2));
+    let states = [
+        ("NULL", "NULL"),
+        ("'running'", "NULL"),
+        ("'blocked'", "''"),
+        ("'blocked'", "'é: a. Its earlier state was b'"),
+    ];
+    for (offset, (state, reason)) in (10..).zip(states) {
+        fixture
+            .schema
+            .execute(&format!("UPDATE kafka_offsets SET state = {state}, state_reason = {reason}"))
+            .await;
+
+        let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
+        assert_eq!(
+            store.advance(&mut tx, &[super::step(0, fence, offset, offset + 1)]).await.unwrap(),
+            [true]
+        );
+        guard_and_commit(&store, tx).await.map_err(|(failure, _)| failure).unwrap();
+
+        assert_eq!(stored_state(&fixture).await, format!("{state}, {reason}"));
+    }
+    assert_eq!(fixture.offset_and_row_count().await, (14, 0));
 }
 
 /// The startup checks cannot find every table that triggers and procedures write to. The server warns when a
@@ -403,12 +400,7 @@ async fn no_transaction_begins_after_an_incomplete_rollback() {
         let store = fixture.store();
 
         // A temporary table causes the same warning, but leaves no rows behind.
-        // MySQL does not allow temporary tables inside XA.
-        let allows_temporary_table = statements == Statements::Known || fixture.is_mariadb().await;
-        let create_temporary_table = allows_temporary_table.then_some("CALL makes()");
-        for harmless in
-            ["SELECT count(*) FROM log", "DELETE FROM items"].into_iter().chain(create_temporary_table)
-        {
+        for harmless in ["SELECT count(*) FROM log", "DELETE FROM items", "CALL makes()"] {
             let mut tx = fixture.begin_and_advance(&store, statements).await;
             tx.sql().execute(harmless).await.unwrap();
             drop(store.rollback(tx).await.expect("the session should still be usable"));

@@ -20,27 +20,6 @@ async fn an_ordinary_account_may_run_a_statement_with_ignore() {
     assert_eq!(fixture.offset_and_row_count().await, (12, 2));
 }
 
-/// MySQL rejects temporary tables inside an XA transaction. An ordinary session cannot change that, so a
-/// retry would not help.
-#[tokio::test]
-async fn rejected_temporary_table_is_fatal_and_names_the_fix() {
-    let fixture = StoreFixture::with_rows("guard_temporary", 1).await;
-
-    if fixture.is_mariadb().await {
-        return;
-    }
-    fixture.schema.execute("CREATE PROCEDURE makes() CREATE TEMPORARY TABLE passing (n int)").await;
-    let store = fixture.store();
-
-    for sql in ["CREATE TEMPORARY TABLE brief (n int)", "CALL makes()"] {
-        let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
-        let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
-        assert_eq!(failure.class, Class::Fatal, "{failure}");
-        assert!(failure.message.contains("Use a permanent table"), "{failure}");
-        drop(store.rollback(tx).await);
-    }
-}
-
 #[tokio::test]
 async fn locked_or_expired_account_is_reported_with_the_fix() {
     let fixture = StoreFixture::empty("report_login").await;

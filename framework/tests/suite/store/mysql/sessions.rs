@@ -336,7 +336,6 @@ async fn cancelled_begin_never_leaves_an_open_transaction() {
     let before: i64 = fixture.schema.value(&sessions).await;
     let mut cancelled = 0;
     for round in 0..100_u64 {
-        // This matches both START TRANSACTION and XA START.
         proxy.arm(Point::Statement("START".into()), Action::Delay(Duration::from_millis(20)));
         let session = store.connect().await.unwrap();
         let statements = if round % 2 == 0 { Statements::Known } else { Statements::Foreign };

@@ -36,13 +36,12 @@ async fn transaction_ended_by_the_connector_is_detected() {
         let fixture = StoreFixture::with_rows("guard_ended", 1).await;
         let store = fixture.store();
         let mut tx = begin_and_advance(&fixture, &store).await;
-        tx.sql().execute(sql).await.unwrap();
+        assert_eq!(tx.sql().execute(sql).await.is_err(), sql.starts_with("COMMIT"), "{sql}");
+        assert_eq!(fixture.offset(0).await, 10, "{sql}");
+
         let failure = store.guard(&mut tx).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal, "{sql}: {failure}");
-        assert!(
-            failure.message.contains("the connector ended the transaction by itself"),
-            "{sql}: {failure}"
-        );
+        assert!(failure.message.contains("ended the transaction by itself"), "{sql}: {failure}");
     }
 }
 

@@ -84,7 +84,7 @@ impl<S: Store> Supervisor<S> {
             GiveUpReason::MissingParentRow { bad, read } => self.start_foreign_key_wait(bad, *read),
             GiveUpReason::Waiting { bad } => self.waits_at(bad),
             // The reason was already logged.
-            GiveUpReason::TableFailed => {}
+            GiveUpReason::TableFailed | GiveUpReason::StrayCommit => {}
         }
     }
 
@@ -170,6 +170,7 @@ impl<S: Store> Supervisor<S> {
         let stored = self.partitions.get(place).and_then(|partition| partition.stored);
         self.status_logger.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
         self.log_awaited_schemas(place);
+        self.live.retry_waits.forget(place);
 
         // We must not write to the row of a refused partition, so its reason is stored as an event, as for
         // any row that cannot be claimed.

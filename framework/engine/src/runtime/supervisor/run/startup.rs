@@ -87,6 +87,7 @@ impl<S: Store> Supervisor<S> {
             active: HashSet::new(),
             topic_ids: HashMap::new(),
             foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
+            after_commit: writer_settings.after_commit,
             outside_changes: ExternalChangeDetector::default(),
             awaited: HashMap::new(),
             revoke: None,
@@ -149,6 +150,8 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             schemas: settings.schemas.clone(),
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
             bad_record_log: Arc::default(),
+            retry_waits: Arc::clone(&self.live.retry_waits),
+            after_commit: Arc::new(AfterCommitQueue::new(settings.timeout)),
             reports_ends: settings.until_end,
         }
     }

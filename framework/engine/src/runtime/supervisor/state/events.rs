@@ -142,6 +142,11 @@ impl PartitionHalt {
         Self { state, ..Self::in_place(reason.as_deref().unwrap_or("set in the offsets table")) }
     }
 
+    /// Returns whether custom code may have committed rows without their offsets.
+    pub(crate) fn is_stray_commit(&self) -> bool {
+        HaltKind::of(self.noted(), Some(&self.reason)) == Some(HaltKind::StrayCommit)
+    }
+
     /// Returns the reset that ends this stop, if `resume` cannot end it.
     pub(crate) fn needed_reset(&self) -> Option<NeededReset> {
         let moved =
@@ -199,7 +204,7 @@ impl PartitionHalt {
 pub(crate) enum HaltCategory {
     /// The partition is at a bad record, or its position is invalid.
     Stopped,
-    /// The partition has reached `bad_records_max`, and only an operator can resume it.
+    /// The sink has paused the partition, as it does at `bad_records_max`. Only an operator can end that.
     TooManyBadRecords,
     /// The row belongs to another sink, cluster or topic.
     Refused,

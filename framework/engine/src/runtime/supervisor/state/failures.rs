@@ -43,7 +43,7 @@ impl PartitionMachine {
                     AfterRelease::Claim
                 }
             }
-            GiveUpReason::Contended => AfterRelease::Claim,
+            GiveUpReason::Contended | GiveUpReason::StrayCommit => AfterRelease::Claim,
             GiveUpReason::Rewound { .. } | GiveUpReason::UnexpectedOffset { .. } => {
                 // The change has already been reported, so the next claim must not report it again.
                 partition.stored = None;

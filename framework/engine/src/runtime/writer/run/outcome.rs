@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use super::*;
 use crate::Account;
 use crate::model::commit_refusal::CommitRefusal;
+use crate::model::error::FailureCause;
 use crate::model::record::Record;
 
 /// A commit conflict is normal, so only a longer series of them is reported as a failure of the database.
@@ -30,6 +31,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             self.sink = attempt.sink;
         }
         let batch = attempt.batch;
+        if let Some(bad) = self.retried_too_long(&outcome, &batch) {
+            outcome = TransactionOutcome::Bad(vec![bad]);
+        }
         self.explain_slow_sink(&mut outcome, &batch, attempt.took.write);
         self.adapt_size(&outcome, &batch, &attempt.took);
         self.count_outcome(&outcome, &batch, &attempt.took);
@@ -52,6 +56,18 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         };
         self.step(event);
         self.next = None;
+    }
+
+    /// Returns the record for which a handler has asked for a retry, if the limit of that retry is reached.
+    fn retried_too_long(&self, outcome: &TransactionOutcome, batch: &Batch) -> Option<BadRecord> {
+        let TransactionOutcome::RolledBack(failure) = outcome else { return None };
+        let (limit, code) = failure.retry_limit()?;
+        let (place, offset) = failure.named_record()?;
+        let record = batch.records().find(|it| it.offset() == offset && *it.topic_partition() == place)?;
+
+        let read = self.state.read_until(&place).unwrap_or(crate::model::position::after(offset));
+        let is_over = self.settings.retry_waits.is_over(&place, offset..read, (limit, code), Instant::now());
+        is_over.then(|| record.bad_record(Reason::Rejected, code))
     }
 
     /// Ends the sink because the task that ran the connector has failed.
@@ -130,10 +146,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     pub(super) fn count_written(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
+        self.settings.after_commit.start(batch);
         emit::batch(&self.settings.group, batch);
         self.count_records(batch, topic_counts);
         let now = Instant::now();
         for part in batch.parts() {
+            self.settings.retry_waits.stored(part.topic_partition(), part.interval().to);
             for (_, bad) in part.bad_records() {
                 let policy = part.policy_at(bad.offset, self.settings.policy);
                 self.settings.bad_record_log.log_bad_records(policy, std::iter::once(bad), now);
@@ -259,6 +277,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
         match class {
             Class::BadRecord => WriterEvent::UnidentifiedBadRecord { description: describe(failure) },
+            Class::Fatal if failure.has_cause(FailureCause::StrayCommit) => {
+                tracing::error!("{failure}");
+                WriterEvent::StrayCommit
+            }
             Class::Fatal => {
                 self.fatal(failure);
                 WriterEvent::RolledBack { class }
@@ -285,6 +307,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
     /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
     pub(super) fn report_database_down(&mut self, failure: &Failure) {
+        if !self.store.is_conflict(failure) {
+            self.settings.retry_waits.forget_all();
+        }
+
         let kind = (failure.class, failure.refused, failure.sql_state.clone());
         let (_, logged_kinds) = self.database_failures.get_or_insert_with(|| (Instant::now(), Vec::new()));
         if !logged_kinds.contains(&kind) {

@@ -70,6 +70,8 @@ pub(crate) enum WriterEvent {
     Examined { findings: Vec<ExaminationFinding> },
     /// Rolled back because another transaction has locked a table or one of its rows.
     LockTimeout,
+    /// Custom code has ended the transaction, and its partitions are now stored as stopped.
+    StrayCommit,
     /// Rolled back for another reason.
     RolledBack { class: Class },
     /// Rolled back before COMMIT was sent, because a partition was taken away.
@@ -214,6 +216,8 @@ pub(crate) enum GiveUpReason {
     NotMine,
     /// Its offset row is locked by another transaction.
     Contended,
+    /// Custom code has ended its transaction. The next claim finds the stored stop.
+    StrayCommit,
     /// The partition's table is locked, missing or not permitted. Other partitions continue.
     TableFailed,
     /// While resolving a commit, the writer found a stored offset below one that had certainly been

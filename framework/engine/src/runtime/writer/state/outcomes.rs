@@ -62,6 +62,11 @@ impl WriterState {
             WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(run),
             WriterEvent::UnidentifiedBadRecord { description } => self.search(run, description, effects),
 
+            WriterEvent::StrayCommit => {
+                for held in run.held {
+                    self.give_up(held, GiveUpReason::StrayCommit, effects);
+                }
+            }
             WriterEvent::LockTimeout => self.lock_timeout(run, effects),
             WriterEvent::RolledBack { class } => match class {
                 Class::Fatal => {
