@@ -329,6 +329,20 @@ tests:
           - exp_labels: { severity: warning, group: g }
             exp_annotations: { summary: "Partitions of group g have a process, but are not read. See oncesink status." }
 
+  - name: open transactions stall two topics in turn, which raises no alert
+    interval: 1m
+    input_series:
+      - series: oncesink_group_partition_state{group="g",topic="a",state="stalled"}
+        values: 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale
+      - series: oncesink_group_partition_state{group="g",topic="a",state="running"}
+        values: stale _ 1 stale _ 1 stale _ 1 stale _ 1 stale _ 1
+      - series: oncesink_group_partition_state{group="g",topic="b",state="stalled"}
+        values: stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1
+      - series: oncesink_group_partition_state{group="g",topic="b",state="running"}
+        values: 1 stale _ 1 stale _ 1 stale _ 1 stale _ 1 stale _
+    alert_rule_test:
+      - { alertname: OncesinkGroupNoReader, eval_time: 14m, exp_alerts: [] }
+
   - name: a failed scrape of one process does not reset the alert for a partition without a leader
     interval: 15s
     input_series:
