@@ -1,9 +1,23 @@
 # docs/operations/kubernetes.md explains how to use the chart.
 
-# The image with its tag or digest. It is required, because none has been published.
-image: ""
-# The names of the Secrets for pulling it.
+# The image is required, because none has been published. Give either one string with its tag or digest, or
+# these parts. They must include a tag or a digest.
+#   image:
+#     repository: registry.example.com/oncesink
+#     tag: "0.1.0"
+#     digest: sha256:...
+#     pullPolicy: IfNotPresent
+# There is no empty default, because Helm warns about a value whose type differs from that of its default.
+
+# The names of the Secrets for pulling the image.
 imagePullSecrets: []
+
+# The objects are named after the release. nameOverride is appended to that name, and fullnameOverride replaces
+# it. Changing either in an installed release replaces its objects.
+nameOverride: ""
+fullnameOverride: ""
+# More labels for all objects and pods.
+commonLabels: {}
 
 # The text of each configuration file, by its name without ".toml". At least one is required.
 #   --set-file config.orders=sinks/orders.toml
@@ -31,7 +45,12 @@ resources:
   limits:
     memory: 512Mi
 
-# These apply to all pods.
+# Limits how many pods of the sinks can be evicted at once, as a number or a percentage.
+podDisruptionBudget:
+  enabled: false
+  maxUnavailable: 1
+
+# These apply to all pods, including those of the Jobs.
 podLabels: {}
 podAnnotations: {}
 podSecurityContext:
@@ -43,10 +62,16 @@ podSecurityContext:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# More volumes, and their mounts in oncesink's container. The chart's own volumes are named config, tmp,
+# secrets and secrets-NUMBER.
+extraVolumes: []
+extraVolumeMounts: []
+# An init container with "restartPolicy: Always" is a sidecar, such as a database proxy.
+initContainers: []
 
 serviceAccount:
   create: true
-  # The default is the name of the release, or the namespace's default account if none is created.
+  # The default is the name of the Deployment, or the namespace's default account if none is created.
   name: ""
   annotations: {}
 
@@ -65,6 +90,10 @@ migrate:
   enabled: false
   # Secrets whose keys take precedence over those of envFromSecrets, such as a login that may create tables.
   envFromSecrets: []
+
+# A Job that runs `oncesink check` with the new files and image, after the migration and before any pod changes.
+check:
+  enabled: false
 
 # The next two need Prometheus Operator. Give them the labels by which your Prometheus selects them.
 podMonitor:

@@ -9,6 +9,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: "oncesink"
+  labels:
+    app.kubernetes.io/name: oncesink
 data:
   oncesink.toml: |
     [kafka]
@@ -30,6 +32,8 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: "oncesink"
+  labels:
+    app.kubernetes.io/name: oncesink
 spec:
   replicas: 2
   # A new pod must stay ready for this long before an old one is stopped.
@@ -117,6 +121,8 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: "oncesink-monitor"
+  labels:
+    app.kubernetes.io/name: oncesink-monitor
 spec:
   replicas: 1
   selector:

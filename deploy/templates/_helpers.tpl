@@ -1,3 +1,8 @@
+{{/*
+`helm upgrade --reuse-values` keeps the defaults of the installed chart. Every template must therefore work
+without the values that an earlier chart lacked.
+*/}}
+
 {{/* The entries of the ConfigMap. They never pass through tpl, so braces in them stay text. */}}
 {{- define "oncesink.files" -}}
 {{- if not .Values.config }}
@@ -17,8 +22,28 @@
 {{- toYaml $files }}
 {{- end }}
 
-{{- define "oncesink.serviceAccount" -}}
-{{ .Values.serviceAccount.name | default (ternary .Release.Name "" .Values.serviceAccount.create) }}
+{{/* The image of a container. The value is either a complete reference or its parts. */}}
+{{- define "oncesink.image" -}}
+{{- $image := .Values.image }}
+{{- if not $image }}
+  {{- fail "image is empty. Name your image with --set image=REGISTRY/oncesink:TAG, or set image.repository and image.tag" }}
+{{- else if kindIs "string" $image -}}
+image: {{ quote $image }}
+{{- else }}
+  {{- $reference := required "image.repository is empty. Set it to REGISTRY/oncesink" $image.repository }}
+  {{- if regexMatch "[:@][^/]*$" $reference }}
+    {{- fail "image.repository ends with a tag or a digest. Move that to image.tag or image.digest" }}
+  {{- end }}
+  {{- if not (or $image.tag $image.digest) }}
+    {{- fail "image.tag is empty. Set it or image.digest to the version that you have pushed" }}
+  {{- end }}
+
+  {{- $reference = list $reference $image.tag | compact | join ":" -}}
+image: {{ list $reference $image.digest | compact | join "@" | quote }}
+  {{- with $image.pullPolicy }}
+imagePullPolicy: {{ . }}
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{/* The metadata of a Deployment's pods. It takes root and name. */}}
@@ -29,7 +54,7 @@
   {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9719") }}
 {{- end -}}
 labels:
-  {{- merge (dict "app.kubernetes.io/name" .name) $values.podLabels | toYaml | nindent 2 }}
+  {{- include "oncesink.podLabels" . | nindent 2 }}
 annotations:
   {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 2 }}
 {{- end }}
@@ -48,7 +73,7 @@ imagePullSecrets:
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- range $key, $value := pick $values "nodeSelector" "tolerations" "affinity" }}
+{{- range $key, $value := pick $values "nodeSelector" "tolerations" "affinity" "initContainers" }}
 {{- with $value }}
 {{ $key }}:
   {{- toYaml . | nindent 2 }}
@@ -65,12 +90,15 @@ volumes:
   {{- end }}
   - name: tmp
     emptyDir: {}
+  {{- with $values.extraVolumes }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 {{- end }}
 
 {{/* What all containers share. It takes root, command, resources, and optionally moreSecrets. */}}
 {{- define "oncesink.container" -}}
 {{- $values := .root.Values -}}
-image: {{ required "image is empty. Name your image with --set image=REGISTRY/oncesink:TAG" $values.image | quote }}
+{{ include "oncesink.image" .root }}
 args: ["--config", "/etc/oncesink", {{ quote .command }}]
 env:
   - name: ONCESINK_HTTP__LISTEN
@@ -103,6 +131,9 @@ volumeMounts:
   # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
   - name: tmp
     mountPath: /tmp
+  {{- with $values.extraVolumeMounts }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 {{- end }}
 
 {{- define "oncesink.http" -}}

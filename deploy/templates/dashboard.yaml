@@ -1,10 +1,9 @@
-{{- if .Values.dashboard.enabled -}}
+{{- if .Values.dashboard.enabled }}
+{{- $name := printf "%s-dashboard" (include "oncesink.name" .) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-dashboard
-  labels:
-    {{- toYaml .Values.dashboard.labels | nindent 4 }}
+  {{- include "oncesink.metadata" (dict "root" . "name" $name "labels" .Values.dashboard.labels) | nindent 2 }}
 data:
   oncesink.json: {{ .Files.Get "grafana/dashboard.json" | toJson }}
 {{- end }}

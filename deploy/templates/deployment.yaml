@@ -1,10 +1,10 @@
 {{- /* A selector is immutable, so it must stay as in the manifests that users have applied. */}}
-{{- $name := .Release.Name }}
+{{- $name := include "oncesink.name" . }}
 {{- $account := include "oncesink.serviceAccount" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ quote $name }}
+  {{- include "oncesink.metadata" (dict "root" . "name" $name) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   # A new pod must stay ready for this long before an old one is stopped.
@@ -22,7 +22,7 @@ spec:
     spec:
       # Must cover preStop, the drain option (20 s) and the time to leave the consumer group.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      {{- include "oncesink.pod" (dict "root" . "configMap" .Release.Name "account" $account) | nindent 6 }}
+      {{- include "oncesink.pod" (dict "root" . "configMap" $name "account" $account) | nindent 6 }}
       containers:
         - name: oncesink
           {{- include "oncesink.container" (dict "root" . "command" "run" "resources" .Values.resources) | nindent 10 }}

@@ -1,10 +1,10 @@
 {{- if .Values.monitor.enabled }}
-{{- $name := printf "%s-monitor" .Release.Name }}
+{{- $name := printf "%s-monitor" (include "oncesink.name" .) }}
 {{- $account := include "oncesink.serviceAccount" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ quote $name }}
+  {{- include "oncesink.metadata" (dict "root" . "name" $name) | nindent 2 }}
 spec:
   replicas: 1
   selector:
@@ -14,7 +14,7 @@ spec:
     metadata:
       {{- include "oncesink.podMetadata" (dict "root" . "name" $name) | nindent 6 }}
     spec:
-      {{- include "oncesink.pod" (dict "root" . "configMap" .Release.Name "account" $account) | nindent 6 }}
+      {{- include "oncesink.pod" (dict "root" . "configMap" (include "oncesink.name" .) "account" $account) | nindent 6 }}
       containers:
         - name: monitor
           {{- include "oncesink.container" (dict "root" . "command" "monitor" "resources" .Values.monitor.resources) | nindent 10 }}

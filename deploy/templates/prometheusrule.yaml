@@ -2,9 +2,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ quote .Release.Name }}
-  labels:
-    {{- toYaml .Values.prometheusRule.labels | nindent 4 }}
+  {{- include "oncesink.metadata" (dict "root" . "name" (include "oncesink.name" .) "labels" .Values.prometheusRule.labels) | nindent 2 }}
 spec:
   {{- .Files.Get "prometheus/rules.yml" | nindent 2 }}
 {{- end }}

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "oncesink.serviceAccount" . | quote }}
+  {{- include "oncesink.metadata" (dict "root" . "name" (include "oncesink.serviceAccount" .)) | nindent 2 }}
   annotations:
     {{- toYaml .Values.serviceAccount.annotations | nindent 4 }}
 automountServiceAccountToken: false

@@ -65,6 +65,9 @@ fn changed_defaults(recorded: &Value, now: &Value, path: &str) -> Vec<String> {
             .iter()
             .flat_map(|(name, value)| changed_defaults(value, &now[name], &format!("{path}/{name}")))
             .collect(),
+        // The image is required, so the empty string was never a usable default. It would make Helm warn
+        // everyone who sets `image.repository`.
+        _ if path == "/image" && *recorded == "" && now.is_null() => Vec::new(),
         _ if recorded == now => Vec::new(),
         _ => vec![format!("{path} was {recorded}, and is {now}")],
     }

@@ -1,20 +1,21 @@
 //! The Helm chart and the plain manifest on a real API server. No pod runs, so the tests start the command as
 //! a pod's specification describes it.
 
-use oncesink_test_support::kubernetes::{ApiServer, program};
+use oncesink_test_support::documents::Page;
+use oncesink_test_support::kubernetes::ApiServer;
 use oncesink_test_support::postgres::Schema;
-use oncesink_test_support::process::Launch;
+use oncesink_test_support::process::Process;
 use oncesink_test_support::prometheus::promtool;
+use oncesink_test_support::web::serve;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::harness::{CommandOutput, command_output};
+use crate::harness::TestDatabase;
 
-const MANIFEST: &str = "kubernetes/oncesink.yaml";
-
-async fn output(launch: Launch) -> CommandOutput {
-    command_output(launch.run(TIMEOUT).await)
-}
+/// The commit of the chart whose releases must stay upgradable.
+const EARLIER_COMMIT: &str = "e4f16d8a";
+/// A reference to the key that [`Cluster::container`] gives each Secret.
+const SECRET_URL: &str = "${file:/run/secrets/database/url}";
 
 fn string(value: &Value) -> &str {
     value.as_str().unwrap()
@@ -22,10 +23,6 @@ fn string(value: &Value) -> &str {
 
 fn items(value: &Value) -> &[Value] {
     value.as_array().unwrap()
-}
-
-fn fixture(name: &str) -> String {
-    std::fs::read_to_string(root().join("tests/suite/operations/deploy").join(name)).unwrap()
 }
 
 struct Cluster(ApiServer);
@@ -53,11 +50,21 @@ impl Cluster {
         serde_json::from_str(&text).unwrap()
     }
 
+    /// Prepares Helm without a chart. Its folder has the files `earlier`, `added` and `config`.
+    fn bare_helm(&self, line: &str, config: &str) -> Launch {
+        self.0
+            .client("helm")
+            .file("earlier", &fixture("earlier-values.yaml"))
+            .file("added", &fixture("added-values.yaml"))
+            .file("config", config)
+            .args(line.split(' '))
+    }
+
+    /// Prepares Helm with the current chart and all values.
     fn helm(&self, line: &str, config: &str) -> Launch {
-        let launch = self.0.client("helm").file("values", &fixture("all-values.yaml")).file("config", config);
-        launch.args(line.split(' ')).args([
+        self.bare_helm(line, config).args([
             path("").to_str().unwrap(),
-            "--values=values",
+            "--values=earlier,added",
             "--set-file=config.orders=config",
         ])
     }
@@ -96,22 +103,50 @@ impl Cluster {
         launch.args(items(&container["args"]).iter().map(|argument| string(argument).trim_start_matches('/')))
     }
 
-    /// Installs or upgrades the release `shop`. It runs the hook and completes its Job, as a node would.
-    async fn deploy(&self, config: &str, url: &str) {
-        let helm = self.helm("upgrade --install shop", config).start();
-        let created = output(self.kubectl("wait --for=create job/shop-migrate --timeout=100s")).await;
-        assert_eq!(created.code, 0, "{}", helm.text());
-        output(self.container("job/shop-migrate", url).await).await.assert_success();
+    /// Runs the command of a hook and reports its result to the API server, as a node would.
+    async fn run_job(&self, helm: &Process, job: &str, url: &str) -> CommandOutput {
+        // The failed Job of the previous upgrade stays until Helm replaces it.
+        let status = async || {
+            assert!(helm.is_running(), "{}", helm.text());
+            output(self.kubectl(&format!("get {job} -o jsonpath={{.status}}"))).await.out
+        };
+        eventually_within(TIMEOUT, status, |status| status == "{}").await;
+
+        let result = output(self.container(job, url).await).await;
 
         let time = "2026-01-01T00:00:00Z";
-        let conditions =
-            ["SuccessCriteriaMet", "Complete"].map(|kind| json!({ "type": kind, "status": "True" }));
-        let status =
-            json!({ "startTime": time, "completionTime": time, "succeeded": 1, "conditions": conditions });
-        let patch = self.kubectl("patch job/shop-migrate --subresource=status --type=merge --patch");
+        let conditions = |kinds: [&str; 2]| kinds.map(|kind| json!({ "type": kind, "status": "True" }));
+        let status = if result.code == 0 {
+            let conditions = conditions(["SuccessCriteriaMet", "Complete"]);
+            json!({ "startTime": time, "completionTime": time, "succeeded": 1, "conditions": conditions })
+        } else {
+            json!({ "startTime": time, "failed": 1, "conditions": conditions(["FailureTarget", "Failed"]) })
+        };
+        let patch = self.kubectl(&format!("patch {job} --subresource=status --type=merge --patch"));
         output(patch.arg(&json!({ "status": status }).to_string())).await.assert_success();
 
-        assert_eq!(helm.wait_exit(TIMEOUT).await, 0, "{}", helm.text());
+        result
+    }
+
+    /// Installs or upgrades the release `shop`, and returns the result of its check. Helm must fail exactly if
+    /// the check does.
+    async fn deploy(&self, config: &str, url: &str) -> CommandOutput {
+        let helm = self.helm("upgrade --install shop", config).start();
+        self.run_job(&helm, "job/shop-migrate", url).await.assert_success();
+        let check = self.run_job(&helm, "job/shop-check", url).await;
+
+        assert_eq!(helm.wait_exit(TIMEOUT).await == 0, check.code == 0, "{}", helm.text());
+        check
+    }
+
+    /// Returns the identity of each object, and the specification of those that select pods.
+    async fn objects(&self) -> Vec<Value> {
+        let objects = self.get("deployment,configmap,serviceaccount,podmonitor,prometheusrule,pdb").await;
+        let describe = |object: &Value| {
+            let spec = object["spec"].get("selector").map(|_| &object["spec"]);
+            json!([object["metadata"]["name"], object["metadata"]["uid"], spec])
+        };
+        items(&objects["items"]).iter().map(describe).collect()
     }
 
     async fn pod_templates(&self) -> Vec<Value> {
@@ -144,7 +179,7 @@ impl Cluster {
 async fn a_release_loads_a_topic_and_a_changed_configuration_replaces_its_pods() {
     let cluster = Cluster::start().await;
     let mut pipeline = TestPipeline::<Schema>::unmigrated("chart", 2).await;
-    let url = std::mem::replace(&mut pipeline.url, "${file:/run/secrets/database/url}".to_owned());
+    let url = std::mem::replace(&mut pipeline.url, SECRET_URL.to_owned());
     pipeline.sink_lines = "# {{ .Release.Name }} stays text.".to_owned();
     let config = pipeline.config();
 
@@ -153,7 +188,7 @@ async fn a_release_loads_a_topic_and_a_changed_configuration_replaces_its_pods()
     let as_root = rendered.replace("runAsNonRoot: true", "runAsNonRoot: false");
     cluster.apply(&as_root, "--dry-run=server").await.assert_failure(1, "restricted");
 
-    cluster.deploy(&config, &url).await;
+    cluster.deploy(&config, &url).await.assert_success();
     let files = json!({ "orders.toml": config, "notes.txt": "  {{ fail }}\r\n---\n\tend" });
     assert_eq!(cluster.get("configmap/shop").await["data"], files);
     cluster.assert_monitoring().await;
@@ -173,11 +208,11 @@ async fn a_release_loads_a_topic_and_a_changed_configuration_replaces_its_pods()
     let http = Http::of(&monitor).await;
     http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_group_stored_offset", &[]) == 100.0).await;
 
-    cluster.deploy(&config, &url).await;
+    cluster.deploy(&config, &url).await.assert_success();
     assert_eq!(cluster.pod_templates().await, installed);
 
     pipeline.sink_lines = "batch.rows = 10".to_owned();
-    cluster.deploy(&pipeline.config(), &url).await;
+    cluster.deploy(&pipeline.config(), &url).await.assert_success();
     assert!(cluster.pod_templates().await.iter().zip(&installed).all(|(new, old)| new != old));
 }
 
@@ -203,28 +238,94 @@ async fn the_manifest_and_then_the_chart_replace_an_earlier_manifest() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_manifest_is_generated_from_the_chart() {
-    let script = Launch::new(root().join("scripts/manifest")).env("HELM", program("helm").to_str().unwrap());
-    let generated = output(script).await.assert_success();
+async fn the_check_refuses_a_bad_upgrade_before_any_pod_changes() {
+    let cluster = Cluster::start().await;
+    let registry = serve(None, |request| match request.get("authorization") {
+        // This is the login sink:right. The registry has no schemas.
+        "Basic c2luazpyaWdodA==" => Some((404, r#"{"error_code":40403}"#.to_owned())),
+        _ => Some((401, r#"{"error_code":401}"#.to_owned())),
+    });
+    let no_registry = serve(None, |_| Some((404, "Not found".to_owned())));
 
-    assert_eq!(generated.trim_end(), text(MANIFEST).trim_end(), "run scripts/manifest");
+    let mut pipeline = TestPipeline::new("chart_check", 1).await;
+    let topic = pipeline.topic.clone();
+    let url = std::mem::replace(&mut pipeline.url, SECRET_URL.to_owned());
+    pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" ADD PRIMARY KEY (seq)")).await;
+    pipeline.kafka_lines =
+        format!("[schema_registry]\nurl = '{registry}'\nusername = 'sink'\npassword = 'right'");
+    pipeline.sink_lines =
+        format!("table = {{ table = '{topic}', mode = 'upsert', key_from = 'value', delete = 'none' }}");
+    let config = pipeline.config();
+
+    let other = Schema::make("chart_other").await;
+    let columns = "partition_id integer, seq bigint PRIMARY KEY, note text, amount numeric(12,2)";
+    other.execute(&format!("CREATE TABLE \"{topic}\" ({columns})")).await;
+
+    cluster.deploy(&config, &url).await.assert_success();
+    let _sink = cluster.container("deployment/shop", &url).await.start();
+    pipeline.produce(20).await;
+    pipeline.wait_for_all_rows().await;
+
+    let running = "deployment/shop deployment/shop-monitor configmap/shop";
+    let installed = cluster.get(running).await;
+    for (right, wrong, reason) in [
+        ("'right'", "'wrong'", "HTTP 401"),
+        (&registry, &no_registry, "HTTP 404"),
+        (SECRET_URL, other.url(), "another database"),
+        ("mode =", "columns.amount = 'value.note', mode =", "amount"),
+        ("topics = [\"", "topics = [\"mistyped-", "mistyped-"),
+    ] {
+        cluster.deploy(&config.replace(right, wrong), &url).await.assert_failure(3, reason);
+        assert_eq!(cluster.get(running).await, installed, "{wrong}");
+    }
+
+    cluster.deploy(&config, &url).await.assert_success();
+    pipeline.produce(20).await;
+    pipeline.wait_for_all_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn missing_and_mistyped_values_are_rejected() {
-    for (values, message) in [
-        ("config.a=x", "--set image="),
-        ("image=i", "--set-file config.NAME"),
-        ("image=i,config.a=x,replica=3", "'replica' not allowed"),
-        ("image=i,config.a=x,replicas=two", "/replicas"),
-        ("image=i,config.a=x,podMonitor.enable=true", "'enable' not allowed"),
-        ("image=i,config.a=x,resources.limit.memory=1Gi", "'limit' not allowed"),
-        ("image=i,config.a.toml=x", "/config/a"),
-        (r"image=i,config.a=x,files.a\.toml=y", "another file named a.toml"),
-    ] {
-        let helm =
-            Launch::new(program("helm")).args(["template", path("").to_str().unwrap(), "--set", values]);
-        output(helm).await.assert_failure(1, message);
+async fn a_release_of_the_earlier_chart_keeps_its_objects_and_pods() {
+    let cluster = Cluster::start().await;
+    let config = "[kafka]\nsasl.password = 'literal'";
+    let values = "--values=earlier --set-file=config.orders=config";
+
+    let install = cluster.bare_helm(&format!("install shop chart.tgz --no-hooks {values}"), config);
+    let archive = Launch::new("git")
+        .args(["-C", root().to_str().unwrap(), "archive", "--prefix=oncesink/", "--output"])
+        .args([install.path("chart.tgz").to_str().unwrap(), &format!("{EARLIER_COMMIT}:deploy")]);
+    output(archive).await.assert_success();
+    output(install).await.assert_success();
+    let installed = cluster.objects().await;
+    assert_eq!(installed.len(), 8);
+
+    // With --reuse-values, the templates do not get the defaults of the current chart.
+    for flags in ["--reuse-values", values] {
+        let upgrade = cluster.bare_helm(&format!("upgrade shop --no-hooks {flags}"), config);
+        let notes = output(upgrade.arg(path("").to_str().unwrap())).await.assert_success();
+
+        assert!(notes.contains("secret at orders.toml:2."), "{notes}");
+        assert_eq!(cluster.objects().await, installed, "{flags}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_commands_of_the_manual_store_a_password_without_its_newline() {
+    let cluster = Cluster::start().await;
+    let example = Page::read(MANUAL).blocks("console")[0].replace("\\\n", "").replace('\'', "");
+
+    let create = cluster.kubectl(values(&example, "$ kubectl ")[0]);
+    output(create.file("database.env", "DATABASE_PASSWORD=a=b #c\n")).await.assert_success();
+    let read = cluster.kubectl("get secret/database --template={{.data.DATABASE_PASSWORD|base64decode}}.");
+    assert_eq!(output(read).await.assert_success(), "a=b #c.");
+
+    let helm = cluster.0.client("helm").args(values(&example, "$ helm ")[0].split_whitespace());
+    std::os::unix::fs::symlink(path(""), helm.path("deploy")).unwrap();
+    std::fs::create_dir(helm.path("sinks")).unwrap();
+    let helm = helm.file("sinks/orders.toml", "password = '${env:DATABASE_PASSWORD}'");
+    let printed = output(helm.arg("--dry-run=server")).await.assert_success();
+
+    assert!(printed.contains("oncesink-check") && !printed.contains("WARNING"), "{printed}");
 }

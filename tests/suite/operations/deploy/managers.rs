@@ -1,6 +1,5 @@
 //! Integration with systemd and Kubernetes.
 
-use oncesink_test_support::process::Launch;
 use tokio::net::UnixDatagram;
 
 use super::*;

@@ -3,15 +3,20 @@
 mod chart;
 mod managers;
 mod prometheus;
+mod templates;
 
 use std::path::PathBuf;
 
 use oncesink_test_support::documents::root;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{TIMEOUT, TestPipeline};
+use crate::harness::{CommandOutput, TIMEOUT, TestPipeline, command_output};
+
+const MANIFEST: &str = "kubernetes/oncesink.yaml";
+const MANUAL: &str = "docs/operations/kubernetes.md";
 
 fn path(name: &str) -> PathBuf {
     root().join("deploy").join(name)
@@ -19,6 +24,14 @@ fn path(name: &str) -> PathBuf {
 
 fn text(name: &str) -> String {
     std::fs::read_to_string(path(name)).expect("a file of deploy/")
+}
+
+async fn output(launch: Launch) -> CommandOutput {
+    command_output(launch.run(TIMEOUT).await)
+}
+
+fn fixture(name: &str) -> String {
+    std::fs::read_to_string(root().join("tests/suite/operations/deploy").join(name)).unwrap()
 }
 
 /// Returns the rest of each line that begins with this key.

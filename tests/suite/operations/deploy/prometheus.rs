@@ -2,6 +2,7 @@
 
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::prometheus::{Prometheus, promtool};
+use regex::Regex;
 use serde_json::Value;
 
 use super::*;
@@ -10,6 +11,7 @@ use crate::harness::AllClientsPipeline;
 const RULES: &str = "prometheus/rules.yml";
 const TESTS: &str = "prometheus/rules.test.yml";
 const GRACE_TESTS: &str = "prometheus/grace.test.yml";
+const SHARED_TESTS: &str = "prometheus/shared.test.yml";
 
 async fn wait_for_data(prometheus: &Prometheus, query: &str) {
     let run_query = async || (query.to_owned(), prometheus.query(query).await);
@@ -21,10 +23,43 @@ async fn wait_for_alert(prometheus: &Prometheus, name: &str) {
     wait_for_data(prometheus, &format!("ALERTS{{alertname='Oncesink{name}'}}")).await;
 }
 
+#[test]
+fn every_grouping_and_every_join_keeps_the_cluster_and_the_namespace() {
+    let label_list = Regex::new(r"\b(?:by|on) ?\(([^)]*)").unwrap();
+
+    for file in [RULES, "grafana/dashboard.json"] {
+        let text = text(file);
+        assert!(label_list.is_match(&text));
+        for found in label_list.captures_iter(&text) {
+            assert!(found[1].starts_with("cluster, namespace"), "{file}: {}", &found[0]);
+        }
+    }
+}
+
+#[test]
+fn every_panel_shows_only_the_selected_clusters_and_namespaces() {
+    let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
+
+    for panel in dashboard["panels"].as_array().unwrap() {
+        for target in panel["targets"].as_array().unwrap() {
+            let query = target["expr"].as_str().unwrap();
+            let filters = query.matches(r#"{cluster=~"$cluster", namespace=~"$namespace""#);
+            assert_eq!(filters.count(), query.matches("oncesink_").count(), "{query}");
+
+            if panel["type"] == "timeseries" {
+                assert!(query.contains("by (cluster, namespace"), "{query}");
+                assert!(target["legendFormat"].as_str().unwrap().starts_with("{{cluster}} {{namespace}}"));
+            }
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn promtool_checks_and_tests_every_rule() {
-    for (subcommand, file) in [("check", RULES), ("test", TESTS), ("test", GRACE_TESTS)] {
+    for (subcommand, file) in
+        [("check", RULES), ("test", TESTS), ("test", GRACE_TESTS), ("test", SHARED_TESTS)]
+    {
         let (code, lines) =
             promtool().args([subcommand, "rules", path(file).to_str().unwrap()]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{lines:#?}");
@@ -33,6 +68,7 @@ async fn promtool_checks_and_tests_every_rule() {
     for alert in values(&text(RULES), "- alert: ") {
         assert!(values(&text(TESTS), "- alertname: ").contains(&alert), "{alert} has no test");
         assert!(text(GRACE_TESTS).contains(&format!("{alert:?}")), "{alert} has no test of a short incident");
+        assert!(text(SHARED_TESTS).contains(&format!("{alert:?}")), "{alert} has no test with a twin");
         assert!(
             Page::read("docs/operations/monitoring.md").text.contains(alert),
             "{alert} is not in the manual"
@@ -54,7 +90,9 @@ async fn every_query_of_the_dashboard_has_data() {
     wait_for_data(&prometheus, "sum(up) == 2").await;
     clients.send_and_verify(&process).await;
 
-    let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
+    // These targets have neither label, and the choice "All" must still match them.
+    let dashboard = text("grafana/dashboard.json").replace("$cluster", ".*").replace("$namespace", ".*");
+    let dashboard: Value = serde_json::from_str(&dashboard).unwrap();
     let panels = dashboard["panels"].as_array().unwrap();
     let targets = Vec::from_iter(panels.iter().flat_map(|panel| panel["targets"].as_array().unwrap()));
     assert!(targets.len() > 20);
@@ -62,8 +100,14 @@ async fn every_query_of_the_dashboard_has_data() {
         let query = target["expr"].as_str().unwrap().replace("$group", &clients.pipeline.topic);
         wait_for_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
     }
-    let groups = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
-    wait_for_data(&prometheus, &groups.replace("label_values", "").replace(", group", "")).await;
+
+    for variable in &dashboard["templating"]["list"].as_array().unwrap()[1..] {
+        assert_eq!(variable["allValue"], ".*");
+
+        let label = format!(", {})", variable["name"].as_str().unwrap());
+        let query = variable["query"].as_str().unwrap().trim_start_matches("label_values(");
+        wait_for_data(&prometheus, query.strip_suffix(&label).unwrap()).await;
+    }
 
     // The unit tests of the rules would not notice a metric name that the command does not export.
     for word in

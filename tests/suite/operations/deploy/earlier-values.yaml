@@ -1,3 +1,4 @@
+# Values that the chart of e4f16d8a also accepts.
 image: registry.example.com/oncesink:1
 imagePullSecrets: [registry]
 secrets: [database, kafka.tls]
