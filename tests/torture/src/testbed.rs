@@ -42,6 +42,11 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// asynchronous commits in memory.
 const POSTGRES: [(&str, &str); 2] = [("deadlock_timeout", "600ms"), ("wal_buffers", "16MB")];
 
+/// Most production servers have a binary log, which changes how they commit and recover from a crash.
+/// The last setting lets the ordinary accounts of the controls create their triggers.
+const MYSQL: [(&str, &str); 3] =
+    [("server-id", "1"), ("log-bin", "binlog"), ("log-bin-trust-function-creators", "ON")];
+
 /// A snapshot of an instance's partitions and of all stored offsets.
 #[derive(Default, Clone)]
 pub(crate) struct InstanceSnapshot {
@@ -82,7 +87,7 @@ pub(crate) struct Testbed {
 async fn start_server(target: Target, disk: &Disk) -> Server {
     match target {
         Target::Postgres => Server::Postgres(PostgresServer::start_on(disk, &POSTGRES).await),
-        Target::Mysql => Server::Mysql(MysqlServer::start().await),
+        Target::Mysql => Server::Mysql(MysqlServer::start_with(&MYSQL).await),
         Target::Sqlite => Server::Sqlite(File::new("torture")),
         Target::Kafka => Server::None,
     }
