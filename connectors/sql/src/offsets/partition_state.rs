@@ -58,7 +58,8 @@ pub async fn forward(
     Ok(moved)
 }
 
-/// See [`oncesink_engine::store::Store::note_state`]. It never replaces a pause.
+/// See [`oncesink_engine::store::Store::note_state`]. It never replaces a pause. The state `running` always
+/// gets a new time, so that it supersedes the `blocked` event of a claim.
 pub async fn note_state(
     store: &impl SqlStore,
     place: &TopicPartition,
@@ -73,7 +74,7 @@ pub async fn note_state(
          SET state_reason = $7,
              state_since = CASE WHEN state = $6 THEN state_since ELSE @now@ END,
              leader_epoch = COALESCE($8, leader_epoch),
-             updated_at = CASE WHEN state = $6 THEN updated_at ELSE @now@ END,
+             updated_at = CASE WHEN state = $6 AND state <> 'running' THEN updated_at ELSE @now@ END,
              state = $6
          WHERE {FENCED_ROW} AND COALESCE(state, '') <> 'paused'"
     );

@@ -277,3 +277,28 @@ async fn rows_events_and_status_report_the_stored_state() {
     assert!(status[1].updated_at > 1_600_000_000_000);
     assert_eq!(store.status(Some("nobody")).await.unwrap(), []);
 }
+
+#[tokio::test]
+async fn running_state_supersedes_an_earlier_blocked_event() {
+    let fixture = StoreFixture::registered("admin_recovered", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
+    let place = TopicPartition::new("t", 0);
+    let state = || async { store.status(Some(&fixture.group)).await.unwrap().remove(0).state.unwrap() };
+
+    let reason = "Kafka does not answer".into();
+    let event =
+        EventRow { place: place.clone(), kind: "blocked", old_offset: None, new_offset: None, reason };
+    store.record(&event).await.unwrap();
+    assert_eq!(state().await, "blocked");
+
+    // The times are compared in milliseconds, so the first report can be too early.
+    let reported = || async {
+        store.note_state(&place, fence, "running", None, None).await.unwrap();
+        state().await
+    };
+    oncesink_test_support::eventually_within(std::time::Duration::from_secs(30), reported, |state| {
+        state == "running"
+    })
+    .await;
+}
