@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
+use oncesink::internal::command_hints;
 use oncesink::internal::store::StoredState;
 use oncesink::internal::store::halts::HaltKind;
 use oncesink::internal::store::pauses::PauseScope;
-use oncesink::store::operator_rules::{CommandError, OffsetMove};
+use oncesink::store::operator_rules::{CommandError, OffsetMove, StatusRow};
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 
@@ -73,9 +74,27 @@ pub(crate) async fn run(context: &CommandContext, pause: &PauseArgs) -> Result<E
 
     let mut lines = Vec::from_iter(scopes.iter().map(|scope| describe(sink, scope, &paused)));
     lines.push(format!("To continue, run: {}", resume_command(&context.config, sink, &scopes)));
+    // The pause is in effect even if the rows cannot be read.
+    let stored = store.status(&sink.group).await.unwrap_or_default();
+    let affected = stored.iter().filter(|row| scopes.iter().any(|scope| scope.contains(&row.place)));
+    lines.extend(affected.filter(|row| has_stray_commit(row)).map(stays_stopped));
+
     let rows = Vec::from_iter(paused.iter().map(OffsetMoveJson::from));
     context.output.print(&json!({ "sink": sink.name, "paused": rows }), &lines.join("\n"))?;
     Ok(Exit::Done)
+}
+
+fn has_stray_commit(row: &StatusRow) -> bool {
+    HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::StrayCommit)
+}
+
+fn stays_stopped(row: &StatusRow) -> String {
+    format!(
+        "{} stays stopped, because custom code may have committed rows. It runs as soon as you reset it to an \
+         offset. See: {}",
+        row.place,
+        command_hints::command("status")
+    )
 }
 
 /// Returns the scopes that the places of a command line stand for. No place means the whole sink.
@@ -167,6 +186,8 @@ pub(crate) async fn still_paused(
     };
     let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));
     rows.retain(|row| places.contains(&row.place) && row.stored_state() == Some(StoredState::Paused));
+    let needing_reset = Vec::from_iter(rows.extract_if(.., |row| has_stray_commit(row)));
+
     let line = |scope: PauseScope, state: Option<&str>, reason: Option<&str>| {
         let word = if HaltKind::of(state, reason) == Some(HaltKind::Paused) { "paused" } else { "stopped" };
         let reason = reason.map(|reason| format!(" ({})", escaped(reason))).unwrap_or_default();
@@ -181,5 +202,5 @@ pub(crate) async fn still_paused(
             if is_whole_topic { PauseScope::Topic(place.topic) } else { PauseScope::Partition(place) };
         line(scope, row.state.as_deref(), row.state_reason.as_deref())
     });
-    Ok(lines.collect())
+    Ok(lines.chain(needing_reset.iter().map(stays_stopped)).collect())
 }

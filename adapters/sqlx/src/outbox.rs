@@ -57,7 +57,8 @@ macro_rules! outbox_connection {
         impl OutboxConnection for $connection {
             async fn insert_event(&mut self, values: &[String]) -> sqlx::Result<()> {
                 let insert = sqlx::query(AssertSqlSafe(event_statement::<$oncesink>(values)));
-                let insert = insert.persistent($may_cache(&*self));
+                let may_cache: fn(&Self) -> bool = $may_cache;
+                let insert = insert.persistent(may_cache(self));
                 values.iter().fold(insert, |insert, value| insert.bind(value)).execute(self).await?;
                 Ok(())
             }

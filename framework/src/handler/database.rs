@@ -29,6 +29,13 @@ pub trait HandlerDatabase: OperableStore {
         Ok(false)
     }
 
+    /// Returns whether a failed call has found the transaction ended, which an earlier call may have done.
+    /// After a restart of the transaction, each call is then checked.
+    #[doc(hidden)]
+    fn suspects_earlier_call(_tx: &Self::Tx) -> bool {
+        false
+    }
+
     /// Returns the qualified name of the outbox, if the connection would not find it otherwise.
     #[doc(hidden)]
     fn outbox(_tx: &Self::Tx) -> Option<Arc<str>> {
@@ -53,6 +60,10 @@ impl HandlerDatabase for crate::postgres::Postgres {
     async fn restart_without_conflicts(tx: &mut Self::Tx, patience: Duration) -> Result<bool, Failure> {
         tx.restart_without_conflicts(patience).await?;
         Ok(true)
+    }
+
+    fn suspects_earlier_call(tx: &Self::Tx) -> bool {
+        tx.suspects_earlier_call()
     }
 }
 

@@ -90,6 +90,18 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         context::run_calls(outbox, calls).await
     }
 
+    /// Repeats the calls in a transaction that cannot commit, and fails if a successful one ends it. The calls
+    /// after that one have then committed their rows, so the writer must not retry them.
+    async fn check_each_call(&self, tx: &mut D::Tx, batch: &Batch, took: Duration) -> Result<(), SinkError> {
+        D::restart_without_conflicts(tx, 2 * took + CONFIRMATION_WAIT).await?;
+
+        match self.call_handlers(tx, batch, self.decode(batch)?).await {
+            // Neither a stray commit nor a cancelled call leaves a usable session.
+            Err(SinkError::Failed(failure)) if !failure.session_alive => Err(failure.into()),
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
     /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
     async fn confirm(
@@ -175,13 +187,20 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
             D::shorten_lock_waits(tx).await?;
         }
         let began = Instant::now();
-        match self.call_handlers(tx, batch, decoded).await {
+        let called = self.call_handlers(tx, batch, decoded).await;
+        let took = began.elapsed();
+
+        if D::suspects_earlier_call(tx) {
+            self.check_each_call(tx, batch, took).await?;
+        }
+
+        match called {
             Ok(after_commit) => {
                 batch.replace_after_commit(after_commit);
                 Ok(Written::records(batch.len()))
             }
             Err(error) if custom_sink::is_rejection(&error) => {
-                Err(self.confirm(tx, batch, error, began.elapsed()).await)
+                Err(self.confirm(tx, batch, error, took).await)
             }
             Err(error) => Err(error),
         }

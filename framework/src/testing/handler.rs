@@ -89,7 +89,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
             store: self.store(section)?,
             sink: self.handlers()()?,
             schemas: section.schemas.clone(),
-            after_commit: AfterCommitQueue::new(section.timeout),
+            after_commit: AfterCommitQueue::new(&section.name, section.timeout),
             next_offset: 0,
         })
     }

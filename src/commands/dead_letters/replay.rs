@@ -31,6 +31,9 @@ impl SelectedDeadLetters<'_> {
         let mut report = store_result(sink, report)?;
         let replayed = report.replayed;
         if let Some(failure) = report.failure.take() {
+            if failure.has_cause(oncesink::internal::FailureCause::StrayCommit) {
+                return Err(CliError::new(Exit::Fatal, sink_error(sink, failure).message));
+            }
             let message = format!(
                 "{}; at least {replayed} replayed before the error. Fix the cause and run the same \
                  command again. It will not write any record twice",

@@ -1,11 +1,15 @@
 //! After a procedure has committed by itself, the commands lead an operator to the right rows.
 
-use crate::harness::{Mysql, TestDatabase, TestPipeline};
+use oncesink_test_support::eventually_within;
+
+use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline};
 
 /// Returns a pipeline with 20 records whose sink calls the procedure `apply`.
 async fn pipeline() -> TestPipeline<Mysql> {
     let mut pipeline = TestPipeline::<Mysql>::create("stray", 1).await;
-    pipeline.sink_lines = "on_bad_record = 'dead-letter'\ntable.sql = 'CALL apply(:seq)'".to_owned();
+    pipeline.sink_lines =
+        "on_bad_record = 'dead-letter'\ntable.sql = 'CALL apply(:seq)'\ntable.unknown_fields = 'ignore'"
+            .to_owned();
     pipeline.schema.execute("CREATE TABLE applied (seq bigint)").await;
     pipeline.produce(20).await;
     pipeline
@@ -53,10 +57,15 @@ async fn dead_letters_stay_pending_after_a_procedure_has_committed_in_a_replay()
     define(&pipeline, "n IN (3, 4, 5)", "").await;
     pipeline.run_until_end().await;
 
+    let running = pipeline.run();
+    let claimed = || pipeline.schema.count("kafka_offsets WHERE state = 'running'");
+    eventually_within(TIMEOUT, claimed, |rows| *rows == 1).await;
+
     define(&pipeline, "n = 4", "COMMIT;").await;
     for _ in 0..2 {
         assert_ne!(pipeline.cli("dead-letters replay").await.code, 0);
     }
+    running.wait_for_line(|line| line.text.contains("stopped: custom code"), TIMEOUT).await;
     assert_applied_once(&pipeline, 18).await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters WHERE status = 'new'").await, 3);
     pipeline.cli("resume @/0").await.assert_failure(3, "--to 20 --expect 20");

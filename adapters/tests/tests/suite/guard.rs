@@ -10,7 +10,7 @@ use oncesink::sqlx::{Connection, Executor, PgConnection};
 
 use self::Outcome::{Applied, DeadLetter, NeedsReset, Stopped};
 use crate::adapter::{Adapter, SqlxMysql, SqlxPostgres, on};
-use crate::fixture::{Calls, DUPLICATE, Fixture, apply, in_time, record};
+use crate::fixture::{Calls, DUPLICATE, Fixture, apply, in_time, record, wait_for_problem};
 
 /// What becomes of the faulty record.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -206,6 +206,36 @@ async fn a_later_rejection_does_not_hide_a_rollback<A: Adapter>() {
 
     assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 paused"]);
     assert!(fixture.applied().await.len() <= 1);
+}
+
+on!(a_commit_after_closing_all_cursors_stops_the_partition: sqlx_postgres);
+async fn a_commit_after_closing_all_cursors_stops_the_partition<A: Adapter>() {
+    let fixture = new_fixture::<A>().await;
+    fixture.send(0, &["CLOSE ALL; COMMIT", DUPLICATE]).await;
+    fixture.send_numbers(0, 1..3).await;
+    let consumer = fixture.consumer().await.dead_letters();
+
+    let reported = async { drop(wait_for_problem(&consumer.health(), "may have committed rows").await) };
+    consumer.run_until(reported).await.unwrap();
+
+    assert_eq!(fixture.lines("SELECT state FROM kafka_offsets").await, ["paused"]);
+}
+
+/// On MariaDB, reading an Aria table rules out further savepoints.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_handler_can_reject_after_reading_a_table_without_transactions_on_mysql() {
+    let fixture = new_fixture::<SqlxMysql>().await;
+    let is_mariadb = fixture.lines("SELECT VERSION()").await.concat().contains("MariaDB");
+    let engine = if is_mariadb { "Aria" } else { "MyISAM" };
+    fixture.database.execute(&format!("CREATE TABLE rates ENGINE = {engine} SELECT 1 AS id")).await;
+
+    assert_outcome(
+        &fixture,
+        mysql::consumer(&fixture),
+        &["SELECT id FROM rates", "fail: reject"],
+        DeadLetter,
+    )
+    .await;
 }
 
 on!(a_replay_that_commits_by_itself_is_not_repeated: sqlx_postgres, sqlx_mysql);

@@ -110,8 +110,15 @@ impl Guard {
 
     /// Fails if the transaction has ended.
     pub(super) async fn require_transaction(&self, db: &mut dyn GuardedConnection) -> Result<(), Failure> {
+        // Some drivers report no codes.
+        let is_gone = |failure: &Failure| {
+            failure.sql_state.is_none() || failure.has_cause(FailureCause::ErrorNumber(ER_SP_DOES_NOT_EXIST))
+        };
+
         match db.run_script(&format!("RELEASE {SAVEPOINT}; {SAVEPOINT}")).await {
-            Err(failure) if failure.session_alive => Err(self.explain_end(db).await?),
+            Err(failure) if failure.session_alive && is_gone(&failure) => Err(self.explain_end(db).await?),
+            // The release has succeeded, but MariaDB sets no savepoint once an Aria table has been read.
+            Err(failure) if failure.sql_state.as_deref() == Some("42000") => Ok(()),
             other => other,
         }
     }

@@ -105,8 +105,6 @@ pub struct Postgres {
     pool: PoolMember<PostgresDriver>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
-    /// Whether the next transaction of custom code is checked after each call.
-    is_code_suspect: Arc<AtomicBool>,
     sessions_ended: AtomicU64,
     summaries: offsets::Summaries,
 }
@@ -157,7 +155,6 @@ impl Postgres {
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
             has_user_queries: Arc::default(),
-            is_code_suspect: Arc::default(),
             sessions_ended: AtomicU64::new(0),
             summaries: offsets::Summaries::default(),
         })
@@ -390,7 +387,7 @@ oncesink_sql::with_shared_methods! {
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let guard = match statements {
                 Statements::Known => Guard::default(),
-                Statements::Foreign => Guard::for_custom_code(&self.is_code_suspect),
+                Statements::Foreign => Guard::for_custom_code(),
             };
             self.begin_rows(session, statements, guard).await
         }
@@ -400,8 +397,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
-            let guard = Guard::for_custom_code(&self.is_code_suspect);
-            let begin = |session, settings| tx::begin_rows(session, settings, guard.clone());
+            let begin = |session, settings| tx::begin_rows(session, settings, Guard::for_custom_code());
 
             let mut tx = self.begin_on(session, SessionSettings::begin_serializable, begin).await?;
             tx.is_serializable = true;
@@ -414,6 +410,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+            tx.guard.note_steps(&tx.session.names.offsets, steps);
             if tx.is_serializable {
                 return serializable::advance(tx, &self.group, steps).await;
             }

@@ -30,6 +30,8 @@ type Sender = mpsc::UnboundedSender<(AfterCommit, OwnedSemaphorePermit)>;
 /// The pending work of one sink.
 #[derive(Debug)]
 pub struct AfterCommitQueue {
+    /// The name of the sink, for messages.
+    sink: Arc<str>,
     runtime: Handle,
     timeout: Duration,
     room: Arc<Semaphore>,
@@ -40,8 +42,9 @@ pub struct AfterCommitQueue {
 
 impl AfterCommitQueue {
     /// Creates a queue whose work uses the current runtime, and is cancelled after `timeout`.
-    pub fn new(timeout: Duration) -> Self {
+    pub fn new(sink: &str, timeout: Duration) -> Self {
         Self {
+            sink: sink.into(),
             runtime: Handle::current(),
             timeout,
             room: Arc::new(Semaphore::new(PENDING_MAX as usize)),
@@ -64,7 +67,8 @@ impl AfterCommitQueue {
         let was_overflowing = self.is_overflowing.swap(dropped > 0, Ordering::Relaxed);
         if dropped > 0 && !was_overflowing {
             tracing::warn!(
-                "the work of after_commit does not keep up, so new work is dropped. Writing continues"
+                "{}: the work of after_commit does not keep up, so new work is dropped. Writing continues",
+                self.sink
             );
         }
     }
@@ -72,7 +76,12 @@ impl AfterCommitQueue {
     /// Waits a few seconds for the pending work.
     pub async fn finish(&self) {
         if tokio::time::timeout(FINISH_MAX, self.room.acquire_many(PENDING_MAX)).await.is_err() {
-            tracing::warn!("some work of after_commit has not finished, and may be omitted");
+            let pending = PENDING_MAX as usize - self.room.available_permits();
+            tracing::warn!(
+                pending,
+                "{}: work of after_commit has not finished, and may be omitted",
+                self.sink
+            );
         }
     }
 
@@ -80,10 +89,11 @@ impl AfterCommitQueue {
         let (sender, mut receiver): (Sender, _) = mpsc::unbounded_channel();
         let runtime = self.runtime.clone();
         let timeout = self.timeout;
+        let sink = Arc::clone(&self.sink);
 
         let pending = stream::poll_fn(move |context| receiver.poll_recv(context));
         let running = pending.for_each_concurrent(RUNNING_MAX, move |(work, permit)| {
-            run(work, timeout).map(move |()| drop(permit))
+            run(Arc::clone(&sink), work, timeout).map(move |()| drop(permit))
         });
         let running = running.in_current_span();
 
@@ -95,14 +105,14 @@ impl AfterCommitQueue {
     }
 }
 
-async fn run(work: AfterCommit, timeout: Duration) {
+async fn run(sink: Arc<str>, work: AfterCommit, timeout: Duration) {
     let problem = match tokio::time::timeout(timeout, AssertUnwindSafe(work).catch_unwind()).await {
         Ok(Ok(Ok(()))) => return,
         Ok(Ok(Err(error))) => format!("failed: {error}"),
         Ok(Err(_)) => "panicked".to_owned(),
         Err(_) => "did not finish within the option timeout".to_owned(),
     };
-    tracing::warn!("the work of after_commit {problem}. It is not repeated");
+    tracing::warn!("{sink}: the work of after_commit {problem}. It is not repeated");
 }
 
 #[cfg(test)]
@@ -111,7 +121,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn work_beyond_the_limit_is_dropped_while_earlier_work_hangs() {
-        let queue = AfterCommitQueue::new(Duration::from_secs(600));
+        let queue = AfterCommitQueue::new("orders", Duration::from_secs(600));
         let gate = Arc::new(Semaphore::new(0));
         let hanging = |_| -> AfterCommit {
             let gate = Arc::clone(&gate);

@@ -16,8 +16,8 @@ use crate::util::back_off::back_off;
 const ADVICE: &str = "Fix the code, and find out which of these records were applied. To continue at the \
                           first one that was not";
 /// The same after a replay, which does not move the offset.
-const ADVICE_AFTER_REPLAY: &str =
-    "Fix the code, and discard the dead letters that were applied. To continue afterwards";
+const ADVICE_AFTER_REPLAY: &str = "Fix the code. Run dead-letters discard for each dead letter that was applied, or the next replay repeats \
+     it. To continue afterwards";
 
 /// This part of a reason is a stored format.
 const OF_REPLAY: &str = " while it replayed the dead letters";
@@ -29,7 +29,7 @@ const ATTEMPT_MAX: Duration = Duration::from_secs(10);
 pub fn failure(how: &str) -> Failure {
     let message = format!(
         "custom code ended the transaction by itself, with {how}, and may have committed rows without their \
-         offsets. Use a nested transaction instead"
+         offsets. Remove that statement, or use a savepoint"
     );
     Failure::fatal(message).with_source(FailureCause::StrayCommit)
 }

@@ -90,7 +90,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
         permissions,
         session: None,
         in_doubt: Vec::new(),
-        after_commit: AfterCommitQueue::new(settings.timeout),
+        after_commit: AfterCommitQueue::new(&settings.name, settings.timeout),
         report: ReplayReport::default(),
     };
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));

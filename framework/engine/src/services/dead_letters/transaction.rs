@@ -24,7 +24,7 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::{Sink, Statements};
 use crate::model::store::events::Event;
-use crate::model::store::{Store, begin_for};
+use crate::model::store::{Step, Store, begin_for};
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
@@ -159,6 +159,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let stopping = async {
             for row in self.timed(self.store.rows(std::slice::from_ref(place))).await? {
                 stray_commit::stop(&**self.store, place, row.fence, &reason).await?;
+
+                // A settlement raises the fence, by which even an idle owner notices the stop.
+                let interval = Interval { from: row.offset, to: row.offset };
+                let step = Step { place: row.place, fence: row.fence, interval, end: Default::default() };
+                self.timed(self.store.settle(&[step], uuid::Uuid::new_v4())).await?;
             }
             Ok::<_, Failure>(())
         };
@@ -167,6 +172,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             Ok(()) => format!("{cause}. The partition has stopped, because {reason}. See: {status}"),
             Err(failure) => format!("{cause}. The partition could not be stopped: {failure}"),
         })
+        .with_source(FailureCause::StrayCommit)
     }
 
     async fn apply_encoded(

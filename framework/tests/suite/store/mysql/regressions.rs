@@ -1,7 +1,7 @@
 //! Checks that bugs of the store that were found on a real server stay fixed.
 
 use oncesink::store::Store;
-use oncesink::{Class, Failure, Statements};
+use oncesink::{Class, Statements};
 use sqlx::Executor;
 
 use super::StoreFixture;

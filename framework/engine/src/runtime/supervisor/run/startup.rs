@@ -151,7 +151,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
             bad_record_log: Arc::default(),
             retry_waits: Arc::clone(&self.live.retry_waits),
-            after_commit: Arc::new(AfterCommitQueue::new(settings.timeout)),
+            after_commit: Arc::new(AfterCommitQueue::new(&settings.name, settings.timeout)),
             reports_ends: settings.until_end,
         }
     }

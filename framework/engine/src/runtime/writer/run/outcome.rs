@@ -278,7 +278,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         match class {
             Class::BadRecord => WriterEvent::UnidentifiedBadRecord { description: describe(failure) },
             Class::Fatal if failure.has_cause(FailureCause::StrayCommit) => {
-                tracing::error!("{failure}");
+                tracing::error!("group {}: {failure}", self.settings.group);
                 WriterEvent::StrayCommit
             }
             Class::Fatal => {
