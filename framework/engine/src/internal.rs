@@ -30,6 +30,7 @@ pub mod command_hints {
 pub mod config {
     pub use crate::config::copies::warnings_about_copies;
     pub use crate::config::files::ConfigFiles;
+    pub use crate::config::other_cluster::read_kafka_section;
     pub use crate::config::resolved::{ResolvedConfig, ResolvedOption};
     pub use crate::config::with_topics::ConfigWithTopics;
     pub use crate::config::{RELAY_REFERENCE, parse_policy};
@@ -57,8 +58,8 @@ pub mod kafka {
     };
     pub use crate::clients::kafka::ffi::{QueueItem, WriterQueueReader, WriterWaker};
     pub use crate::clients::kafka::monitor::{
-        GroupMember, GroupMembers, MemberAssignment, NextRecord, OversizedResponse, PartitionBounds,
-        RecordTimeReader, TopicWritability, TransactionContents, TransactionalIdResponse,
+        GroupMember, GroupMembers, LogReader, MemberAssignment, NextRecord, OversizedResponse,
+        PartitionBounds, RecordTimeReader, TopicWritability, TransactionContents, TransactionalIdResponse,
     };
     pub use crate::clients::kafka::refusal::ProducerPermission;
     #[cfg(feature = "testing")]
@@ -108,6 +109,10 @@ pub mod store {
 
     pub mod controls {
         pub use crate::model::store::controls::*;
+    }
+
+    pub mod copies {
+        pub use crate::model::store::copies::*;
     }
 
     pub mod events {

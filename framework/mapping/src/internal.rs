@@ -5,7 +5,9 @@ pub use crate::config::REFERENCE;
 pub use crate::config::naming::snake_case;
 pub use crate::config::router::{RegexRouter, ReplacementPart};
 pub use crate::expression::ColumnExpression;
-pub use crate::origin::{FindRowsByOffset, ProducedRows, ProducedTableRows, TableWithSourceOffsets};
+pub use crate::origin::{
+    FindRowsByOffset, OffsetKey, ProducedRows, ProducedTableRows, TableWithSourceOffsets,
+};
 pub use crate::sink;
 pub use crate::table::index_advice::Partitioning;
 pub use crate::verify::access::statement_access;

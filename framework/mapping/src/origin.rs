@@ -24,6 +24,22 @@ pub struct TableWithSourceOffsets {
     pub columns: Vec<String>,
 }
 
+/// A column whose values come from offsets, and identify a row or decide which record is the newer one.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OffsetKey {
+    /// The table and the column, for messages.
+    pub name: String,
+    /// The table. This name and the following ones are quoted for SQL.
+    pub table: String,
+    /// The column, unless its values are computed from the offset or are not numbers.
+    pub offset: Option<String>,
+    /// The column that stores the partition number.
+    pub partition: Option<String>,
+    /// The column that stores the topic's name, if it is part of the table's key.
+    pub topic: Option<String>,
+}
+
 /// What one record writes to one table.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -57,6 +73,9 @@ pub trait FindRowsByOffset: Sync {
     /// # Errors
     /// Returns the reason if deleting rows would not undo what the topic's records did.
     fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
+
+    /// Returns the columns through which a record would affect the row of another record with the same offset.
+    fn offset_keys(&self, topic: &str) -> Vec<OffsetKey>;
 
     /// Returns what each record would write to the [traced tables](Self::traced_tables) of its topic.
     ///
@@ -146,6 +165,48 @@ impl<T: Table> TopicMappings<T> {
 }
 
 impl<T: Table> Mapping<T> {
+    /// See [`FindRowsByOffset::offset_keys`].
+    pub(crate) fn offset_keys(&self) -> Vec<OffsetKey> {
+        if self.is_statement() || self.absent.is_some() {
+            return Vec::new();
+        }
+
+        let table = self.real_table();
+        let columns = table.columns();
+        let primary_key = table.primary_key();
+        let is_key =
+            |column: &usize| self.key.contains(column) || primary_key.contains(&columns[*column].name);
+        let is_decisive = |column: &usize| {
+            is_key(column)
+                || table.behaviour().related_columns.contains(column)
+                || self.merge.version == Some(*column)
+        };
+        let stores = |column: usize, source: ColumnSource| {
+            let is_comparable = source == ColumnSource::Topic || self.converters[column].is_number();
+            (self.sources[column] == Some(source) && is_comparable)
+                .then(|| table.quoted(&columns[column].name))
+        };
+
+        let all = || 0..columns.len();
+        let describe = |column: usize| OffsetKey {
+            name: format!("{}.{}", table.display(), columns[column].name),
+            table: table.sql(),
+            offset: stores(column, ColumnSource::Offset),
+            partition: all().find_map(|column| stores(column, ColumnSource::Partition)),
+            topic: all().filter(is_key).find_map(|column| stores(column, ColumnSource::Topic)),
+        };
+        all().filter(|column| is_decisive(column) && self.reads_offset(*column)).map(describe).collect()
+    }
+
+    /// Returns whether a column or a parameter of its expression gets the record's offset.
+    fn reads_offset(&self, column: usize) -> bool {
+        let expressions = self.merge.expressions.iter().filter(|expression| expression.column == column);
+        let inputs = expressions.flat_map(|expression| expression.parameters.clone()).chain([column]);
+        inputs
+            .flat_map(|input| &self.sources[input])
+            .any(|source| source.each().contains(&ColumnSource::Offset))
+    }
+
     fn origin(&self) -> Option<Origin> {
         let column = |wanted: ColumnSource, number: bool| {
             let sources = self.sources.iter().zip(self.real_table().columns());

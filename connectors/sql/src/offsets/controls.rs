@@ -7,12 +7,13 @@ use async_trait::async_trait;
 use oncesink_engine::internal::store::controls::{
     DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
 };
+use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::pauses::{PauseScope, Pauses};
-use oncesink_engine::store::operator_rules::{CommandError, OffsetMove};
+use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{EventQuery, SqlStore, operator, pause, recent_events};
+use super::{EventQuery, SqlStore, copies, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
 pub struct SqlOperatorControls<'s, S>(pub &'s S);
@@ -61,6 +62,14 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
 
     async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure> {
         pause::end_pauses(self.0, scopes, reason).await
+    }
+
+    async fn move_to_copy(
+        &self,
+        original: &OriginalOffsets,
+        reset: &ResetRequest<'_>,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        copies::move_to_copy(self.0, original, reset).await
     }
 
     async fn resume_with_dead_letters(

@@ -27,6 +27,7 @@ pub mod undo;
 pub(crate) mod writers;
 
 mod controls;
+mod copies;
 mod dead_letters;
 pub mod inbox;
 mod operator;
@@ -41,6 +42,7 @@ mod shared_methods;
 
 pub use self::completeness::note_complete;
 pub use self::controls::SqlOperatorControls;
+pub use self::copies::has_rows_at_reused_offsets;
 pub use self::dead_letters::SqlDeadLetterStore;
 use self::events::recent_events;
 pub use self::events::record;
@@ -48,7 +50,7 @@ pub(crate) use self::events::{EventQuery, write_event_with_rows};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epoch, note_state};
-pub use self::rows::{rows, state_reason, stored_identities};
+pub use self::rows::{group_identities, rows, state_reason, stored_identities};
 pub(crate) use self::session::Session;
 pub use self::status::status;
 pub use self::summary::Summaries;

@@ -115,9 +115,17 @@ pub(super) async fn resume_with(
 /// topic's row and then the partitions in order, and writes an event for each partition.
 pub async fn reset(store: &impl SqlStore, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let moves = reset_within(store, &mut transaction, reset).await?;
+    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Clear).await?;
     store.finish(transaction).await?;
     Ok(moves)
+}
+
+/// What a reset does with the stored timestamp of each partition's last record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RecordTimes {
+    Clear,
+    /// The new offset is in a copy of the topic, so the last record is still the same.
+    Keep,
 }
 
 /// Performs a [`reset`] in a transaction that the caller commits.
@@ -125,6 +133,7 @@ pub(super) async fn reset_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
+    times: RecordTimes,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let topic = &*reset.topic.name;
     let moves = match reset.to {
@@ -148,7 +157,7 @@ pub(super) async fn reset_within<S: SqlStore>(
         moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
         stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
-    move_rows(store, transaction, reset, &targets).await?;
+    move_rows(store, transaction, reset, &targets, times).await?;
     let gone: Vec<i32> = gone.iter().map(|moved| moved.place.partition).collect();
     for gone in gone.chunks(CHUNK) {
         let statement = format!(
@@ -228,7 +237,7 @@ async fn lock<S: SqlStore>(
 }
 
 /// Locks all rows of a topic in partition order, and returns each partition with its offset.
-async fn lock_topic<S: SqlStore>(
+pub(super) async fn lock_topic<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &str,
@@ -277,7 +286,7 @@ async fn set_waiting<S: SqlStore>(
 }
 
 /// Stores the current topic id, or NULL, in the topic's row. Returns the recorded partition count.
-async fn update_topic_id<S: SqlStore>(
+pub(super) async fn update_topic_id<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &TopicIdentity,
@@ -358,9 +367,11 @@ async fn move_rows<S: SqlStore>(
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
     targets: &[(i32, i64)],
+    times: RecordTimes,
 ) -> Result<(), Failure> {
     insert_rows(store, transaction, reset.cluster_id, reset.topic, targets).await?;
 
+    let timestamp = if times == RecordTimes::Keep { "record_timestamp" } else { "NULL" };
     for targets in targets.chunks(CHUNK) {
         let mut offsets = String::new();
         for (partition, to) in targets {
@@ -378,7 +389,7 @@ async fn move_rows<S: SqlStore>(
                  topic_id = $4,
                  sink = $5,
                  leader_epoch = NULL,
-                 record_timestamp = NULL,
+                 record_timestamp = {timestamp},
                  {WAITING_UNLESS_PAUSED}
              WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})",
             list(&partitions)

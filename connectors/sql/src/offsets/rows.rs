@@ -72,18 +72,26 @@ pub async fn stored_identities(
     store: &impl SqlStore,
     wanted: &[TopicPartition],
 ) -> Result<Vec<StoredIdentity>, Failure> {
-    let statement = "SELECT topic, partition_id, cluster_id, sink FROM @offsets@ WHERE consumer_group = $1";
+    let wanted = BTreeSet::from_iter(wanted);
+    let mut found = group_identities(store).await?;
+    found.retain(|stored| wanted.contains(&stored.place));
+    Ok(found)
+}
+
+/// Returns whom each stored offset of the consumer group belongs to.
+pub async fn group_identities<S: SqlStore>(store: &S) -> Result<Vec<StoredIdentity>, Failure> {
+    let statement = format!(
+        "SELECT topic, partition_id, cluster_id, sink, {} FROM @offsets@ WHERE consumer_group = $1",
+        (S::Transaction::DIALECT.milliseconds)("record_timestamp")
+    );
     let mut transaction = store.begin_read().await?;
-    let rows = transaction.fetch(statement, &[store.group().into()]).await?;
+    let rows = transaction.fetch(&statement, &[store.group().into()]).await?;
     store.finish(transaction).await?;
 
-    let wanted = BTreeSet::from_iter(wanted);
     let mut found = Vec::new();
     for row in rows {
-        let place = row.partition(0)?;
-        if wanted.contains(&place) {
-            found.push(StoredIdentity::new(place, row.maybe_text(2)?, row.maybe_text(3)?));
-        }
+        let identity = StoredIdentity::new(row.partition(0)?, row.maybe_text(2)?, row.maybe_text(3)?);
+        found.push(identity.with_timestamp(row.maybe_int(4)?));
     }
     Ok(found)
 }

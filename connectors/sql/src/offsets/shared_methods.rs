@@ -62,6 +62,12 @@ macro_rules! with_shared_methods {
                     $crate::offsets::stored_identities(self, places).await
                 }
 
+                async fn group_identities(
+                    &self,
+                ) -> Result<Vec<engine::internal::store::StoredIdentity>, engine::Failure> {
+                    $crate::offsets::group_identities(self).await
+                }
+
                 async fn note_epoch(
                     &self,
                     seen: &engine::store::Row,

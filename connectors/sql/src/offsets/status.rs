@@ -1,10 +1,10 @@
 //! The query for `oncesink status`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
+use oncesink_engine::{Failure, TopicPartition};
 
 use super::summary::{EventSummary, PendingLetters};
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
@@ -12,6 +12,8 @@ use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 /// The state of the partitions, with the summaries from which it was completed.
 pub(super) struct Status {
     pub(super) rows: Vec<StatusRow>,
+    /// The id of the Kafka cluster that each stored offset belongs to, by consumer group.
+    pub(super) clusters: BTreeMap<String, BTreeMap<TopicPartition, String>>,
     pub(super) letters: Arc<[PendingLetters]>,
     pub(super) events: EventSummary,
 }
@@ -42,7 +44,12 @@ pub(super) async fn status_within<S: SqlStore>(
     }
 
     let mut rows = Vec::with_capacity(stored.len());
-    for mut row in stored {
+    let mut clusters = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for (mut row, cluster_id) in stored {
+        if let Some(id) = cluster_id {
+            clusters.entry(row.group.clone()).or_default().insert(row.place.clone(), id);
+        }
+
         let key = (row.group.clone(), row.place.clone());
         row.new_dead_letters = counts.get(&key).copied().unwrap_or_default();
 
@@ -50,18 +57,19 @@ pub(super) async fn status_within<S: SqlStore>(
         let failed_claim = events.blocked.get(&key).filter(|logged| logged.at >= row.updated_at);
         rows.push(store.complete_status(row.unclaimed(failed_claim.map(|logged| logged.event.reason()))));
     }
-    Ok(Status { rows, letters, events })
+    Ok(Status { rows, clusters, letters, events })
 }
 
+/// Returns each row with the id of its Kafka cluster.
 async fn stored_rows<T: SqlTransaction>(
     transaction: &mut T,
     group: Option<&str>,
-) -> Result<Vec<StatusRow>, Failure> {
+) -> Result<Vec<(StatusRow, Option<String>)>, Failure> {
     let [since, record, updated] =
         ["state_since", "record_timestamp", "updated_at"].map(T::DIALECT.milliseconds);
     let statement = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, owner, owner_epoch, topic_id, sink, state, state_reason,
-                {since}, {record}, {updated}
+                {since}, {record}, {updated}, cluster_id
          FROM @offsets@
          {}
          ORDER BY consumer_group, topic, partition_id",
@@ -70,7 +78,7 @@ async fn stored_rows<T: SqlTransaction>(
     let values = Vec::from_iter(group.map(QueryParameter::from));
 
     let status_row = |row: &ResultRow| {
-        Ok(StatusRow {
+        let status = StatusRow {
             group: row.text(0)?,
             place: row.partition(1)?,
             offset: row.int(3)?,
@@ -84,7 +92,8 @@ async fn stored_rows<T: SqlTransaction>(
             record_timestamp: row.maybe_int(11)?,
             updated_at: row.int(12)?,
             new_dead_letters: 0,
-        })
+        };
+        Ok((status, row.maybe_text(13)?))
     };
     transaction.fetch(&statement, &values).await?.iter().map(status_row).collect()
 }

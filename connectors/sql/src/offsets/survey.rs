@@ -37,6 +37,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
         store.finish(transaction).await?;
 
         survey.rows = status.rows;
+        survey.clusters = status.clusters;
         survey.dead_letters = count_by_topic(&status.letters);
         survey.pauses = status.events.pauses;
         survey.events = status.events.recent;

@@ -18,13 +18,13 @@ use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_engine::{Failure, Origin, TopicPartition};
-pub use oncesink_mapping::internal::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
+pub use oncesink_mapping::internal::{FindRowsByOffset, OffsetKey, ProducedRows, TableWithSourceOffsets};
 
 use self::obstacles::rows;
 use self::records::RecordCheck;
 pub(super) use self::replaced_logs::record_replaced_logs;
 use super::events::write_moves;
-use super::operator::{LOCK_TIMEOUT, reset_within};
+use super::operator::{LOCK_TIMEOUT, RecordTimes, reset_within};
 use super::statement::verbatim;
 use super::{QueryParameter, Session, SqlStore, SqlTransaction, status};
 
@@ -97,7 +97,7 @@ pub async fn reset_and_delete<S: SqlStore>(
 
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.forbid_hidden_rows().await?;
-    let moves = reset_within(store, &mut transaction, reset).await?;
+    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Clear).await?;
     let ranges = undone_ranges(&moves)?;
     let locked = &mut Session::<S>::Locked(&mut transaction);
     check.extend_to(locked, &ranges).await?;

@@ -25,6 +25,7 @@ mod librdkafka;
 mod limits;
 mod located;
 mod loops;
+pub(crate) mod other_cluster;
 mod redact;
 mod registry;
 mod relay;

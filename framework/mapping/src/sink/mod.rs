@@ -37,7 +37,7 @@ pub use self::steps::{Operation, Step, StepRow};
 use crate::batch::encode::TopicMappings;
 use crate::config::TableSinkConfig;
 use crate::config::table_config::Config;
-use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
+use crate::origin::{FindRowsByOffset, OffsetKey, ProducedRows, TableWithSourceOffsets};
 use crate::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
@@ -137,6 +137,11 @@ impl<D: Database, C> TableSink<D, C> {
 impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
     fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
         self.mappings.traced_tables(topic)
+    }
+
+    fn offset_keys(&self, topic: &str) -> Vec<OffsetKey> {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings.into_iter().flat_map(|mapping| mapping.offset_keys()).collect()
     }
 
     fn produced_rows(

@@ -28,7 +28,7 @@ mod writing;
 pub use api_versions::TransactionContents;
 pub use group::MemberAssignment;
 pub(crate) use group_client::GroupClient;
-pub(crate) use log_reader::LogReader;
+pub use log_reader::LogReader;
 #[doc(hidden)]
 pub use members::{GroupMember, GroupMembers};
 pub use offsets::PartitionBounds;

@@ -109,7 +109,8 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// The value of `what` if the offset belongs to another Kafka cluster.
+    /// The value of `what` if the offset belongs to another Kafka cluster. It is also stored, as the first
+    /// word of a refusal.
     pub(crate) const CLUSTER: &'static str = "cluster";
     /// The value of `what` if the offset belongs to an earlier topic of the same name.
     pub(crate) const TOPIC_ID: &'static str = "topic id";
@@ -153,10 +154,7 @@ impl fmt::Display for Refusal {
         if *what == Self::TOPIC_ID {
             f.write_str(" (the topic was deleted and created again)")?;
         } else if *what == Self::CLUSTER {
-            f.write_str(
-                " (if this topic is a copy of the one that was read, its first records would be written \
-                 again; reset each partition to the matching offset in the copy)",
-            )?;
+            f.write_str(" (the offset was stored for another Kafka cluster)")?;
         }
         Ok(())
     }

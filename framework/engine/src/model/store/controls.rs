@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use super::copies::OriginalOffsets;
 use super::events::EventKind;
-use super::operator_rules::{CommandError, OffsetMove};
+use super::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
@@ -118,6 +119,14 @@ pub trait OperatorControls: DeadLetterRangeSource {
         let _ = reason;
         Ok(None)
     }
+
+    /// Atomically replaces the offsets of a topic with those that `reset` has for its copy, unless they have
+    /// changed. The times of the last records are kept. A process that reads the original is fenced.
+    async fn move_to_copy(
+        &self,
+        original: &OriginalOffsets,
+        reset: &ResetRequest<'_>,
+    ) -> Result<Vec<OffsetMove>, CommandError>;
 
     /// Resumes a partition, and has its bad records before the offset `until` saved as dead letters.
     async fn resume_with_dead_letters(

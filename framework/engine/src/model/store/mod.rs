@@ -41,6 +41,7 @@ mod mark;
 pub use mark::Mark;
 pub mod claim_rules;
 pub(crate) mod controls;
+pub(crate) mod copies;
 #[doc(hidden)]
 pub(crate) mod events;
 pub(crate) mod halts;
@@ -321,6 +322,13 @@ pub trait Store: Send + Sync + 'static {
     #[doc(hidden)]
     async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
         let _ = places;
+        Ok(Vec::new())
+    }
+
+    /// Returns whom each stored offset of the consumer group belongs to, with the time of its last record.
+    /// With the default implementation, the copy of a topic from another cluster is not recognized.
+    #[doc(hidden)]
+    async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
         Ok(Vec::new())
     }
 

@@ -209,6 +209,10 @@ macro_rules! forward_store {
                 self.store.stored_identities(places).await
             }
 
+            async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
+                self.store.group_identities().await
+            }
+
             async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
                 self.store.note_epoch(seen, leader_epoch).await
             }

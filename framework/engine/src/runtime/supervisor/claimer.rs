@@ -335,8 +335,13 @@ impl<S: Store> Claimer<S> {
             Claim::Refused(refusal) => {
                 // The cluster and topic ids are compared before the sink's name, so they are known to match.
                 let renamed = refusal.what == Refusal::SINK;
+                let is_other_cluster = refusal.what == Refusal::CLUSTER;
                 (
-                    PartitionHalt { renamed, ..PartitionHalt::refused(refusal.to_string()) },
+                    PartitionHalt {
+                        renamed,
+                        is_other_cluster,
+                        ..PartitionHalt::refused(refusal.to_string())
+                    },
                     ClaimFinding::OtherIdentity(refusal.fence),
                 )
             }
@@ -350,8 +355,8 @@ impl<S: Store> Claimer<S> {
             _ => (
                 PartitionHalt::stopped(
                     "its offset row is missing although the topic was claimed before, so the row must have \
-                     been deleted. The records already written are still in the table, and a reset to an \
-                     earlier offset writes them again",
+                     been deleted, or moved to a copy of the topic. The records already written are still in the \
+                     table, and a reset to an earlier offset writes them again",
                 ),
                 ClaimFinding::NoRow,
             ),

@@ -134,13 +134,8 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
 
     async fn look(&self, new: &[(Arc<str>, i32)]) -> Result<Vec<NewTopic>, Failure> {
         let partitions: BTreeMap<Arc<str>, i32> = new.iter().cloned().collect();
-        let looking = check_new_targets::<S, K>(
-            &self.settings,
-            &self.store,
-            &self.config,
-            &partitions,
-            &self.checked.subscription,
-        );
+        let looking =
+            check_new_targets::<S, K>(&self.settings, &self.store, &self.config, &partitions, &self.checked);
         let patience = self.settings.call_max() * 2;
         let targets = match tokio::time::timeout(patience, looking).await {
             Ok(answer) => answer?,

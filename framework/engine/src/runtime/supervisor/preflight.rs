@@ -7,6 +7,7 @@
 
 mod brokers;
 mod connector;
+mod copied_topics;
 mod emptied;
 mod expired_history;
 mod filled_targets;
@@ -24,6 +25,7 @@ pub(crate) use self::brokers::cluster_id;
 use self::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
 use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
+use self::copied_topics::CopyCheck;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::expired_history::expired_history;
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
@@ -164,6 +166,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         let sick = |problem| Err(Failure::new(Class::SickObject, problem));
         retry.wait(AwaitedService::Database, || async { ids.problem().await?.map_or(Ok(()), sick) }).await?;
     }
+    checks.leave_out_copies(&mut writable, &topics, &partitions, &cluster_id).await?;
     let filled =
         retry.wait(AwaitedService::Database, || matches.with_filled_tables(&writable, &partitions)).await?;
     writable.leave_out(filled);
@@ -346,6 +349,32 @@ impl<S: Store> StartupChecks<'_, S> {
         Ok(handover)
     }
 
+    /// Leaves out the matched topics that may be copies from another cluster. Refuses the start if the
+    /// configuration names such a topic, or if no topic would be left.
+    async fn leave_out_copies<K: Sink<S>>(
+        &self,
+        writable: &mut WritableTopics<K>,
+        topics: &Topics,
+        named: &BTreeMap<Arc<str>, i32>,
+        cluster_id: &str,
+    ) -> Result<(), Failure> {
+        let Self { settings, store, monitor, retry, .. } = *self;
+        let check = CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id };
+        let tables = &writable.opened.tables;
+        let mut partitions = named.clone();
+        partitions.extend(writable.matching.iter().cloned());
+        let copies =
+            retry.wait(AwaitedService::Database, || check.possible_copies(tables, &partitions)).await?;
+
+        for (topic, reason) in &copies {
+            if topics.is_named(topic) || copies.len() == tables.len() {
+                return Err(Failure::fatal(format!("sinks.{}: {reason}", settings.name)));
+            }
+        }
+        writable.leave_out(copies);
+        Ok(())
+    }
+
     /// Refuses targets that already hold the records, or that another group or sink fills.
     async fn refuse_duplicates<K: Sink<S>>(
         &self,
@@ -452,10 +481,18 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     partitions: &BTreeMap<Arc<str>, i32>,
-    subscription: &Subscription,
+    checked: &StartupCheckReport,
 ) -> Result<Vec<(Arc<str>, String)>, Failure> {
+    let StartupCheckReport { subscription, monitor, identity, .. } = checked;
     let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
     let opened = open_targets::<S, K>(settings, store, config, &names).await?;
+
+    let check =
+        CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id: &identity.cluster_id };
+    if let Some((_, reason)) = check.possible_copies(&opened.tables, partitions).await?.pop_first() {
+        return Err(Failure::fatal(reason));
+    }
+
     // A table that another topic of this sink already fills is allowed to have rows.
     let known = subscription.topics().into_iter().filter_map(|topic| {
         let target = subscription.target(&topic)?;

@@ -17,8 +17,9 @@ use crate::model::record::TopicPartition;
 use crate::model::store::controls::{
     DeadLetterRangeSource, EventFilter, EventIdCapacity, OperatorControls, StoredEvent,
 };
+use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
-use crate::model::store::operator_rules::{CommandError, OffsetMove};
+use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 use crate::model::store::{EventRow, StoredState};
 
@@ -127,6 +128,14 @@ impl DeadLetterRangeSource for GroupEntries {
 impl OperatorControls for GroupEntries {
     async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure> {
         self.of_group(filter.group.as_deref().unwrap_or(&self.group)).recent_events(filter, limit).await
+    }
+
+    async fn move_to_copy(
+        &self,
+        original: &OriginalOffsets,
+        reset: &ResetRequest<'_>,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        self.reset_from(Some(original), reset).await
     }
 
     async fn pauses(&self) -> Result<Pauses, Failure> {

@@ -10,6 +10,7 @@ use super::stored::{FORMAT_VERSION, PartitionEntry, TopicEntry, unless_empty};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::store::controls::DEAD_LETTER_RANGE;
+use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
@@ -74,6 +75,15 @@ impl GroupEntries {
 
     /// Sets stored offsets, and records the current cluster, topic id and target with them.
     pub async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+        self.reset_from(None, reset).await
+    }
+
+    /// Performs a reset. With `original`, the topic is a copy that takes over those partitions.
+    pub(super) async fn reset_from(
+        &self,
+        original: Option<&OriginalOffsets>,
+        reset: &ResetRequest<'_>,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         let (mut change, key) = (self.change(), self.keys.topic(&reset.topic.name));
         loop {
             let recorded: Option<TopicEntry> = change.read(&key).await?;
@@ -87,7 +97,10 @@ impl GroupEntries {
                 }
                 ResetTarget::All { to, .. } => {
                     topic.partitions = i32::try_from(to.len()).unwrap_or(i32::MAX);
-                    let entries = change.topic_partitions(&reset.topic.name).await?;
+                    let mut entries = change.topic_partitions(&reset.topic.name).await?;
+                    if let Some(original) = original {
+                        entries = change.hand_over(original, reset, !entries.is_empty()).await?;
+                    }
                     let offsets = entries.iter().map(|(place, entry)| (place.partition, entry.offset));
                     operator_rules::reset_all(reset.topic, to, &Vec::from_iter(offsets))
                 }
@@ -98,7 +111,7 @@ impl GroupEntries {
             if count.is_none() {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
-            change.move_offsets(reset, &moves).await?;
+            change.move_offsets(reset, &moves, original.is_some()).await?;
             change.add_events(EventKind::Reset.name(), reset.reason, &moves).await?;
             if change.commit().await? {
                 return Ok(moves);
@@ -180,7 +193,42 @@ impl Change {
         Ok(entries)
     }
 
-    async fn move_offsets(&mut self, reset: &ResetRequest<'_>, moves: &[OffsetMove]) -> Result<(), Failure> {
+    /// Gives the partition entries of a topic the name of its copy, and returns them. The entry of the
+    /// original topic stays, so that a process on the old cluster cannot register that topic again.
+    async fn hand_over(
+        &mut self,
+        original: &OriginalOffsets,
+        reset: &ResetRequest<'_>,
+        copy_has_offsets: bool,
+    ) -> Result<Vec<(TopicPartition, PartitionEntry)>, CommandError> {
+        let key = self.entries.keys.topic(&original.topic);
+        let topic: TopicEntry = self.read(&key).await?.unwrap_or_default();
+        let mut entries = self.topic_partitions(&original.topic).await?;
+        let offsets = entries.iter().map(|(place, entry)| (place.partition, entry.offset)).collect();
+        original.require_unchanged(offsets, &reset.topic.name, copy_has_offsets)?;
+        if original.topic == reset.topic.name {
+            return Ok(entries);
+        }
+
+        for (place, entry) in &mut entries {
+            self.delete(self.entries.keys.partition(place));
+            place.topic = reset.topic.name.clone();
+            self.load_partitions(std::slice::from_ref(place)).await?;
+            self.put_partition(place, entry)?;
+        }
+        self.put(key, &TopicEntry { id: unless_empty(&reset.topic.id), complete_until: None, ..topic })?;
+
+        let (reason, removals) = original.removals(reset);
+        self.add_events(EventKind::Reset.name(), &reason, &removals).await?;
+        Ok(entries)
+    }
+
+    async fn move_offsets(
+        &mut self,
+        reset: &ResetRequest<'_>,
+        moves: &[OffsetMove],
+        keeps_times: bool,
+    ) -> Result<(), Failure> {
         self.load_partitions(&Vec::from_iter(moves.iter().map(|moved| moved.place.clone()))).await?;
         let pauses = self.read_pauses().await?;
         for OffsetMove { place, new, .. } in moves {
@@ -194,7 +242,9 @@ impl Change {
             if halt == Some(HaltKind::TooManyBadRecords) {
                 entry.set_state(StoredState::Waiting, None);
             }
-            (entry.offset, entry.leader_epoch, entry.record_timestamp) = (to, None, None);
+            entry.offset = to;
+            entry.leader_epoch = None;
+            entry.record_timestamp = entry.record_timestamp.filter(|_| keeps_times);
             entry.dead_letter_until = None;
             let time = entry.next_time();
             entry.resets.push((time, to));

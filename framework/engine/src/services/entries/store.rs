@@ -241,9 +241,16 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         let keys = Vec::from_iter(places.iter().map(|place| self.entries.keys.partition(place)));
         let entries = self.entries.read_many::<PartitionEntry>(&keys).await?;
         let found = places.iter().zip(entries).filter_map(|(place, entry)| {
-            entry.map(|entry| StoredIdentity::new(place.clone(), entry.cluster_id, entry.sink))
+            entry.map(|entry| {
+                StoredIdentity::new(place.clone(), entry.cluster_id, entry.sink)
+                    .with_timestamp(entry.record_timestamp)
+            })
         });
         Ok(found.collect())
+    }
+
+    async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
+        self.stored_identities(&self.entries.stored_partitions(None).await?).await
     }
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {

@@ -25,6 +25,8 @@ pub struct EntrySurvey {
     pub pauses: BTreeMap<String, Pauses>,
     /// For each group, its recorded topics and patterns with their numbers of partitions.
     pub recorded: BTreeMap<String, BTreeMap<String, i32>>,
+    /// The id of the Kafka cluster that each stored offset belongs to, by consumer group.
+    pub clusters: BTreeMap<String, BTreeMap<TopicPartition, String>>,
 }
 
 impl GroupEntries {
@@ -76,9 +78,12 @@ impl GroupEntries {
             }
         }
         let mut rows = Vec::new();
-        for (key, entry) in self.read_range(self.keys.all(keys::PARTITION)).await? {
+        for (key, entry) in self.read_range::<PartitionEntry>(self.keys.all(keys::PARTITION)).await? {
             let place = keys::partition_of(&key)?;
             let letters = totals.get(&place).copied().unwrap_or(0);
+            if let Some(id) = &entry.cluster_id {
+                survey.clusters.entry(self.group.to_string()).or_default().insert(place.clone(), id.clone());
+            }
             rows.push(self.status_row(place, entry, letters));
         }
         rows.sort_by(|one, other| one.place.cmp(&other.place));

@@ -115,10 +115,18 @@ impl<T: EntryTarget> OperableStore for EntryStore<T> {
 #[async_trait]
 impl StoreObserver for GroupEntries {
     async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
-        let EntrySurvey { rows, dead_letters, events, pauses, recorded, .. } =
+        let EntrySurvey { rows, dead_letters, events, pauses, recorded, clusters } =
             Self::survey(self, group, EVENTS).await?;
         let count = |((group, topic, reason), count)| DeadLetterCount { group, topic, reason, count };
         let dead_letters = dead_letters.into_iter().map(count).collect();
-        Ok(OffsetsSnapshot { rows, dead_letters, events, pauses, recorded, ..OffsetsSnapshot::default() })
+        Ok(OffsetsSnapshot {
+            rows,
+            dead_letters,
+            events,
+            pauses,
+            recorded,
+            clusters,
+            ..OffsetsSnapshot::default()
+        })
     }
 }

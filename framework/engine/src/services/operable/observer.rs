@@ -44,6 +44,8 @@ pub struct OffsetsSnapshot {
     pub pauses: BTreeMap<String, Pauses>,
     /// For each consumer group, its recorded topics and patterns with their numbers of partitions.
     pub recorded: BTreeMap<String, BTreeMap<String, i32>>,
+    /// The id of the Kafka cluster that each stored offset belongs to, by consumer group.
+    pub clusters: BTreeMap<String, BTreeMap<TopicPartition, String>>,
 }
 
 /// The fix for a plain table that has other columns.

@@ -21,7 +21,8 @@ const PIECE_BYTES: usize = 1 << 20;
 const PIECE_RECORDS: usize = 10_000;
 
 /// Reads one partition with a client of its own.
-pub(crate) struct LogReader {
+#[doc(hidden)]
+pub struct LogReader {
     reader: Arc<PartitionReader>,
     place: TopicPartition,
     inflates: bool,
@@ -35,11 +36,8 @@ impl Monitor {
     }
 
     /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
-    pub(crate) fn bulk_log_reader(
-        &self,
-        group: &str,
-        place: &TopicPartition,
-    ) -> Result<LogReader, ClientError> {
+    #[doc(hidden)]
+    pub fn bulk_log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
         // The next partition is fetched only after the broker has answered the empty fetch at the end of this
         // one.
         self.log_reader_with(
@@ -50,7 +48,8 @@ impl Monitor {
     }
 
     /// Returns a reader that also receives the records of aborted and open transactions.
-    pub(crate) fn uncommitted_log_reader(
+    #[doc(hidden)]
+    pub fn uncommitted_log_reader(
         &self,
         group: &str,
         place: &TopicPartition,
@@ -76,20 +75,20 @@ impl LogReader {
     }
 
     /// Makes the next [`begin`](Self::begin) read another partition with the same client.
-    pub(crate) fn switch_to(&mut self, place: &TopicPartition) {
+    pub fn switch_to(&mut self, place: &TopicPartition) {
         self.place = place.clone();
     }
 
     /// Starts to read at `from`. The partition is assigned again each time, so that no end-of-partition event
     /// from an earlier read is delivered.
-    pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
+    pub fn begin(&mut self, from: i64) -> Result<(), String> {
         self.reader
             .assign(&self.place.topic, [(self.place.partition, from)])
             .map_err(|error| error.to_string())
     }
 
     /// Reads the next records of the range `left`, and advances its start past them.
-    pub(crate) async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
+    pub async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
         if left.is_empty() {
             return self.reader.unassign().map(|()| None).map_err(|error| error.to_string());
         }

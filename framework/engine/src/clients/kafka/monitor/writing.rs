@@ -84,6 +84,16 @@ impl Monitor {
         Ok(policy.await?.pop().flatten().map(|policy| policy.contains("compact")))
     }
 
+    /// Returns whether the brokers replace the timestamps of a topic's records, or `None` if we may not read
+    /// its configuration.
+    #[doc(hidden)]
+    pub async fn has_append_times(&self, topic: &str) -> Result<Option<bool>, MonitorError> {
+        let name = topic.to_owned();
+        let kind =
+            self.ask(move |client| ffi::topic_setting(client, &name, &[c"message.timestamp.type"], TIMEOUT));
+        Ok(kind.await?.pop().flatten().map(|kind| kind == "LogAppendTime"))
+    }
+
     /// Returns a numeric setting of each live broker, or `None` if we may not read it.
     pub async fn broker_numbers(&self, key: &'static CStr) -> Result<Option<Vec<usize>>, MonitorError> {
         self.ask(move |client| {

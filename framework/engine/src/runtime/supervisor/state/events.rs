@@ -66,6 +66,8 @@ pub(crate) struct PartitionHalt {
     /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
     /// differs.
     pub(crate) renamed: bool,
+    /// Whether the row belongs to another Kafka cluster.
+    pub(crate) is_other_cluster: bool,
     /// Whether the store has no record of the topic, so that only a reset of the whole topic works.
     pub(crate) is_topic_lost: bool,
 }
@@ -83,6 +85,7 @@ impl PartitionHalt {
             gone: None,
             read_to: None,
             renamed: false,
+            is_other_cluster: false,
             is_topic_lost: false,
         }
     }
@@ -183,6 +186,8 @@ impl PartitionHalt {
                 reset("stored"),
                 reset("earliest")
             )
+        } else if self.is_other_cluster {
+            crate::model::store::copies::advice(sink, topic)
         } else {
             format!("To start over in this topic, run: {}", reset("earliest"))
         }

@@ -1,0 +1,95 @@
+//! The rules for moving stored offsets to a copy of their topic, such as a mirror makes in another cluster.
+
+use std::sync::Arc;
+
+use super::operator_rules::{CommandError, OffsetMove, ResetRequest};
+use super::{Refusal, halts};
+use crate::model::outbox::LEDGER_PREFIX;
+use crate::model::record::TopicPartition;
+use crate::util::command_hints::command;
+
+/// The stored offsets from which the positions in a copy were derived.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OriginalOffsets {
+    /// The name of the original topic.
+    pub topic: Arc<str>,
+    /// Each partition number with its stored offset.
+    pub offsets: Vec<(i32, i64)>,
+}
+
+impl OriginalOffsets {
+    /// Describes all partitions of a topic.
+    pub fn new(topic: Arc<str>, mut offsets: Vec<(i32, i64)>) -> Self {
+        offsets.sort_unstable();
+        Self { topic, offsets }
+    }
+
+    /// Decides whether a move is still valid. The store must prevent changes of the offsets that it passes in.
+    ///
+    /// # Errors
+    /// Refuses if the original's offsets have changed, or if a copy with another name has offsets of its own.
+    pub fn require_unchanged(
+        &self,
+        mut stored: Vec<(i32, i64)>,
+        copy: &str,
+        copy_has_offsets: bool,
+    ) -> Result<(), CommandError> {
+        stored.sort_unstable();
+        if stored != self.offsets {
+            return Err(CommandError::Refused(format!(
+                "the stored offsets of {} changed during the search, so a process is still writing its \
+                 records; the topic was not moved. Stop or pause the sink, and run the command again",
+                self.topic
+            )));
+        }
+
+        if copy_has_offsets && *self.topic != *copy {
+            return Err(CommandError::Refused(format!(
+                "{copy} already has stored offsets, so it cannot take over those of {}",
+                self.topic
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns the reason and the offsets of the events that end the history of the original name.
+    pub fn removals(&self, reset: &ResetRequest<'_>) -> (String, Vec<OffsetMove>) {
+        let removal = |&(partition, offset): &(i32, i64)| OffsetMove {
+            place: TopicPartition::new(Arc::clone(&self.topic), partition),
+            old: Some(offset),
+            new: None,
+        };
+        (format!("the offset was moved to {}", reset.topic.name), self.offsets.iter().map(removal).collect())
+    }
+}
+
+/// Returns whether two topic names are equal, or differ only by a prefix such as a mirror adds.
+pub fn is_mirrored_name(one: &str, other: &str) -> bool {
+    let has_prefix = |long: &str, short: &str| {
+        long.strip_suffix(short).is_some_and(|prefix| prefix.ends_with(['.', '-', '_']))
+    };
+    one == other || has_prefix(one, other) || has_prefix(other, one)
+}
+
+/// Returns whether the stored reason of a partition says that a process on another cluster was refused.
+pub fn is_cluster_refusal(reason: &str) -> bool {
+    reason.trim_start_matches(halts::REFUSED).starts_with(Refusal::CLUSTER)
+}
+
+/// Returns the purposes and the commands that can help if the offsets of a topic belong to another cluster.
+pub fn remedies(sink: &str, topic: &str) -> Vec<(&'static str, String)> {
+    let start_over = command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
+    if topic.starts_with(LEDGER_PREFIX) {
+        return vec![("To begin a new ledger in this cluster", start_over)];
+    }
+
+    let find = command(format_args!("reset {sink} --to copy --from OLD_CONFIG --reason \"...\""));
+    vec![("To continue in a mirrored copy", find), ("If the topic has only new records", start_over)]
+}
+
+/// Returns the [`remedies`] as sentences.
+pub fn advice(sink: &str, topic: &str) -> String {
+    let sentence = |(purpose, command)| format!("{purpose}, run: {command}");
+    Vec::from_iter(remedies(sink, topic).into_iter().map(sentence)).join(". ")
+}
