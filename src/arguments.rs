@@ -192,12 +192,14 @@ pub(crate) enum CliCommand {
     /// Change the stored offsets of a topic or a partition
     ///
     /// Use this command to read records again, to skip a range of records, or to continue after a topic was
-    /// recreated or a table was renamed. A reset that would write duplicate rows is refused by default.
+    /// recreated or mirrored to another cluster, or a table was renamed. A reset that would write duplicate
+    /// rows is refused by default.
     #[command(after_help = examples(&[
         "reset orders --to 2026-11-01T00:00:00Z --reason \"skip test data\"",
         "reset orders/3 --to 20000 --expect 18271 --reason \"bad batch\"",
         "reset orders --to 2026-11-01T00:00:00Z --delete-rows --dry-run",
         "reset orders --to stored --reason \"renamed the table\"",
+        "reset orders --to copy --from old.toml --reason \"new cluster\"",
     ]))]
     Reset(ResetArgs),
 

@@ -4,6 +4,7 @@
 //! names as in the log and in the metric `oncesink_partition_state`. A partition is `running` only if its row
 //! and its consumer group both say so.
 
+mod clusters;
 pub(crate) mod pauses;
 
 use std::fmt;
@@ -43,6 +44,8 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) start: Option<i64>,
     /// Whether the partition once had the row that it lacks now.
     pub(crate) is_row_deleted: bool,
+    /// Whether the stored offset is known to belong to another Kafka cluster.
+    pub(crate) is_other_cluster: bool,
     /// The pauses that apply to partitions without a stored offset.
     pub(crate) pauses: Option<&'f Pauses>,
     /// Those of them that cover a topic or the sink, with their commands.
@@ -71,6 +74,7 @@ impl<'f> PartitionFacts<'f> {
             row: None,
             start: None,
             is_row_deleted: false,
+            is_other_cluster: false,
             pauses: None,
             wide_pauses: &[],
             configured: None,
@@ -250,7 +254,7 @@ pub(crate) struct PartitionDiagnosis {
     pub(crate) reason: Option<String>,
     /// The command that helps, if there is one.
     pub(crate) advice: Option<SuggestedCommand>,
-    /// Ways to get past bad records without fixing their cause.
+    /// Other ways to continue, such as getting past bad records without fixing their cause.
     pub(crate) alternatives: Vec<SuggestedCommand>,
     /// False for the remaining offsets of a topic that the sink is not expected to read any more.
     pub(crate) is_wanted: bool,
@@ -266,7 +270,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
     let topic_now =
         facts.topic.map_or(StoredTopicStatus::Unknown, |topic| StoredTopicStatus::new(topic, facts.row));
     // An offset says nothing about the log of another topic.
-    let ends = facts.ends.filter(|_| topic_now != StoredTopicStatus::Recreated);
+    let ends = facts.ends.filter(|_| topic_now != StoredTopicStatus::Recreated && !facts.is_other_cluster);
     let position = facts.row.map(|row| row.offset).or(facts.start.filter(|_| !facts.is_row_deleted));
     let mut diagnosis = PartitionDiagnosis {
         state: PartitionState::Unknown,
@@ -309,6 +313,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         }
         _ => {}
     }
+    clusters::explain(facts, &mut diagnosis);
     diagnosis
 }
 

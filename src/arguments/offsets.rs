@@ -1,5 +1,7 @@
 //! The arguments of the commands that move stored offsets: `skip` and `reset`.
 
+use std::path::PathBuf;
+
 use clap::Args;
 
 use super::filled;
@@ -34,15 +36,33 @@ pub(crate) struct SkipArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ResetArgs {
     /// The partitions to reset, as TOPIC/PARTITION or TOPIC. If there are several sinks, put the sink's name
-    /// first
+    /// first. With `--to copy`, the name of a sink alone selects all its topics
     #[arg(required = true, value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
     /// The new position: `earliest`, `latest`, an offset, or a time such as 2026-11-01T00:00:00Z. After
-    /// renaming a sink or its table, use the value `stored` to keep the current offsets. The default is the
-    /// sink's `start` option
+    /// renaming a sink or its table, use the value `stored` to keep the current offsets. The value `copy`
+    /// continues in a mirrored copy of the topic. The default is the sink's `start` option
     #[arg(long, value_name = "POSITION", value_parser = parse_position)]
     pub(crate) to: Option<ResetPosition>,
+
+    /// With `--to copy`, a configuration whose Kafka section describes the old cluster. The exact position is
+    /// found by comparing records. Without it, the sink continues from the time of its last record
+    #[arg(long, value_name = "OLD_CONFIG")]
+    pub(crate) from: Option<PathBuf>,
+
+    /// With `--to copy`, the name of the original topic, if the names differ by more than a prefix
+    #[arg(long, value_name = "TOPIC", value_parser = filled)]
+    pub(crate) old_topic: Option<String>,
+
+    /// With `--to copy`, confirm that every record has the same offset in the copy as in the original
+    #[arg(long, conflicts_with = "from")]
+    pub(crate) same_offsets: bool,
+
+    /// Move to a copy or a recreated topic even if its offsets collide with those of pending dead letters, or
+    /// of rows whose key or version is an offset. This can lose them
+    #[arg(long)]
+    pub(crate) reuse_offsets: bool,
 
     /// Reset only if this is the current stored offset. This requires a single partition
     #[arg(long, value_name = "OFFSET")]
@@ -76,6 +96,8 @@ pub(crate) struct ResetArgs {
 pub(crate) enum ResetPosition {
     /// Each partition keeps its stored offset.
     Stored,
+    /// Each partition continues after the same record in a copy of its topic.
+    Copy,
     Offset(i64),
     Policy(oncesink::position::StartPolicy),
 }
@@ -84,12 +106,16 @@ pub(super) fn parse_position(text: &str) -> Result<ResetPosition, String> {
     if text == "stored" {
         return Ok(ResetPosition::Stored);
     }
+    if text == "copy" {
+        return Ok(ResetPosition::Copy);
+    }
     if let Ok(offset) = text.parse::<i64>()
         && offset >= 0
     {
         return Ok(ResetPosition::Offset(offset));
     }
     oncesink::internal::config::parse_policy(text).map(ResetPosition::Policy).ok_or_else(|| {
-        "expected earliest, latest, stored, an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()
+        "expected earliest, latest, stored, copy, an offset, or a time such as 2026-11-01T00:00:00Z"
+            .to_owned()
     })
 }

@@ -20,6 +20,7 @@ use super::check_ddl::{DdlCheck, NeededDdl};
 use super::check_fields::{self, PromotedFields};
 use super::check_records::{event_ids, ids_shared_by_topics, mapping, read_sample};
 use super::cluster::StoredTopicStatus;
+use super::other_log::describe_other_cluster;
 use super::{CommandContext, cluster, group_conflict, obstacles, operator_name};
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
@@ -276,6 +277,10 @@ async fn check_kafka(
         )];
         if cluster.id.is_empty() {
             parts.push("no cluster ID".to_owned());
+        }
+
+        if let Some(message) = describe_other_cluster(context, sink, &cluster.id, topics).await {
+            return Err(message);
         }
 
         let facts = monitor.topics(topics).await.map_err(|error| error.to_string())?;

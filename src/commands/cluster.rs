@@ -46,6 +46,9 @@ pub(crate) enum StoredTopicStatus {
     Present,
     /// The topic was deleted and created again with the same name.
     Recreated,
+    /// The offset was stored for a topic of the same name in another cluster.
+    #[serde(rename = "other_cluster")]
+    OtherCluster,
     /// No topic has this name.
     Absent,
     /// No offset is stored, or the brokers did not report the topic's state.

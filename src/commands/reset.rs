@@ -4,6 +4,7 @@ use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink::internal::offsets::undo::ResetOutcome;
 use oncesink::internal::store::StoredSinkName;
+use oncesink::internal::store::copies::{self, is_mirrored_name};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -14,6 +15,7 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::duplicates::{self, PlannedOffsetMove};
+use super::other_log::{ResetInCopy, StoredOffsets, refusal, refuse_pending_letters, refuse_reused_offsets};
 use super::reset_prompt::{DeletionPrompt, REVERTS_CHANGES};
 use super::reset_rows::{self, PlannedDeletion};
 use super::{
@@ -27,6 +29,10 @@ use crate::partition_selector::{self, PartitionSelector};
 use crate::registry::AnyStore;
 
 pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<Exit, CliError> {
+    if reset.to == Some(ResetPosition::Copy) {
+        return super::reset_copy::run(context, reset).await;
+    }
+
     let (sink, mut places) = partition_selector::parse_selectors(&reset.places, &context.config)?;
     // A reset needs a topic, so a name that stands alone means the topic as well as the sink.
     if places.is_empty() && partition_selector::implied_sink(&sink.name, &context.config).is_some() {
@@ -52,8 +58,18 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
                 planned.never_forward(&stored);
             }
         }
-    } else if !reset.write_again && target != ResetPosition::Stored {
-        refuse_duplicates(context, sink, &resets, target).await?;
+    } else {
+        let stored = StoredOffsets::read(sink, &*store, &cluster_id).await?;
+        if target == ResetPosition::Stored {
+            refuse_other_cluster(sink, &resets, &stored)?;
+        } else {
+            if !reset.write_again {
+                refuse_duplicates(context, sink, &monitor, &resets, target, &stored).await?;
+            }
+            if !reset.reuse_offsets && sink.relay().is_none() {
+                refuse_collisions(context, sink, &resets, &stored).await?;
+            }
+        }
     }
     let reason = reset.reason.as_deref().unwrap_or_default();
 
@@ -134,6 +150,9 @@ fn check_arguments(
     sink: &SinkSection,
     places: &[PartitionSelector],
 ) -> Result<(), CliError> {
+    if reset.from.is_some() || reset.old_topic.is_some() || reset.same_offsets {
+        return Err(CliError::configuration("--from, --old-topic and --same-offsets need --to copy"));
+    }
     if places.is_empty() {
         return Err(CliError::configuration(format!(
             "specify the topics to reset. Sink {} reads: {}",
@@ -161,13 +180,7 @@ fn check_arguments(
     }
 
     for place in places {
-        if !partition_selector::reads(sink, &place.topic) {
-            let topics = sink.topics.join(", ");
-            return Err(CliError::refused(format!(
-                "{} does not read topic {:?}; it reads {topics}",
-                sink.name, place.topic
-            )));
-        }
+        require_read(sink, &place.topic)?;
         if reset.to == Some(ResetPosition::Stored) && place.partition.is_some() {
             return Err(CliError::configuration(format!(
                 "--to stored applies to all partitions of a topic. Specify only the topic: {}",
@@ -176,6 +189,15 @@ fn check_arguments(
         }
     }
     Ok(())
+}
+
+/// Refuses a topic that the sink does not read.
+pub(super) fn require_read(sink: &SinkSection, topic: &str) -> Result<(), CliError> {
+    if partition_selector::reads(sink, topic) {
+        return Ok(());
+    }
+    let topics = sink.topics.join(", ");
+    Err(CliError::refused(format!("{} does not read topic {topic:?}; it reads {topics}", sink.name)))
 }
 
 /// The planned reset of one topic or partition from the command line.
@@ -290,7 +312,7 @@ impl PlannedReset {
 }
 
 /// Returns the id and the partition count of a topic. Fails if the topic does not exist.
-async fn require_topic(
+pub(super) async fn require_topic(
     monitor: &Monitor,
     kafka: &KafkaSection,
     sink: &SinkSection,
@@ -304,26 +326,88 @@ async fn require_topic(
     }
 }
 
+/// Refuses to keep offsets that belong to another cluster.
+fn refuse_other_cluster(
+    sink: &SinkSection,
+    resets: &[PlannedReset],
+    stored: &StoredOffsets,
+) -> Result<(), CliError> {
+    let is_reset = |topic: &&str| resets.iter().any(|planned| planned.place.topic == *topic);
+    let Some(topic) = stored.foreign().map(|row| &*row.place.topic).find(is_reset) else { return Ok(()) };
+
+    let mut reason = format!(
+        "the stored offsets of {topic} belong to another cluster. {}",
+        copies::advice(&sink.name, topic)
+    );
+    if sink.relay().is_none() {
+        let confirm = format!("reset {} --to copy --same-offsets --reason \"...\"", sink.name);
+        reason += &format!(". If a mirror has kept the offsets, run: {}", command_hints::command(confirm));
+    }
+    Err(refusal(sink, &reason))
+}
+
+/// Refuses a reset to another log whose offsets would collide with those of rows or pending dead letters.
+async fn refuse_collisions(
+    context: &CommandContext,
+    sink: &SinkSection,
+    resets: &[PlannedReset],
+    stored: &StoredOffsets,
+) -> Result<(), CliError> {
+    for planned in resets {
+        let originals = stored.originals_of(sink, &planned.topic);
+        let mut moves = Vec::new();
+        let mut starts = Vec::new();
+        for (place, to) in planned.partitions.iter().zip(&planned.to) {
+            let replaced = stored.rows.iter().filter(|row| {
+                let is_recreated =
+                    row.place == *place && duplicates::is_for_earlier_topic(row, &planned.topic.id);
+                row.place.partition == place.partition
+                    && (is_recreated || originals.iter().any(|original| original.place == row.place))
+            });
+            if let Some(old) = replaced.map(|row| row.offset).max() {
+                moves.push(OffsetMove { place: place.clone(), old: Some(old), new: Some(*to) });
+                starts.push((place.clone(), *to));
+            }
+        }
+
+        if !moves.is_empty() {
+            refuse_pending_letters(context, sink, &starts).await?;
+            refuse_reused_offsets(context, sink, &moves).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Refuses a reset that would write duplicate rows into a table that cannot detect them.
 async fn refuse_duplicates(
     context: &CommandContext,
     sink: &SinkSection,
+    monitor: &Monitor,
     resets: &[PlannedReset],
     target: ResetPosition,
+    stored: &StoredOffsets,
 ) -> Result<(), CliError> {
-    let rows = match context.store(sink)?.status(&sink.group).await {
-        // This store cannot list its offsets, so there is nothing to compare with.
-        Err(CommandError::Unsupported(_)) => return Ok(()),
-        rows => store_result(sink, rows)?,
-    };
-    if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&rows)) {
+    // If the store cannot list its offsets, there is nothing to compare with.
+    if !stored.is_listed {
+        return Ok(());
+    }
+    if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&stored.rows)) {
         return super::relay::refuse_reset(context, sink).await;
     }
 
     // The option that allows a start on a table with rows applies only to partitions without a stored offset.
     let trusts_operator = matches!(target, ResetPosition::Offset(_)) || sink.into_rows;
     for planned in resets {
-        let again = planned.count_duplicates(&rows, trusts_operator);
+        let originals = stored.originals_of(sink, &planned.topic);
+        if !originals.is_empty() && matches!(target, ResetPosition::Policy(_)) {
+            let PlannedReset { topic, partitions, ends, to, .. } = planned;
+            let in_copy = ResetInCopy { topic: &topic.name, originals: &originals, partitions, ends, to };
+            in_copy.refuse_copied_records(context, sink, monitor, stored).await?;
+        }
+
+        // In a possible copy, the timestamps have already decided for the partitions without an offset.
+        let is_decided = originals.iter().any(|row| is_mirrored_name(&row.place.topic, &planned.topic.name));
+        let again = planned.count_duplicates(&stored.rows, trusts_operator || is_decided);
         let topic = &planned.place.topic;
         if again == 0 || !holds_rows(context, sink, topic).await? {
             continue;
@@ -360,7 +444,11 @@ async fn refuse_duplicates(
     Ok(())
 }
 
-async fn holds_rows(context: &CommandContext, sink: &SinkSection, topic: &str) -> Result<bool, CliError> {
+pub(super) async fn holds_rows(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<bool, CliError> {
     let holds = context.registry.connector(sink)?.holds_rows(sink, topic, &operator_name()).await;
     holds.map_err(|error| {
         CliError::preflight(format!(
@@ -372,7 +460,11 @@ async fn holds_rows(context: &CommandContext, sink: &SinkSection, topic: &str) -
 }
 
 /// Returns the text `SINK: TARGET`, which a claim compares with the stored one.
-async fn identity(context: &CommandContext, sink: &SinkSection, topic: &str) -> Result<String, CliError> {
+pub(super) async fn identity(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<String, CliError> {
     let targets =
         context.registry.connector(sink)?.targets(sink, &[topic.into()], &operator_name()).await.map_err(
             |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
@@ -386,7 +478,7 @@ async fn identity(context: &CommandContext, sink: &SinkSection, topic: &str) -> 
 fn policy(target: ResetPosition, configured: StartPolicy) -> StartPolicy {
     match target {
         ResetPosition::Policy(policy) => policy,
-        ResetPosition::Offset(_) | ResetPosition::Stored => configured,
+        ResetPosition::Offset(_) | ResetPosition::Stored | ResetPosition::Copy => configured,
     }
 }
 
@@ -412,8 +504,8 @@ async fn positions(
                 .map(|(found, ends)| found.unwrap_or(ends.high_watermark))
                 .collect())
         }
-        // No offset changes.
-        ResetPosition::Stored => Ok(Vec::new()),
+        // These positions follow from the stored offsets.
+        ResetPosition::Stored | ResetPosition::Copy => Ok(Vec::new()),
         ResetPosition::Offset(offset) => {
             places.iter().zip(ends).map(|(place, ends)| check_in_range(place, offset, ends)).collect()
         }

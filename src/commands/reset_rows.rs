@@ -6,10 +6,10 @@ use std::time::UNIX_EPOCH;
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
-use oncesink::internal::offsets::SqlStore;
 use oncesink::internal::offsets::undo::{
-    self, FindRowsByOffset, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
+    self, FindRowsByOffset, OffsetKey, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
 };
+use oncesink::internal::offsets::{SqlStore, has_rows_at_reused_offsets};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
 use oncesink::{Failure, OperableStore, Sink, SinkError, SinkSettings};
@@ -23,11 +23,22 @@ use crate::output::counted;
 /// An opened sink, and the tables to which it writes one topic.
 type TracedSink = (Box<dyn FindRowsByOffset + Send>, Vec<TableWithSourceOffsets>);
 
-/// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
+/// The operations of `reset` on the rows of a connector that can find and delete them by offset.
 #[async_trait]
 pub(crate) trait RowDeleter: Send + Sync {
     /// Opens the sink for one topic. Refuses if its rows cannot be traced to their records.
     async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError>;
+
+    /// See [`FindRowsByOffset::offset_keys`].
+    async fn offset_keys(&self, sink: &SinkSection, topic: &str) -> Result<Vec<OffsetKey>, Failure>;
+
+    /// See [`has_rows_at_reused_offsets`].
+    async fn has_rows_at_reused_offsets(
+        &self,
+        sink: &SinkSection,
+        key: &OffsetKey,
+        moves: &[OffsetMove],
+    ) -> Result<bool, Failure>;
 
     /// See [`undo::reset_and_delete`].
     async fn reset(
@@ -49,18 +60,25 @@ where
     K: Sink<S> + FindRowsByOffset,
 {
     async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError> {
-        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &operator_name())?;
         oncesink::internal::refuse_swapped(&store, &sink.group, topic).await?;
-        let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
-        let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
-        store.rollback(tx).await;
-        let opened = opened.map_err(|error| match error {
-            SinkError::Failed(failure) => failure,
-            bad => Failure::fatal(bad.to_string()),
-        })?;
+        let opened = open_sink::<S, K>(&store, sink, topic).await?;
         let tables = opened.traced_tables(topic).map_err(|reason| refusal(topic, &reason))?;
         Ok((Box::new(opened), tables))
+    }
+
+    async fn offset_keys(&self, sink: &SinkSection, topic: &str) -> Result<Vec<OffsetKey>, Failure> {
+        let store = S::of(sink, &sink.group, &operator_name())?;
+        Ok(open_sink::<S, K>(&store, sink, topic).await?.offset_keys(topic))
+    }
+
+    async fn has_rows_at_reused_offsets(
+        &self,
+        sink: &SinkSection,
+        key: &OffsetKey,
+        moves: &[OffsetMove],
+    ) -> Result<bool, Failure> {
+        has_rows_at_reused_offsets(&S::of(sink, &sink.group, &operator_name())?, key, moves).await
     }
 
     async fn reset(
@@ -72,6 +90,23 @@ where
     ) -> Result<ResetOutcome, CommandError> {
         undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, planned, deletion).await
     }
+}
+
+/// Opens the sink for one topic, in a transaction that is rolled back.
+async fn open_sink<S: OperableStore, K: Sink<S>>(
+    store: &S,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<K, Failure> {
+    let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+    let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
+    let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
+    store.rollback(tx).await;
+
+    opened.map_err(|error| match error {
+        SinkError::Failed(failure) => failure,
+        bad => Failure::fatal(bad.to_string()),
+    })
 }
 
 /// Returns how the rows of this sink are deleted.

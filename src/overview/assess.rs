@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use oncesink::internal::kafka::{GroupMembers, NextRecord};
-use oncesink::internal::store::StoredState;
+use oncesink::internal::store::{StoredState, is_other_cluster};
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
 
@@ -343,6 +343,7 @@ fn partition_status(
         waits_for_transaction,
         sink: stored.name.as_deref(),
         is_row_deleted,
+        is_other_cluster: is_other_cluster(stored.clusters.get(partition).map(String::as_str), &cluster.id),
         pauses: Some(&stored.pauses),
         topic: cluster.topics.get(&partition.topic),
         ends,

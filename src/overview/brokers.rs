@@ -31,6 +31,8 @@ pub(super) type PartitionOffset = (TopicPartition, i64);
 /// What the brokers reported about topics, partitions and consumer groups for one snapshot.
 #[derive(Debug, Default)]
 pub(super) struct ClusterView {
+    /// The id of the cluster, which is empty if the brokers report none.
+    pub(super) id: String,
     /// The topics of each consumer group, including configured ones that have no stored offset yet.
     pub(super) subscriptions: HashMap<String, BTreeSet<Arc<str>>>,
     pub(super) topics: HashMap<Arc<str>, TopicState>,
@@ -238,10 +240,7 @@ async fn describe(
         found.subscriptions.insert(stored.group.clone(), topics);
     }
     let names = Vec::from_iter(BTreeSet::from_iter(found.subscriptions.values().flatten().cloned()));
-    if names.is_empty() {
-        // Nothing else would show whether the brokers answer.
-        monitor.cluster().await?;
-    }
+    found.id = monitor.cluster().await?.id;
     let topics = monitor.visible_topics(&names).await?;
     found.topics = topics.into_iter().map(|facts| (facts.name, facts.state)).collect();
     let places: Vec<TopicPartition> = names.iter().flat_map(|name| found.partitions(name)).collect();

@@ -38,6 +38,8 @@ pub(super) struct StoredGroupState {
     pub(super) rows: Option<Vec<StatusRow>>,
     /// The number of rows that each topic was given. Patterns are also recorded.
     pub(super) recorded: BTreeMap<String, i32>,
+    /// The id of the Kafka cluster that each stored offset belongs to.
+    pub(super) clusters: BTreeMap<TopicPartition, String>,
     pub(super) pauses: Pauses,
     /// Whether it is known to be the only sink in its configuration file.
     pub(super) is_only_sink: bool,
@@ -153,6 +155,7 @@ impl OffsetsSource {
         let mut states = Vec::with_capacity(groups.len());
         for (group, mut stored) in groups {
             stored.recorded = snapshot.recorded.remove(&group).unwrap_or_default();
+            stored.clusters = snapshot.clusters.remove(&group).unwrap_or_default();
             stored.pauses = snapshot.pauses.remove(&group).unwrap_or_default();
             stored.group = group;
             stored.target.clone_from(&connection.target);

@@ -7,8 +7,8 @@ use oncesink::entries::TargetCheck;
 use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::internal::id_paths::{self, StoredIdsAction};
 use oncesink::internal::kafka::Monitor;
-use oncesink::internal::store::StoreCheckWithCause;
 use oncesink::internal::store::controls::OperatorControls;
+use oncesink::internal::store::{StoreCheckWithCause, StoredIdentity};
 use oncesink::letters::DeadLetterStore;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -29,6 +29,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn migration_text(&self) -> Result<String, CommandError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
+    async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure>;
     fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError>;
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
@@ -105,6 +106,10 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
 
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
         self.store.recorded(topics).await
+    }
+
+    async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
+        self.store.group_identities().await
     }
 
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {

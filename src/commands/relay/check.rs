@@ -13,6 +13,7 @@ use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
 use crate::commands::check_connections::ServerUsers;
 use crate::commands::cluster::{self, StoredTopicStatus};
+use crate::commands::other_log::describe_other_cluster;
 use crate::commands::{CommandContext, obstacles, transactions};
 use crate::exit::CliError;
 
@@ -103,7 +104,13 @@ async fn check_offsets(context: &CommandContext, sink: &SinkSection) -> Result<S
     }
     let monitor = cluster::monitor(&context.config.kafka).map_err(|failed| failed.message)?;
     for row in store.status(&sink.group).await.map_err(|error| error.to_string())? {
-        let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await;
+        let cluster_id = monitor.cluster_id().await.map_err(|error| error.to_string())?;
+        let ledger = std::slice::from_ref(&row.place.topic);
+        if let Some(message) = describe_other_cluster(context, sink, &cluster_id, ledger).await {
+            return Err(message);
+        }
+
+        let facts = monitor.topics(ledger).await;
         let facts = facts.map_err(|error| error.to_string())?;
         if facts
             .iter()

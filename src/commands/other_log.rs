@@ -1,0 +1,252 @@
+//! The checks of a `reset` that leads to another log: a copy in another cluster, or a recreated topic.
+//!
+//! A copy has records that are already written, and any other log gives the same offsets to other records.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use oncesink::config::SinkSection;
+use oncesink::internal::kafka::{Monitor, PartitionBounds};
+use oncesink::internal::store::copies::{self, is_mirrored_name};
+use oncesink::internal::store::{StoredIdentity, StoredSinkName};
+use oncesink::letters::{DeadLetterFilter, NEW};
+use oncesink::position::Interval;
+use oncesink::store::TopicIdentity;
+use oncesink::store::operator_rules::{CommandError, OffsetMove, StatusRow};
+use oncesink::{TopicPartition, command_hints};
+
+use super::reset::holds_rows;
+use super::{CommandContext, cluster, label, sink_error, store_result};
+use crate::exit::CliError;
+use crate::output::counted;
+use crate::registry::AnyStore;
+
+/// The stored offsets of a sink, and the clusters that they belong to.
+pub(super) struct StoredOffsets {
+    /// Whether the store can list its offsets. Otherwise, the other fields are empty.
+    pub(super) is_listed: bool,
+    pub(super) rows: Vec<StatusRow>,
+    pub(super) identities: Vec<StoredIdentity>,
+    /// The partitions whose offsets belong to another cluster than the configured one.
+    foreign: BTreeSet<TopicPartition>,
+}
+
+impl StoredOffsets {
+    pub(super) async fn read(
+        sink: &SinkSection,
+        store: &dyn AnyStore,
+        cluster_id: &str,
+    ) -> Result<Self, CliError> {
+        let rows = match store.status(&sink.group).await {
+            Err(CommandError::Unsupported(_)) => None,
+            rows => Some(store_result(sink, rows)?),
+        };
+        let identities = store.group_identities().await.map_err(|failure| sink_error(sink, failure))?;
+        let foreign = identities.iter().filter(|row| row.is_of_other_cluster(cluster_id));
+        let foreign = foreign.map(|row| row.place.clone()).collect();
+        Ok(Self { is_listed: rows.is_some(), rows: rows.unwrap_or_default(), identities, foreign })
+    }
+
+    pub(super) fn rows_of(&self, topic: &str) -> impl Iterator<Item = &StatusRow> {
+        self.rows.iter().filter(move |row| *row.place.topic == *topic)
+    }
+
+    pub(super) fn is_foreign(&self, place: &TopicPartition) -> bool {
+        self.foreign.contains(place)
+    }
+
+    pub(super) fn foreign(&self) -> impl Iterator<Item = &StoredIdentity> {
+        self.identities.iter().filter(|row| self.is_foreign(&row.place))
+    }
+
+    /// Returns the partitions in other clusters whose records a topic may have. These are its own, or else all
+    /// that were written to its tables.
+    pub(super) fn originals_of(&self, sink: &SinkSection, topic: &TopicIdentity) -> Vec<&StoredIdentity> {
+        let has_rows = self.rows_of(&topic.name).next().is_some();
+        let target = StoredSinkName::without_name(&topic.target, &sink.name);
+        self.foreign()
+            .filter(|row| if has_rows { row.place.topic == topic.name } else { row.fills(target) })
+            .collect()
+    }
+}
+
+pub(super) fn refusal(sink: &SinkSection, reason: &str) -> CliError {
+    CliError::refused(format!("{}: {reason}. Nothing was changed", label(sink)))
+}
+
+/// Returns the message of `check` if the offsets of one of these topics belong to another cluster.
+pub(super) async fn describe_other_cluster(
+    context: &CommandContext,
+    sink: &SinkSection,
+    cluster_id: &str,
+    topics: &[Arc<str>],
+) -> Option<String> {
+    // The check of the database reports why the offsets cannot be read.
+    let stored = context.store(sink).ok()?.group_identities().await.ok()?;
+    let row =
+        stored.iter().find(|row| row.is_of_other_cluster(cluster_id) && topics.contains(&row.place.topic))?;
+    let topic = &row.place.topic;
+    Some(format!(
+        "topic {topic}: its stored offsets belong to another Kafka cluster ({}, not {cluster_id}). {}",
+        row.cluster_id.as_deref()?,
+        copies::advice(&sink.name, topic)
+    ))
+}
+
+/// Returns the time up to which `dedupe` may have forgotten the event ids. Without it, no id is known.
+pub(super) fn ids_forgotten_until(sink: &SinkSection) -> i64 {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let until = sink.dedupe.as_ref().map(|dedupe| now.saturating_sub(dedupe.retention()));
+    until.and_then(|until| i64::try_from(until.as_millis()).ok()).unwrap_or(i64::MAX)
+}
+
+/// Returns whether the target would be harmed by records of `copy` that were written from one of `originals`.
+pub(super) async fn would_duplicate(
+    context: &CommandContext,
+    sink: &SinkSection,
+    copy: &str,
+    originals: &BTreeSet<&str>,
+) -> Result<bool, CliError> {
+    if holds_rows(context, sink, copy).await? {
+        return Ok(true);
+    }
+
+    // Some mappings only know which topics they have written. The sink may be unable to open an old name.
+    for original in originals.iter().filter(|original| **original != copy) {
+        if holds_rows(context, sink, original).await.unwrap_or(true) {
+            return Ok(true);
+        }
+    }
+
+    // A key that contains the offset does not recognize a record at its new offset.
+    let Some(tables) = context.registry.row_deleter(sink) else { return Ok(false) };
+    Ok(!tables.offset_keys(sink, copy).await.map_err(|failure| sink_error(sink, failure))?.is_empty())
+}
+
+/// A reset to a start policy, in a topic that may be a copy of the partitions `originals`.
+pub(super) struct ResetInCopy<'r> {
+    pub(super) topic: &'r str,
+    pub(super) originals: &'r [&'r StoredIdentity],
+    pub(super) partitions: &'r [TopicPartition],
+    pub(super) ends: &'r [PartitionBounds],
+    pub(super) to: &'r [i64],
+}
+
+impl ResetInCopy<'_> {
+    /// Refuses if the sink would read records that are not newer than those that it has written.
+    pub(super) async fn refuse_copied_records(
+        &self,
+        context: &CommandContext,
+        sink: &SinkSection,
+        monitor: &Monitor,
+        stored: &StoredOffsets,
+    ) -> Result<(), CliError> {
+        let Self { topic, originals, .. } = *self;
+        let failed = |error| cluster::kafka_error(&context.config.kafka, &error);
+        let names = BTreeSet::from_iter(originals.iter().map(|row| &*row.place.topic));
+
+        // A reset clears the stored time, and any record may then have been written.
+        let has_read = names.iter().flat_map(|name| stored.rows_of(name)).any(|row| row.offset > 0);
+        let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
+        let Some(written_until) = written_until.or(has_read.then_some(i64::MAX)) else { return Ok(()) };
+
+        let newer_from = written_until.min(ids_forgotten_until(sink)).saturating_add(1);
+        let newer = monitor.at_time(self.partitions, newer_from).await.map_err(failed)?;
+        let mut again = 0;
+        for ((newer, ends), to) in newer.into_iter().zip(self.ends).zip(self.to) {
+            again += (newer.unwrap_or(i64::MAX).min(ends.last_stable) - to).max(0);
+        }
+
+        // The offsets that this reset replaces are all that keeps the sink from reading a renamed copy.
+        let selected = cluster::topics(monitor, sink).await.map_err(failed)?;
+        let waiting_copy = selected.iter().find(|other| {
+            names.contains(topic) && is_mirrored_name(other, topic) && stored.rows_of(other).next().is_none()
+        });
+
+        let (copy, harm) = match waiting_copy {
+            _ if again > 0 => {
+                (topic, format!("could write {} a second time", counted(again, "copied record")))
+            }
+            Some(copy) => (&**copy, format!("would make the sink read all of {copy}, which may be its copy")),
+            None => return Ok(()),
+        };
+        if !would_duplicate(context, sink, topic, &names).await? {
+            return Ok(());
+        }
+
+        let find = format!("reset {} {copy} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
+        let reason = format!(
+            "the target was filled from another Kafka cluster, and resetting {topic} {harm}. To continue in \
+             the copy, run: {}. If the records are not copies, add --write-again",
+            command_hints::command(find)
+        );
+        Err(refusal(sink, &reason))
+    }
+}
+
+/// Refuses if one of these partitions has a pending dead letter at or beyond its given offset.
+pub(super) async fn refuse_pending_letters(
+    context: &CommandContext,
+    sink: &SinkSection,
+    affected: &[(TopicPartition, i64)],
+) -> Result<(), CliError> {
+    let store = context.store(sink)?;
+    let letters = match store.letters() {
+        Err(CommandError::Unsupported(_)) => return Ok(()),
+        letters => store_result(sink, letters)?,
+    };
+    let mut pending = DeadLetterFilter::default();
+    pending.status = Some(NEW.to_owned());
+
+    for (place, from) in affected {
+        let found = letters.list(&pending, place, Interval { from: *from, to: i64::MAX }, 1).await;
+        if !found.map_err(|failure| sink_error(sink, failure))?.is_empty() {
+            let reason = format!(
+                "{place} has pending dead letters, and their offsets do not belong to the same records after \
+                 this reset. They could be overwritten, or be impossible to replay. First run dead-letters \
+                 replay or dead-letters discard with the configuration that saved them. To risk losing them, \
+                 add --reuse-offsets"
+            );
+            return Err(refusal(sink, &reason));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses if the records after these moves of one topic would collide with the rows of other records.
+pub(super) async fn refuse_reused_offsets(
+    context: &CommandContext,
+    sink: &SinkSection,
+    moves: &[OffsetMove],
+) -> Result<(), CliError> {
+    let Some((tables, first)) = context.registry.row_deleter(sink).zip(moves.first()) else { return Ok(()) };
+    let topic = &first.place.topic;
+    let failed = |failure: oncesink::Failure| {
+        sink_error(
+            sink,
+            failure.context("looking for rows at reused offsets, which --reuse-offsets would skip"),
+        )
+    };
+
+    for key in tables.offset_keys(sink, topic).await.map_err(failed)? {
+        if tables.has_rows_at_reused_offsets(sink, &key, moves).await.map_err(failed)? {
+            let fix = match &key.offset {
+                Some(offset) => format!(
+                    "Stop the sink and make the old values negative, as in: UPDATE {} SET {offset} = {offset} - \
+                     1000000000000. To accept the loss instead",
+                    key.table
+                ),
+                None => "Change the old values or the mapping, so that new values differ. Then".to_owned(),
+            };
+            let reason = format!(
+                "{} is a key or a version that comes from the record's offset, and {topic} would reuse the \
+                 offsets of existing rows. New records would overwrite those rows, or would not be written. \
+                 {fix}, add --reuse-offsets",
+                key.name
+            );
+            return Err(refusal(sink, &reason));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,231 @@
+//! `reset --to copy`: moves a sink to the copies of its topics, such as a mirror makes in another cluster.
+//!
+//! Invariant: nothing is changed until every topic has its positions and has passed every check. Each topic
+//! then moves in one transaction, provided that its stored offsets are still those that were searched for.
+
+mod comparison;
+mod logs;
+mod positions;
+mod problems;
+mod search;
+#[cfg(test)]
+mod tests;
+mod topics;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink::command_hints;
+use oncesink::config::{Environment, SinkSection};
+use oncesink::internal::config::read_kafka_section;
+use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, reset_all};
+use serde_json::json;
+
+use self::logs::{Cluster, TopicLog};
+use self::positions::Positions;
+use self::topics::{Pairing, TopicPair};
+use super::other_log::{self, StoredOffsets, refusal};
+use super::{CommandContext, OffsetMoveJson, moved_line, store_result, with_completed_steps, with_sink};
+use crate::arguments::ResetArgs;
+use crate::exit::{CliError, Exit};
+use crate::partition_selector;
+
+/// How the positions in the copy are chosen.
+enum Method<'m> {
+    /// The records are compared with those in the old cluster.
+    Records(Cluster<'m>),
+    StoredTimes,
+    SameOffsets,
+}
+
+impl Method<'_> {
+    /// Describes the positions, for the output and the events.
+    fn summary(&self) -> &'static str {
+        match self {
+            Self::Records(_) => "proven by comparing the records of both topics",
+            Self::StoredTimes => "unproven, because they were chosen by the stored times",
+            Self::SameOffsets => "unproven, because the operator declared the offsets equal",
+        }
+    }
+}
+
+pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<Exit, CliError> {
+    let (sink, named) = select_topics(context, reset)?;
+    let old_kafka =
+        reset.from.as_deref().map(|path| read_kafka_section(path, Environment::process())).transpose()?;
+    let store = context.store(sink)?;
+    let controls = store.controls().filter(|_| sink.relay().is_none()).ok_or_else(|| {
+        let reason = "--to copy does not work for relays, Kafka targets and custom stores. See \"Moving and \
+                      recovering\" in the manual";
+        refusal(sink, reason)
+    })?;
+
+    let cluster = Cluster::connect(&context.config.kafka).await?;
+    let method = match &old_kafka {
+        Some(kafka) => Method::Records(Cluster::connect(kafka).await.map_err(|mut failed| {
+            failed.message += ". If the old cluster is lost, run the command without --from";
+            failed
+        })?),
+        None if reset.same_offsets => Method::SameOffsets,
+        None => Method::StoredTimes,
+    };
+    let stored = StoredOffsets::read(sink, &*store, &cluster.id).await?;
+    let pairing =
+        Pairing { context, sink, cluster: &cluster, stored: &stored, old_topic: reset.old_topic.as_deref() };
+    let pairs = pairing.pairs(&named).await?;
+
+    let mut plans = Vec::new();
+    for pair in &pairs {
+        plans.push(plan(&pairing, reset, &method, pair).await?);
+    }
+
+    let mut lines = Vec::new();
+    let mut rows = Vec::new();
+    let mut warnings = Vec::new();
+    for (pair, (positions, moves)) in pairs.iter().zip(plans) {
+        let original = &*pair.original.topic;
+        if !reset.dry_run {
+            let explanation = reset.reason.as_deref().unwrap_or_default();
+            let reason = format!("{explanation} (positions in a copy of {original}, {})", method.summary());
+            let to = ResetTarget::All { to: &positions.offsets, policy: sink.start };
+            let request = ResetRequest { topic: &pair.copy, cluster_id: &cluster.id, to, reason: &reason };
+            store_result(sink, controls.move_to_copy(&pair.original, &request).await)
+                .map_err(|failed| with_completed_steps(&lines, failed))?;
+        }
+
+        for moved in &moves {
+            let mut row = json!(OffsetMoveJson::from(moved));
+            row["old_topic"] = original.into();
+            rows.push(row);
+            let renamed =
+                if *original == *pair.copy.name { String::new() } else { format!(" (was {original})") };
+            lines.push(with_sink(&sink.name, &pair.copy.name, &format!("{}{renamed}", moved_line(moved))));
+        }
+        if !reset.dry_run {
+            let paused = super::pause::still_paused(context, sink, &moves).await;
+            lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
+        }
+        warnings.extend(positions.warnings.into_iter().chain(positions.defects));
+    }
+    warnings.extend(remaining_topics(sink, &stored, &pairs));
+
+    lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
+    lines.push(format!("The positions are {}.", method.summary()));
+    let is_proven = matches!(method, Method::Records(_));
+    let mut result = json!({ "sink": sink.name, "reset": rows, "proven": is_proven, "warnings": warnings });
+    if reset.dry_run {
+        result["dry_run"] = true.into();
+        lines.push("This was a dry run. Nothing was changed.".to_owned());
+    }
+    context.output.print(&result, &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+/// Returns the sink and the topics that the arguments name. The name of a sink alone selects all its topics.
+fn select_topics<'c>(
+    context: &'c CommandContext,
+    reset: &ResetArgs,
+) -> Result<(&'c SinkSection, Vec<Arc<str>>), CliError> {
+    let (sink, mut places) = partition_selector::parse_selectors(&reset.places, &context.config)?;
+    if matches!(&reset.places[..], [only] if *only == sink.name) {
+        places.clear();
+    }
+
+    if reset.delete_rows || reset.expect.is_some() || places.iter().any(|place| place.partition.is_some()) {
+        return Err(CliError::configuration(
+            "--to copy moves whole topics. Specify a sink or its topics, without --expect and --delete-rows",
+        ));
+    }
+    for place in &places {
+        super::reset::require_read(sink, &place.topic)?;
+    }
+    Ok((sink, places.iter().map(|place| place.topic.as_str().into()).collect()))
+}
+
+/// Chooses the positions in one copy, and refuses if they would do harm that the operator has not accepted.
+async fn plan(
+    pairing: &Pairing<'_>,
+    reset: &ResetArgs,
+    method: &Method<'_>,
+    pair: &TopicPair,
+) -> Result<(Positions, Vec<OffsetMove>), CliError> {
+    let Pairing { context, sink, cluster, stored, .. } = *pairing;
+    let mut copy = TopicLog::open(cluster, &sink.group, &pair.copy.name, pair.partitions).await?;
+    let positions = match method {
+        Method::Records(old_cluster) => {
+            positions::by_records(sink, pair, &mut copy, old_cluster, stored).await?
+        }
+        Method::StoredTimes => positions::by_time(pair, &mut copy).await?,
+        Method::SameOffsets => positions::unchanged(sink, pair, &mut copy).await?,
+    };
+    let moves = reset_all(&pair.copy, &positions.offsets, &pair.original.offsets);
+
+    if !reset.write_again && !positions.defects.is_empty() {
+        let reason = format!(
+            "{}. Then let the sink read past those records in the old cluster. To write them anyway, add \
+             --write-again",
+            positions.defects.join(". ")
+        );
+        return Err(refusal(sink, &reason));
+    }
+    if !reset.write_again && matches!(method, Method::StoredTimes) {
+        refuse_repetition(context, sink, pair).await?;
+    }
+
+    if !reset.reuse_offsets {
+        // A replay looks for a dead letter's record at its offset, so it needs the same name and offsets.
+        let is_unchanged =
+            pair.original.topic == pair.copy.name && moves.iter().all(|moved| moved.old == moved.new);
+        let from = |offset| if is_unchanged { offset } else { 0 };
+        let affected = Vec::from_iter(pair.rows.iter().map(|row| (row.place.clone(), from(row.offset))));
+        other_log::refuse_pending_letters(context, sink, &affected).await?;
+        other_log::refuse_reused_offsets(context, sink, &moves).await?;
+    }
+    Ok((positions, moves))
+}
+
+/// Refuses positions that were chosen by time, unless the sink can read a record twice without harm.
+async fn refuse_repetition(
+    context: &CommandContext,
+    sink: &SinkSection,
+    pair: &TopicPair,
+) -> Result<(), CliError> {
+    let forgotten_until = other_log::ids_forgotten_until(sink);
+    let may_repeat = pair
+        .rows
+        .iter()
+        .any(|row| row.record_timestamp.map_or(row.offset > 0, |time| time <= forgotten_until));
+    let originals = BTreeSet::from([&*pair.original.topic]);
+    if !may_repeat || !other_log::would_duplicate(context, sink, &pair.copy.name, &originals).await? {
+        return Ok(());
+    }
+
+    let reason = format!(
+        "without the old cluster, the position in {} is unproven, and the last records would be written a \
+         second time. If the old cluster is available, add --from with its configuration. If the copy keeps \
+         the offsets, add --same-offsets. To accept the duplicates, add --write-again",
+        pair.copy.name
+    );
+    Err(refusal(sink, &reason))
+}
+
+/// Returns a warning for each topic that needs another command before the sink can read it.
+fn remaining_topics(sink: &SinkSection, stored: &StoredOffsets, pairs: &[TopicPair]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for topic in BTreeSet::from_iter(stored.foreign().map(|row| &row.place.topic)) {
+        match pairs.iter().find(|pair| pair.original.topic == *topic) {
+            None => warnings.push(format!("the offsets of {topic} still belong to another Kafka cluster")),
+            Some(pair) if pair.copy.name != *topic && partition_selector::reads(sink, topic) => {
+                let reset =
+                    format!("reset {} {topic} --to earliest --write-again --reason \"...\"", sink.name);
+                warnings.push(format!(
+                    "the sink also selects the name {topic}, which has no offsets after the move. If this \
+                     cluster has such a topic with only new records, run: {}",
+                    command_hints::command(reset)
+                ));
+            }
+            Some(_) => {}
+        }
+    }
+    warnings
+}
