@@ -17,6 +17,7 @@ use oncesink::store::operator_rules::{CommandError, OffsetMove, StatusRow};
 use oncesink::{TopicPartition, command_hints};
 
 use super::reset::holds_rows;
+use super::reset_copy::offsets_since;
 use super::{CommandContext, cluster, label, sink_error, store_result};
 use crate::exit::CliError;
 use crate::output::counted;
@@ -150,12 +151,15 @@ impl ResetInCopy<'_> {
         let has_read = names.iter().flat_map(|name| stored.rows_of(name)).any(|row| row.offset > 0);
         let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
         let Some(written_until) = written_until.or(has_read.then_some(i64::MAX)) else { return Ok(()) };
+        if !would_duplicate(context, sink, topic, &names).await? {
+            return Ok(());
+        }
 
         let newer_from = written_until.min(ids_forgotten_until(sink)).saturating_add(1);
-        let newer = monitor.at_time(self.partitions, newer_from).await.map_err(failed)?;
+        let newer = offsets_since(&context.config.kafka, &sink.group, self.partitions, newer_from).await?;
         let mut again = 0;
         for ((newer, ends), to) in newer.into_iter().zip(self.ends).zip(self.to) {
-            again += (newer.unwrap_or(i64::MAX).min(ends.last_stable) - to).max(0);
+            again += (newer.min(ends.last_stable) - to).max(0);
         }
 
         // The offsets that this reset replaces are all that keeps the sink from reading a renamed copy.
@@ -166,14 +170,11 @@ impl ResetInCopy<'_> {
 
         let (copy, harm) = match waiting_copy {
             _ if again > 0 => {
-                (topic, format!("could write {} a second time", counted(again, "copied record")))
+                (topic, format!("could write up to {} a second time", counted(again, "copied record")))
             }
             Some(copy) => (&**copy, format!("would make the sink read all of {copy}, which may be its copy")),
             None => return Ok(()),
         };
-        if !would_duplicate(context, sink, topic, &names).await? {
-            return Ok(());
-        }
 
         let find = format!("reset {} {copy} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
         let reason = format!(

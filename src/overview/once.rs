@@ -129,6 +129,9 @@ async fn read_store(
     };
     let recorded = names.iter().zip(counts).filter_map(|(name, count)| Some((name.to_string(), count?)));
 
+    let identities = store.group_identities().await.map_err(|failure| sink_error(sink, failure))?;
+    let clusters = identities.into_iter().filter_map(|stored| Some((stored.place, stored.cluster_id?)));
+
     let mut stored = StoredGroupState {
         group: sink.group.clone(),
         name: Some(sink.name.clone()),
@@ -136,6 +139,7 @@ async fn read_store(
         section: Some(sink.clone()),
         target: sink.target.shown(),
         recorded: recorded.collect(),
+        clusters: clusters.collect(),
         pauses,
         is_only_sink: context.config.sinks.len() == 1,
         lacks_controls: controls.is_none(),

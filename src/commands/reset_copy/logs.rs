@@ -9,6 +9,7 @@ use oncesink::{Record, TopicPartition};
 
 use super::problems::Obstacle;
 use super::search::{Fingerprint, Isolation, Log, LogFacts, LogRecord};
+use super::seek::{Strategy, first_since};
 use crate::commands::cluster;
 use crate::exit::CliError;
 
@@ -144,6 +145,31 @@ impl Log for TopicLog<'_> {
     async fn read(&mut self, left: &mut Interval, isolation: Isolation) -> Result<Vec<LogRecord>, Obstacle> {
         self.read_piece(left, isolation).await.map_err(|error| self.unreadable(error))
     }
+}
+
+/// Converts the failure of a read.
+pub(super) fn read_error(obstacle: Obstacle) -> CliError {
+    CliError::preflight(obstacle.to_string())
+}
+
+/// Returns for some sorted partitions of one topic the offset of the first record at or after a time, or else
+/// the end.
+pub(in crate::commands) async fn offsets_since(
+    kafka: &KafkaSection,
+    group: &str,
+    places: &[TopicPartition],
+    time: i64,
+) -> Result<Vec<i64>, CliError> {
+    let Some(last) = places.last() else { return Ok(Vec::new()) };
+    let cluster = Cluster::connect(kafka).await?;
+    let mut topic = TopicLog::open(&cluster, group, &last.topic, last.partition + 1).await?;
+
+    let mut offsets = Vec::new();
+    for place in places {
+        let log = topic.select(place.partition as usize);
+        offsets.push(first_since(log, time, Strategy::Bisect).await.map_err(read_error)?);
+    }
+    Ok(offsets)
 }
 
 fn summarize(record: &Record<'_>) -> LogRecord {

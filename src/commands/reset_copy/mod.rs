@@ -8,19 +8,22 @@ mod logs;
 mod positions;
 mod problems;
 mod search;
+mod seek;
 #[cfg(test)]
 mod tests;
 mod topics;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 
 use oncesink::command_hints;
-use oncesink::config::{Environment, SinkSection};
+use oncesink::config::{Environment, KafkaSection, SinkSection};
 use oncesink::internal::config::read_kafka_section;
 use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, reset_all};
 use serde_json::json;
 
+pub(super) use self::logs::offsets_since;
 use self::logs::{Cluster, TopicLog};
 use self::positions::Positions;
 use self::topics::{Pairing, TopicPair};
@@ -51,8 +54,7 @@ impl Method<'_> {
 
 pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<Exit, CliError> {
     let (sink, named) = select_topics(context, reset)?;
-    let old_kafka =
-        reset.from.as_deref().map(|path| read_kafka_section(path, Environment::process())).transpose()?;
+    let old_kafka = reset.from.as_deref().map(read_old_config).transpose()?;
     let store = context.store(sink)?;
     let controls = store.controls().filter(|_| sink.relay().is_none()).ok_or_else(|| {
         let reason = "--to copy does not work for relays, Kafka targets and custom stores. See \"Moving and \
@@ -119,6 +121,16 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     }
     context.output.print(&result, &lines.join("\n"))?;
     Ok(Exit::Done)
+}
+
+fn read_old_config(path: &Path) -> Result<KafkaSection, CliError> {
+    if let Err(error) = path.metadata() {
+        return Err(CliError::configuration(format!(
+            "--from {}: {error}. Specify a configuration file with the brokers of the old cluster",
+            path.display()
+        )));
+    }
+    Ok(read_kafka_section(path, Environment::process())?)
 }
 
 /// Returns the sink and the topics that the arguments name. The name of a sink alone selects all its topics.

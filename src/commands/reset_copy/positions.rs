@@ -8,10 +8,11 @@ use oncesink::config::SinkSection;
 use oncesink::position::after;
 use oncesink::store::operator_rules::StatusRow;
 
-use super::logs::{Cluster, TopicLog};
+use super::logs::{Cluster, TopicLog, read_error};
 use super::problems::Obstacle;
 use super::refusal;
 use super::search::{self, Log, StoredPosition};
+use super::seek::{Strategy, first_since};
 use super::topics::TopicPair;
 use crate::commands::duplicates;
 use crate::commands::other_log::StoredOffsets;
@@ -174,14 +175,15 @@ pub(super) async fn by_time(pair: &TopicPair, copy: &mut TopicLog<'_>) -> Result
             continue;
         };
 
-        let offset =
-            log.offset_at(time).await.map_err(|obstacle| CliError::preflight(obstacle.to_string()))?;
+        let offset = first_since(log, time, Strategy::Scan).await.map_err(read_error)?;
         if offset == log.facts().end {
             findings.add(
                 place,
                 "the copy ends before the last written record. If the mirror resumes, the \
                                  sink writes the records up to that one again",
             );
+        } else if offset == log.facts().start {
+            findings.add(place, "the copy has no older record, so it may also lack some unwritten ones");
         }
         offsets.push(offset);
     }

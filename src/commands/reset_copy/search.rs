@@ -1,9 +1,9 @@
 //! Reads the records around a stored offset, and those of the same time in a copy of the partition.
 //!
-//! Kafka's time index returns the first record at or after a time. If both logs are read from there, neither
-//! window misses an earlier record of that time, even if the timestamps are not in order.
+//! Both logs are read from their first record at or after a common time. Neither window then misses an earlier
+//! record of that time, so identical records can be counted.
 //!
-//! Invariant: a search reads a bounded number of pieces, however long the logs are.
+//! Invariant: a window has a bounded number of pieces, however long the logs are.
 
 use std::collections::HashSet;
 
@@ -11,6 +11,7 @@ use oncesink::position::Interval;
 
 use super::comparison::{Comparison, Position};
 use super::problems::Obstacle;
+use super::seek::{Strategy, first_since};
 
 /// The numbers of offsets before the stored one in which the last written records are looked for.
 const LOOK_BACK: [i64; 3] = [64, 2048, 65_536];
@@ -55,7 +56,7 @@ pub(super) enum Isolation {
 pub(super) trait Log {
     fn facts(&self) -> LogFacts;
 
-    /// Returns the offset of the first record at or after a time, or else the end of the log.
+    /// Returns the offset of the first record or marker at or after a time, or else the end of the log.
     async fn offset_at(&self, time: i64) -> Result<i64, Obstacle>;
 
     /// Reads the next piece of a range that is not empty, and advances the start of the range.
@@ -128,9 +129,14 @@ pub(super) async fn find(
     if stored.offset > end {
         return Err(Obstacle::BeyondOriginal);
     }
-    let since = common_time(original, stored).await?;
+    let written = records_before(original, stored.offset).await?;
+    let since = common_time(original, &written, stored).await?;
 
-    let from = original.offset_at(since).await?.min(stored.offset).max(start);
+    let latest = written
+        .iter()
+        .find(|record| record.print.time >= since)
+        .map_or(stored.offset, |record| record.offset);
+    let from = first_since(original, since, Strategy::Bisect).await?.min(latest).max(start);
     let is_unwritten = |record: &LogRecord| record.offset >= stored.offset;
     let old = Window::read(original, Interval { from, to: end }, Isolation::Committed, is_unwritten).await?;
     if !old.reaches_end() && !old.records.last().is_some_and(is_unwritten) {
@@ -142,20 +148,23 @@ pub(super) async fn find(
     let goals: HashSet<_> = old.records[last_written..].iter().map(|record| record.print).collect();
     let is_goal =
         |record: &LogRecord| goals.contains(&record.print) || (goals.is_empty() && record.print.time > since);
-    let range = Interval { from: copy.offset_at(since).await?, to: copy.facts().end };
+    let range = Interval { from: first_since(copy, since, Strategy::Bisect).await?, to: copy.facts().end };
     let new = Window::read(copy, range, Isolation::Committed, is_goal).await?;
 
     Comparison::new(&old, &new, &aborted, stored, since).position()
 }
 
 /// Chooses the time from which both logs are read.
-async fn common_time(original: &mut impl Log, stored: StoredPosition) -> Result<i64, Obstacle> {
+async fn common_time(
+    original: &mut impl Log,
+    written: &[LogRecord],
+    stored: StoredPosition,
+) -> Result<i64, Obstacle> {
     if stored.is_beginning() {
         return Ok(0);
     }
 
     // The median leaves several written records to compare, and ignores a few with very old timestamps.
-    let written = records_before(original, stored.offset).await?;
     let mut times = Vec::from_iter(written.iter().map(|record| record.print.time));
     times.sort_unstable();
     let mut time = times.get(times.len() / 2).copied();

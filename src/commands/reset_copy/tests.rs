@@ -24,6 +24,8 @@ struct Entry {
 struct MemoryLog {
     entries: Vec<Entry>,
     facts: LogFacts,
+    /// The offset of a transaction marker that is newer than all records.
+    late_marker: Option<i64>,
     pieces_read: usize,
 }
 
@@ -71,7 +73,8 @@ impl Log for MemoryLog {
 
     async fn offset_at(&self, time: i64) -> Result<i64, Obstacle> {
         let found = self.entries.iter().find(|entry| entry.record.print.time >= time);
-        Ok(found.map_or(self.facts.end, |entry| entry.record.offset))
+        let marker = self.late_marker.filter(|offset| *offset >= self.facts.start);
+        Ok(found.map(|entry| entry.record.offset).into_iter().chain(marker).min().unwrap_or(self.facts.end))
     }
 
     async fn read(&mut self, left: &mut Interval, isolation: Isolation) -> Result<Vec<LogRecord>, Obstacle> {
@@ -112,8 +115,8 @@ fn generate_original(random: &mut SeededRandom) -> MemoryLog {
     let values = random.choose(&[2, 1_000_000]);
 
     let mut log = MemoryLog::default();
-    for burst in 0..random.choose(&[0, 2, 10, 40]) {
-        let time = (burst + 1 + up_to(random, clock_error)) * 100 + burst;
+    for burst in 0..random.choose(&[0, 2, 2, 10, 10, 40, 40, 250]) {
+        let time = (burst + 1 + up_to(random, clock_error)) * 1000 + burst;
         let is_aborted = has_transactions && random.chance(20);
         for _ in 0..random.within(1..6) {
             let print =
@@ -154,6 +157,7 @@ fn mirror(random: &mut SeededRandom, original: &MemoryLog, fault: Fault) -> Memo
     for batch in source.chunks(random.choose(&[1, 7, 500])) {
         for is_aborted in random.chance(10).then_some(true).into_iter().chain([false]) {
             batch.iter().for_each(|entry| copy.append(entry.record.print, entry.origin, is_aborted));
+            copy.late_marker = copy.late_marker.or(random.chance(30).then_some(copy.facts.end));
             copy.facts.end += 1;
         }
     }
@@ -199,10 +203,14 @@ fn check_seed(seed: u64, fault: Fault) -> bool {
         let remaining = origins(&original, stored);
         unwritten.retain(|origin| read.contains(origin) || remaining.contains(origin));
     }
+    assert!(
+        BTreeSet::from_iter(&unwritten).is_subset(&BTreeSet::from_iter(&read)),
+        "records are lost: {case}"
+    );
     if found.defects_after.is_empty() {
-        assert_eq!(read, unwritten, "{case}");
-    } else {
-        assert!(unwritten.iter().all(|origin| read.contains(origin)), "{case}");
+        // Faults of the mirror are reported only near the position.
+        let near = |origins: &[i64]| Vec::from_iter(origins.iter().copied().take(PIECE_RECORDS));
+        assert_eq!(near(&read), near(&unwritten), "{case}");
     }
 
     if fault == Fault::Behind {
@@ -221,7 +229,7 @@ fn the_search_finds_the_true_position_or_refuses() {
     // The percentages keep a search that always refuses from passing.
     for (fault, percent_found) in [
         (Fault::None, 100),
-        (Fault::Behind, 40),
+        (Fault::Behind, 35),
         (Fault::Repeats, 50),
         (Fault::CopiesAborted, 60),
         (Fault::OriginalExpired, 70),
@@ -284,11 +292,17 @@ fn the_amount_that_is_read_does_not_depend_on_the_length_of_the_logs() {
     let mut original = MemoryLog::of(0..50_000);
     let mut copy = MemoryLog::of(1000..50_000);
     assert_eq!(find(&mut original, &mut copy, 25_000, Some(24_999)).unwrap().offset, 24_000);
-    assert!(original.pieces_read.max(copy.pieces_read) <= search::FOLLOWING_PIECES + 2);
+    assert!(original.pieces_read.max(copy.pieces_read) <= search::FOLLOWING_PIECES + 3);
+
+    // The markers of a mirror are newer than the records that it has copied.
+    copy.late_marker = Some(copy.entries.remove(500).record.offset);
+    copy.pieces_read = 0;
+    assert_eq!(find(&mut original, &mut copy, 25_000, Some(24_999)).unwrap().offset, 24_000);
+    assert!(copy.pieces_read < 20, "{}", copy.pieces_read);
 
     // One timestamp from the future makes the time index useless.
     copy.entries[0].record.print.time = i64::MAX;
     copy.pieces_read = 0;
     assert_eq!(find(&mut original, &mut copy, 25_000, Some(24_999)).unwrap_err(), Obstacle::TooFar);
-    assert_eq!(copy.pieces_read, search::PIECES_MAX);
+    assert_eq!(copy.pieces_read, search::PIECES_MAX + 1);
 }

@@ -67,6 +67,8 @@ struct TopicReader {
     updated_at: Option<i64>,
     highest_offset: i64,
     was_taken_over: bool,
+    /// Whether its offsets were moved to a copy of the topic. The history of the copy accounts for its rows.
+    was_moved: bool,
     declared: Vec<TableAccess>,
     initial_rows: BTreeMap<String, InitialRows>,
 }
@@ -123,14 +125,19 @@ impl Writers {
                 reader.was_taken_over |= history.was_taken_over;
             }
         }
-        for logged in
-            EventQuery::of(&[EventKind::TableAccess, EventKind::InitialRows]).read_in(session).await?
+        for logged in EventQuery::of(&[EventKind::TableAccess, EventKind::InitialRows, EventKind::Reset])
+            .read_in(session)
+            .await?
         {
             let reader = readers.entry((logged.group, logged.place.topic)).or_default();
             match logged.event {
                 Event::TableAccess(access) => reader.declared.push(access),
                 Event::InitialRows { table, count } => {
                     reader.initial_rows.insert(table, InitialRows { count, counted_at: logged.at });
+                }
+                // No other reset removes the first partition.
+                Event::Plain(EventKind::Reset, _) if logged.place.partition == 0 => {
+                    reader.was_moved = logged.new_offset.is_none() && reader.updated_at.is_none();
                 }
                 _ => {}
             }
@@ -163,7 +170,7 @@ impl Writers {
     ) -> Vec<TableWriter> {
         let our_start = self.initial_rows(table, our_group, owners).map(|rows| rows.counted_at);
         let mut writers = Vec::new();
-        for ((group, topic), reader) in &self.readers {
+        for ((group, topic), reader) in self.readers.iter().filter(|(_, reader)| !reader.was_moved) {
             let access = reader.access_to(table);
             if access.is_empty() || (group == our_group && is_our_topic(topic)) {
                 continue;

@@ -80,6 +80,9 @@ struct HistoryBuilder {
     jumps: Vec<(TopicPartition, OffsetJump)>,
     /// For each partition whose next reset leads to another log, the offset from which the logs differ.
     replaced_from: BTreeMap<TopicPartition, i64>,
+    /// For each partition number, the offsets in the replaced logs of topics that have since been moved to a
+    /// copy with another name.
+    replaced_before_move: BTreeMap<i32, u64>,
 }
 
 impl HistoryBuilder {
@@ -92,6 +95,11 @@ impl HistoryBuilder {
 
         let first_partition = TopicPartition::new(place.topic.clone(), 0);
         let Some(history) = self.histories.get_mut(&place) else {
+            if kind == EventKind::LogReplaced && !self.histories.contains_key(&first_partition) {
+                *self.replaced_before_move.entry(place.partition).or_default() +=
+                    from.unwrap_or(0).unsigned_abs();
+            }
+
             // The topic was created again with fewer partitions.
             if kind == EventKind::Reset
                 && let Some(first) = self.histories.get_mut(&first_partition)
@@ -153,6 +161,11 @@ impl HistoryBuilder {
             self.histories.entry(place).or_default().jumps.push(jump);
         }
         self.histories.values_mut().for_each(PartitionHistory::follow_jumps);
+
+        // The number is an upper bound, so it can be added to every topic that may be the copy.
+        for (place, history) in self.histories.iter_mut().filter(|(_, history)| history.was_reset) {
+            history.replaced += self.replaced_before_move.get(&place.partition).copied().unwrap_or(0);
+        }
         self.histories
     }
 }

@@ -124,6 +124,12 @@ impl Refusal {
         self.here.is_empty()
     }
 
+    /// Returns whether the refusal is the one that follows a move to a copy with another name. Such a move takes
+    /// the rows away, and leaves the id of the copy in the record of the topic.
+    pub(crate) fn may_be_moved(&self) -> bool {
+        self.what == Self::TOPIC_ID && self.fence.is_none()
+    }
+
     /// Compares a stored part of an identity with its current value, and returns a refusal unless they match.
     /// A part that was never stored, as in an adopted row, always matches, and the claim fills it in. An
     /// unknown current value does not match a stored one.
@@ -151,7 +157,9 @@ impl fmt::Display for Refusal {
             f,
             "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"
         )?;
-        if *what == Self::TOPIC_ID {
+        if self.may_be_moved() {
+            f.write_str(" (its offsets were moved to a copy, or the topic was deleted and created again)")?;
+        } else if *what == Self::TOPIC_ID {
             f.write_str(" (the topic was deleted and created again)")?;
         } else if *what == Self::CLUSTER {
             f.write_str(" (the offset was stored for another Kafka cluster)")?;

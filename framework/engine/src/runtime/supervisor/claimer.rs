@@ -335,7 +335,7 @@ impl<S: Store> Claimer<S> {
             Claim::Refused(refusal) => {
                 // The cluster and topic ids are compared before the sink's name, so they are known to match.
                 let renamed = refusal.what == Refusal::SINK;
-                let is_other_cluster = refusal.what == Refusal::CLUSTER;
+                let is_other_cluster = refusal.what == Refusal::CLUSTER || refusal.may_be_moved();
                 (
                     PartitionHalt {
                         renamed,

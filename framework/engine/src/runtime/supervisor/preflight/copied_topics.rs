@@ -34,15 +34,14 @@ impl<S: Store> CopyCheck<'_, S> {
         let mut found = BTreeMap::new();
         for (topic, table) in tables {
             let originals = Vec::from_iter(foreign.iter().filter(|row| row.fills(table)));
-            let Some(written_until) = originals.iter().filter_map(|row| row.record_timestamp).max() else {
-                continue;
-            };
-            if stored.iter().any(|row| row.place.topic == *topic) {
+            if originals.is_empty() || stored.iter().any(|row| row.place.topic == *topic) {
                 continue;
             }
 
-            // A mirror creates its topic before it copies a record, so the name alone is enough evidence.
             let count = partitions.get(topic).copied().unwrap_or(0);
+            let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
+
+            // A mirror creates its topic before it copies a record, so the name alone is enough evidence.
             if originals.iter().any(|row| copies::is_mirrored_name(&row.place.topic, topic))
                 || self.has_records_until(topic, count, written_until).await?
             {
@@ -58,7 +57,14 @@ impl<S: Store> CopyCheck<'_, S> {
     }
 
     /// Returns whether a partition of a topic begins with a record that is not newer than `time`.
-    async fn has_records_until(&self, topic: &str, partitions: i32, time: i64) -> Result<bool, Failure> {
+    async fn has_records_until(
+        &self,
+        topic: &str,
+        partitions: i32,
+        time: Option<i64>,
+    ) -> Result<bool, Failure> {
+        let Some(time) = time else { return Ok(false) };
+
         let places = Vec::from_iter((0..partitions).map(|partition| TopicPartition::new(topic, partition)));
         let ends = all_ends(self.monitor, &places).await?;
         let newer = self.monitor.at_time(&places, time.saturating_add(1)).await.map_err(from_kafka)?;

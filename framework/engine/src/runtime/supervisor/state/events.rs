@@ -66,7 +66,7 @@ pub(crate) struct PartitionHalt {
     /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
     /// differs.
     pub(crate) renamed: bool,
-    /// Whether the row belongs to another Kafka cluster.
+    /// Whether the row belongs to another Kafka cluster, or may have been moved to one.
     pub(crate) is_other_cluster: bool,
     /// Whether the store has no record of the topic, so that only a reset of the whole topic works.
     pub(crate) is_topic_lost: bool,
