@@ -18,6 +18,7 @@ mod init;
 mod init_payloads;
 mod installing;
 mod kafka_properties;
+mod moving;
 mod next_day;
 mod next_records;
 mod obstacles;

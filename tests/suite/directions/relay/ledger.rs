@@ -102,3 +102,29 @@ async fn relay_reports_foreign_producer_and_foreign_ledger_record() {
         .await;
     pipeline.assert_published_once(1..=last + 1).await;
 }
+
+/// These are the steps in the manual's page on moving.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_relay_moves_to_another_cluster() {
+    let mut pipeline = <RelayPipeline>::new("moved").await;
+    pipeline.write(1..=3).await;
+    pipeline.run_until_end().await;
+    pipeline.assert_published_once(1..=3).await;
+    pipeline.write(4..=6).await;
+
+    let cluster = KafkaCluster::start(KafkaOptions::one()).await;
+    cluster.create_topic(&pipeline.topic(), 2, &[]).await;
+    pipeline.brokers = cluster.bootstrap().to_owned();
+    pipeline.kafka = Kafka::connect(cluster.bootstrap());
+    pipeline.assert_command_output(&["migrate"], 0, "created topic").await;
+    let advice = pipeline.assert_command_output(&["check"], PREFLIGHT, "another Kafka cluster").await;
+    assert!(advice.contains("--to earliest") && !advice.contains("--to copy"), "{advice}");
+
+    let reset =
+        ["reset", &pipeline.name, &pipeline.ledger(), "--to", "earliest", "--reason", "x", "--write-again"];
+    pipeline.assert_command_output(&reset[..7], REFUSED, "already published").await;
+    pipeline.assert_command_output(&reset, 0, "to 0").await;
+    pipeline.run_until_end().await;
+    pipeline.assert_published_once(4..=6).await;
+}

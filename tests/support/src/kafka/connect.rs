@@ -13,7 +13,7 @@ use crate::{cache, ports, programs};
 
 const JDBC_POM: &str = include_str!("../../connect-jdbc/pom.xml");
 /// JVM options for fast startup and low resource use.
-const SMALL_JVM: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+pub(super) const SMALL_JVM: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /// A Kafka Connect worker, which is killed when it is dropped.
 #[derive(Debug)]
@@ -79,11 +79,7 @@ impl Connect {
         connectors: &[String],
     ) -> Self {
         let port = ports::free();
-        let mut hasher = DefaultHasher::new();
-        pom.hash(&mut hasher);
-        let jars = cache::entry(&format!("connect-{:016x}", hasher.finish()), |target| {
-            install::fetch_jars(folder, target)
-        });
+        let jars = cached_jars(folder, pom);
 
         let worker = format!(
             "bootstrap.servers={}
@@ -152,4 +148,11 @@ impl Connect {
         self.process.terminate();
         self.process.wait_exit(Duration::from_secs(300)).await;
     }
+}
+
+/// Returns the folder with the jars that a POM lists, and downloads them if the POM has changed.
+pub(super) fn cached_jars(folder: &str, pom: &str) -> std::path::PathBuf {
+    let mut hasher = DefaultHasher::new();
+    pom.hash(&mut hasher);
+    cache::entry(&format!("connect-{:016x}", hasher.finish()), |target| install::fetch_jars(folder, target))
 }
