@@ -119,9 +119,17 @@ pub(super) async fn resume_with(
 /// topic's row and then the partitions in order, and writes an event for each partition.
 pub async fn reset(store: &impl SqlStore, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let moves = reset_within(store, &mut transaction, reset).await?;
+    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Clear).await?;
     store.finish(transaction).await?;
     Ok(moves)
+}
+
+/// What a reset does with the stored timestamp of each partition's last record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RecordTimes {
+    Clear,
+    /// The new offset is in a copy of the topic, so the last record is still the same.
+    Keep,
 }
 
 /// Performs a [`reset`] in a transaction that the caller commits.
@@ -129,6 +137,7 @@ pub(super) async fn reset_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
+    times: RecordTimes,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let topic = &*reset.topic.name;
     let moves = match reset.to {
@@ -152,7 +161,7 @@ pub(super) async fn reset_within<S: SqlStore>(
         moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
         stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
-    move_rows(store, transaction, reset, &targets).await?;
+    move_rows(store, transaction, reset, &targets, times).await?;
     let gone: Vec<i32> = gone.iter().map(|moved| moved.place.partition).collect();
     for gone in gone.chunks(CHUNK) {
         let statement = format!(
@@ -244,7 +253,7 @@ async fn state_reason<S: SqlStore>(
 }
 
 /// Locks all rows of a topic in partition order, and returns each partition with its offset.
-async fn lock_topic<S: SqlStore>(
+pub(super) async fn lock_topic<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &str,
@@ -293,7 +302,7 @@ async fn set_waiting<S: SqlStore>(
 }
 
 /// Stores the current topic id, or NULL, in the topic's row. Returns the recorded partition count.
-async fn update_topic_id<S: SqlStore>(
+pub(super) async fn update_topic_id<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &TopicIdentity,
@@ -374,9 +383,11 @@ async fn move_rows<S: SqlStore>(
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
     targets: &[(i32, i64)],
+    times: RecordTimes,
 ) -> Result<(), Failure> {
     insert_rows(store, transaction, reset.cluster_id, reset.topic, targets).await?;
 
+    let timestamp = if times == RecordTimes::Keep { "record_timestamp" } else { "NULL" };
     for targets in targets.chunks(CHUNK) {
         let mut offsets = String::new();
         for (partition, to) in targets {
@@ -394,7 +405,7 @@ async fn move_rows<S: SqlStore>(
                  topic_id = $4,
                  sink = $5,
                  leader_epoch = NULL,
-                 record_timestamp = NULL,
+                 record_timestamp = {timestamp},
                  {WAITING_UNLESS_PAUSED}
              WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})",
             list(&partitions)

@@ -109,7 +109,8 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// The value of `what` if the offset belongs to another Kafka cluster.
+    /// The value of `what` if the offset belongs to another Kafka cluster. It is also stored, as the first
+    /// word of a refusal.
     pub(crate) const CLUSTER: &'static str = "cluster";
     /// The value of `what` if the offset belongs to an earlier topic of the same name.
     pub(crate) const TOPIC_ID: &'static str = "topic id";
@@ -121,6 +122,12 @@ impl Refusal {
     /// temporary, for example during a rolling upgrade of the brokers.
     pub fn is_unknown(&self) -> bool {
         self.here.is_empty()
+    }
+
+    /// Returns whether the refusal is the one that follows a move to a copy with another name. Such a move takes
+    /// the rows away, and leaves the id of the copy in the record of the topic.
+    pub(crate) fn may_be_moved(&self) -> bool {
+        self.what == Self::TOPIC_ID && self.fence.is_none()
     }
 
     /// Compares a stored part of an identity with its current value, and returns a refusal unless they match.
@@ -150,13 +157,12 @@ impl fmt::Display for Refusal {
             f,
             "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"
         )?;
-        if *what == Self::TOPIC_ID {
+        if self.may_be_moved() {
+            f.write_str(" (its offsets were moved to a copy, or the topic was deleted and created again)")?;
+        } else if *what == Self::TOPIC_ID {
             f.write_str(" (the topic was deleted and created again)")?;
         } else if *what == Self::CLUSTER {
-            f.write_str(
-                " (if this topic is a copy of the one that was read, its first records would be written \
-                 again; reset each partition to the matching offset in the copy)",
-            )?;
+            f.write_str(" (the offset was stored for another Kafka cluster)")?;
         }
         Ok(())
     }
