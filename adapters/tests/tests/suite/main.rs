@@ -1,6 +1,7 @@
 //! Tests every adapter on real servers. scripts/adapters runs them.
 
 mod adapter;
+mod binary_log;
 mod commands;
 mod errors;
 mod examples;
