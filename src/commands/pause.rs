@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
-use oncesink::internal::command_hints;
+use oncesink::command_hints;
 use oncesink::internal::store::StoredState;
 use oncesink::internal::store::halts::HaltKind;
 use oncesink::internal::store::pauses::PauseScope;
@@ -84,7 +84,7 @@ pub(crate) async fn run(context: &CommandContext, pause: &PauseArgs) -> Result<E
     Ok(Exit::Done)
 }
 
-fn has_stray_commit(row: &StatusRow) -> bool {
+pub(super) fn has_stray_commit(row: &StatusRow) -> bool {
     HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::StrayCommit)
 }
 

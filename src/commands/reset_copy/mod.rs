@@ -162,6 +162,18 @@ async fn plan(
     pair: &TopicPair,
 ) -> Result<(Positions, Vec<OffsetMove>), CliError> {
     let Pairing { context, sink, cluster, stored, .. } = *pairing;
+    // The move would end this stop, and the sink would write those rows again.
+    if let Some(row) = pair.rows.iter().find(|row| super::pause::has_stray_commit(row))
+        && !reset.write_again
+    {
+        let reason = format!(
+            "{} has stopped, because custom code may have committed rows. First reset it with the old \
+             configuration, as status describes. To write those records again, add --write-again",
+            row.place
+        );
+        return Err(refusal(sink, &reason));
+    }
+
     let mut copy = TopicLog::open(cluster, &sink.group, &pair.copy.name, pair.partitions).await?;
     let positions = match method {
         Method::Records(old_cluster) => {
