@@ -35,6 +35,7 @@ fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> RawObservat
     members.members.push(member);
     let ends = PartitionBounds { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
     let cluster = ClusterView {
+        id: String::new(),
         subscriptions: HashMap::from([(name.to_owned(), BTreeSet::from(["t".into()]))]),
         topics: HashMap::from([("t".into(), TopicState::Exists { id: None, partitions })]),
         ends: places().map(|place| (place, Ok(ends))).collect(),

@@ -200,7 +200,7 @@ async fn reset_to_stored_is_refused_for_another_cluster_or_topic<P: TestDatabase
             .execute(&format!("UPDATE kafka_offsets SET {other} = 'other' WHERE partition_id = 1"))
             .await;
         let refused = command_output(launch(&pipeline.config(), &keep).run(TIMEOUT).await);
-        refused.assert_failure(1, "belong to another cluster, or to a deleted topic of the same name");
+        refused.assert_failure(1, "belong to another cluster");
         let unchanged = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
         assert_eq!(pipeline.schema.count(&unchanged).await, 1, "nothing was changed");
         pipeline
