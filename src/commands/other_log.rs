@@ -18,8 +18,10 @@ use oncesink::{TopicPartition, command_hints};
 
 use super::reset::holds_rows;
 use super::reset_copy::offsets_since;
+use super::reset_prompt::warning_line;
 use super::{CommandContext, cluster, label, sink_error, store_result};
 use crate::exit::CliError;
+use crate::logging;
 use crate::output::counted;
 use crate::registry::AnyStore;
 
@@ -74,6 +76,22 @@ impl StoredOffsets {
 
 pub(super) fn refusal(sink: &SinkSection, reason: &str) -> CliError {
     CliError::refused(format!("{}: {reason}. Nothing was changed", label(sink)))
+}
+
+fn warn(warning: &str) {
+    logging::print_line(&warning_line(warning));
+    logging::finish();
+}
+
+/// Warns that a reset of a renamed copy leaves the offsets of its original, unlike `--to copy`.
+pub(super) fn warn_about_originals(sink: &SinkSection, topic: &TopicIdentity, stored: &StoredOffsets) {
+    let names = BTreeSet::from_iter(stored.originals_of(sink, topic).into_iter().map(|row| &row.place.topic));
+    for name in names.into_iter().filter(|name| **name != topic.name && is_mirrored_name(name, &topic.name)) {
+        warn(&format!(
+            "the offsets of {name} in the other cluster remain, so a process with the old configuration can \
+             still write its records. Stop every such process"
+        ));
+    }
 }
 
 /// Returns the message of `check` if the offsets of one of these topics belong to another cluster.
@@ -147,10 +165,11 @@ impl ResetInCopy<'_> {
         let failed = |error| cluster::kafka_error(&context.config.kafka, &error);
         let names = BTreeSet::from_iter(originals.iter().map(|row| &*row.place.topic));
 
-        // A reset clears the stored time, and any record may then have been written.
-        let has_read = names.iter().flat_map(|name| stored.rows_of(name)).any(|row| row.offset > 0);
+        // A reset clears the stored time. Any record that is older than the offset row may then be written.
+        let read = names.iter().flat_map(|name| stored.rows_of(name)).filter(|row| row.offset > 0);
+        let updated_at = read.map(|row| row.updated_at).max();
         let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
-        let Some(written_until) = written_until.or(has_read.then_some(i64::MAX)) else { return Ok(()) };
+        let Some(written_until) = written_until.or(updated_at) else { return Ok(()) };
         if !would_duplicate(context, sink, topic, &names).await? {
             return Ok(());
         }
@@ -216,10 +235,13 @@ pub(super) async fn refuse_pending_letters(
 }
 
 /// Refuses if the records after these moves of one topic would collide with the rows of other records.
+///
+/// A collision that is unlikely or cannot be checked causes only a warning, unless the moves lead into a copy.
 pub(super) async fn refuse_reused_offsets(
     context: &CommandContext,
     sink: &SinkSection,
     moves: &[OffsetMove],
+    is_copy: bool,
 ) -> Result<(), CliError> {
     let Some((tables, first)) = context.registry.row_deleter(sink).zip(moves.first()) else { return Ok(()) };
     let topic = &first.place.topic;
@@ -231,7 +253,22 @@ pub(super) async fn refuse_reused_offsets(
     };
 
     for key in tables.offset_keys(sink, topic).await.map_err(failed)? {
-        if tables.has_rows_at_reused_offsets(sink, &key, moves).await.map_err(failed)? {
+        let (collides, doubt) = match tables.has_rows_at_reused_offsets(sink, &key, moves).await {
+            Err(failure) if !is_copy && matches!(failure.sql_state.as_deref(), Some("42501" | "42000")) => {
+                (true, Some("the table has a row with its offset. Checking that needs the privilege SELECT"))
+            }
+            found => {
+                let doubt = "an existing row has both its offset and its timestamp";
+                (found.map_err(failed)?, (key.has_timestamp && !is_copy).then_some(doubt))
+            }
+        };
+
+        if collides && let Some(doubt) = doubt {
+            warn(&format!(
+                "{} comes from the offset, so a record of {topic} will collide if {doubt}",
+                key.name
+            ));
+        } else if collides {
             let fix = match &key.offset {
                 Some(offset) => format!(
                     "Stop the sink and make the old values negative, as in: UPDATE {} SET {offset} = {offset} - \

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use oncesink::config::{Config, SinkSection};
 use oncesink::command_hints;
+use oncesink::config::{Config, SinkSection};
 use oncesink::internal::store::StoredState;
 use oncesink::internal::store::halts::HaltKind;
 use oncesink::internal::store::pauses::PauseScope;

@@ -15,7 +15,9 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::duplicates::{self, PlannedOffsetMove};
-use super::other_log::{ResetInCopy, StoredOffsets, refusal, refuse_pending_letters, refuse_reused_offsets};
+use super::other_log::{
+    ResetInCopy, StoredOffsets, refusal, refuse_pending_letters, refuse_reused_offsets, warn_about_originals,
+};
 use super::reset_prompt::{DeletionPrompt, REVERTS_CHANGES};
 use super::reset_rows::{self, PlannedDeletion};
 use super::{
@@ -68,6 +70,9 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             }
             if !reset.reuse_offsets && sink.relay().is_none() {
                 refuse_collisions(context, sink, &resets, &stored).await?;
+            }
+            for planned in &resets {
+                warn_about_originals(sink, &planned.topic, &stored);
             }
         }
     }
@@ -372,7 +377,7 @@ async fn refuse_collisions(
 
         if !moves.is_empty() {
             refuse_pending_letters(context, sink, &starts).await?;
-            refuse_reused_offsets(context, sink, &moves).await?;
+            refuse_reused_offsets(context, sink, &moves, false).await?;
         }
     }
     Ok(())

@@ -66,6 +66,6 @@ impl DeletionPrompt {
     }
 }
 
-fn warning_line(warning: &str) -> String {
+pub(super) fn warning_line(warning: &str) -> String {
     format!("Warning: {warning}.")
 }

@@ -38,6 +38,8 @@ pub struct OffsetKey {
     pub partition: Option<String>,
     /// The column that stores the topic's name, if it is part of the table's key.
     pub topic: Option<String>,
+    /// Whether the column is part of a key that also contains the record's timestamp, and is not a version.
+    pub has_timestamp: bool,
 }
 
 /// What one record writes to one table.
@@ -194,6 +196,9 @@ impl<T: Table> Mapping<T> {
             offset: stores(column, ColumnSource::Offset),
             partition: all().find_map(|column| stores(column, ColumnSource::Partition)),
             topic: all().filter(is_key).find_map(|column| stores(column, ColumnSource::Topic)),
+            has_timestamp: is_key(&column)
+                && self.merge.version != Some(column)
+                && all().filter(is_key).any(|column| self.sources[column] == Some(ColumnSource::Timestamp)),
         };
         all().filter(|column| is_decisive(column) && self.reads_offset(*column)).map(describe).collect()
     }

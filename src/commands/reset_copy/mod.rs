@@ -203,7 +203,7 @@ async fn plan(
         let from = |offset| if is_unchanged { offset } else { 0 };
         let affected = Vec::from_iter(pair.rows.iter().map(|row| (row.place.clone(), from(row.offset))));
         other_log::refuse_pending_letters(context, sink, &affected).await?;
-        other_log::refuse_reused_offsets(context, sink, &moves).await?;
+        other_log::refuse_reused_offsets(context, sink, &moves, true).await?;
     }
     Ok((positions, moves))
 }

@@ -14,7 +14,7 @@ use super::refusal;
 use crate::commands::other_log::StoredOffsets;
 use crate::commands::reset::{identity, require_topic};
 use crate::commands::{CommandContext, cluster, duplicates};
-use crate::exit::CliError;
+use crate::exit::{CliError, Exit};
 
 /// A copy in the configured cluster, and the offset rows of its original in the order of their partitions.
 pub(super) struct TopicPair {
@@ -47,7 +47,14 @@ impl Pairing<'_> {
 
         let mut copies = BTreeMap::new();
         for topic in BTreeSet::from_iter(topics) {
-            let (id, partitions) = require_topic(monitor, kafka, self.sink, &topic).await?;
+            let (id, partitions) =
+                require_topic(monitor, kafka, self.sink, &topic).await.map_err(|mut failed| {
+                    if failed.exit == Exit::Refused {
+                        failed.message +=
+                            ". If a mirror has added a prefix, put the name of the copy in topics";
+                    }
+                    failed
+                })?;
             match self.original_of(&topic, &id)? {
                 Some(original) => {
                     if let Some((rival, ..)) =

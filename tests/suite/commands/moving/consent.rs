@@ -162,3 +162,46 @@ async fn an_offset_that_serves_as_a_version_is_protected_in_a_recreated_topic() 
     clusters.cli(&reset).await.assert_failure(REFUSED, "t.o is a key or a version");
     clusters.succeed(&format!("{reset} --reuse-offsets")).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_key_with_the_timestamp_causes_only_a_warning_in_a_recreated_topic() {
+    let lines = format!("{INSERTS}\ncolumns = {{ at = 'timestamp', p = 'partition', o = 'offset' }}");
+    let clusters = TwoClusters::<Schema>::new("", &lines).await;
+    let TwoClusters { old, db, topic, .. } = &clusters;
+    db.execute(
+        "DROP TABLE t; CREATE TABLE t (id int, at timestamptz, p int, o bigint, PRIMARY KEY (at, p, o))",
+    )
+    .await;
+    clusters.write_half().await;
+    clusters.cli(MOVE).await.assert_failure(REFUSED, "t.o is a key");
+
+    old.delete_topic(topic).await;
+    old.create_topic(topic, 3, &[]).await;
+    let output = clusters.cli(&format!("--config old.toml {START_OVER}")).await;
+    assert!(output.err.contains("both its offset and its timestamp"), "{}", output.err);
+    output.assert_success();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn offsets_that_have_a_successor_do_not_hold_back_new_topics() {
+    let mut clusters = TwoClusters::<Sqlite>::new("us-", INSERTS).await;
+    clusters.pattern = Some(format!("^.*{}$", clusters.topic));
+    let TwoClusters { old, new, topic, copy, .. } = &clusters;
+    old.produce(topic, clusters.records(0..16)).await;
+    clusters.succeed(RUN_OLD).await;
+    // This clears the time of the last record.
+    clusters.succeed(&format!("--config old.toml reset {topic} --to latest --reason test")).await;
+
+    new.produce(copy, [Record::to(0).value(r#"{"id":98}"#)]).await;
+    let output = clusters.cli(START_OVER).await;
+    assert!(output.err.contains("Stop every such process"), "{}", output.err);
+    output.assert_success();
+
+    let sibling = format!("eu-{topic}");
+    new.create_topic(&sibling, 1, &[]).await;
+    new.produce(&sibling, [Record::to(0).value(r#"{"id":99}"#)]).await;
+    clusters.succeed(RUN).await;
+    clusters.assert_rows(18, 18).await;
+}

@@ -223,10 +223,8 @@ impl<T: Table> TableModel<T> {
             causes.add(Cause::OtherLog, Scope::AnyKey, Untraceable, None, &message);
         }
         if history.replaced > 0 {
-            let message = format!(
-                "the sink has written records of {} that were lost when its log was replaced",
-                place.topic
-            );
+            let message =
+                format!("the sink has written records of {} before its log was replaced", place.topic);
             let scope = if history.was_truncated { Scope::AnyKey } else { Scope::OtherRows };
             causes.add(Cause::OtherLog, scope, Untraceable, self.rows_of(history.replaced), &message);
         }

@@ -182,7 +182,9 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     matching.retain(|(topic, _)| !left_out.contains_key(topic));
     partitions.extend(matching.iter().cloned());
     retry
-        .wait(AwaitedService::Database, || report_missing_topics(settings, store, &monitor, &unknown, live))
+        .wait(AwaitedService::Database, || {
+            report_missing_topics(settings, store, &monitor, &cluster_id, &unknown, live)
+        })
         .await?;
 
     // Take possession of the store, and announce what the sink guarantees.

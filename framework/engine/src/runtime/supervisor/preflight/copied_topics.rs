@@ -3,7 +3,7 @@
 //! A mirror often gives its copy a new name. No claim would refuse that topic, so the sink would write its
 //! records a second time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::clients::kafka::Monitor;
@@ -41,8 +41,17 @@ impl<S: Store> CopyCheck<'_, S> {
             let count = partitions.get(topic).copied().unwrap_or(0);
             let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
 
-            // A mirror creates its topic before it copies a record, so the name alone is enough evidence.
-            if originals.iter().any(|row| copies::is_mirrored_name(&row.place.topic, topic))
+            // A mirror creates its topic before it copies a record, so the name alone is enough evidence,
+            // unless the sink already reads a successor of the original in this cluster.
+            let has_successor = |original: &str| {
+                stored.iter().any(|row| {
+                    !row.is_of_other_cluster(self.cluster_id)
+                        && row.fills(table)
+                        && copies::is_mirrored_name(original, &row.place.topic)
+                })
+            };
+            let names = BTreeSet::from_iter(originals.iter().map(|row| &*row.place.topic));
+            if names.iter().any(|name| copies::is_mirrored_name(name, topic) && !has_successor(name))
                 || self.has_records_until(topic, count, written_until).await?
             {
                 let reason = format!(

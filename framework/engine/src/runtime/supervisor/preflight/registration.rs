@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::clients::kafka::{Monitor, TopicFacts, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
-use crate::model::store::{Identity, Starts, Store, TopicIdentity};
+use crate::model::store::{Identity, Starts, Store, StoredIdentity, TopicIdentity, copies};
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{ABSENT, StallCause, StallScope};
@@ -72,17 +72,26 @@ pub(super) async fn report_missing_topics<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
+    cluster_id: &str,
     unknown: &[Arc<str>],
     live: Option<&LiveSink>,
 ) -> Result<(), Failure> {
     let Some(live) = live else { return Ok(()) };
     for (topic, recorded) in unknown.iter().zip(store.recorded(unknown).await?) {
+        let is_foreign =
+            |row: &StoredIdentity| row.place.topic == *topic && row.is_of_other_cluster(cluster_id);
         let why = if recorded.is_none_or(|partitions| partitions == 0) {
             let meant = match monitor.meant(topic).await {
                 Ok(Some(near)) => format!(". Did you mean {near}?"),
                 _ => String::new(),
             };
             format!("does not exist; waiting for it, and it will be read from its beginning{meant}")
+        } else if store.group_identities().await?.iter().any(is_foreign) {
+            format!(
+                "does not exist here, and its stored offsets belong to another Kafka cluster. If a mirror has \
+                 added a prefix, put the name of the copy in topics. {}",
+                copies::advice(&settings.name, topic)
+            )
         } else {
             let reset = format!("reset {} {topic} --to earliest --reason \"...\"", settings.name);
             format!(
