@@ -56,6 +56,66 @@ async fn a_standby_with_another_table_halts() {
     wait_until_started(&new).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_halted_process_takes_only_the_partitions_that_it_can_write() {
+    let mut pipeline = TestPipeline::new("rollout_harmless", 4).await;
+    pipeline.produce(1).await;
+    let _old = pipeline.run();
+    pipeline.wait_for_all_rows().await;
+
+    // The new process has another table for the old topic, and one more topic.
+    let added = pipeline.kafka.topic("rollout_added", 1).await;
+    for table in [format!("{}_v2", pipeline.topic), format!("{added}_v2")] {
+        pipeline.schema.execute(&format!("CREATE TABLE \"{table}\" (LIKE \"{}\")", pipeline.topic)).await;
+    }
+    pipeline.kafka.produce(&added, [Record::to(0).value(crate::harness::row(0, 0))]).await;
+    let config = pipeline
+        .config()
+        .replace("topics = [", &format!("table.table = '${{topic}}_v2'\ntopics = [\"{added}\", "));
+    let with_new_file = |arguments: &[&str]| pipeline.command(arguments).file("oncesink.toml", &config);
+    let new = with_new_file(&["run"]).start();
+    let confirm = with_new_file(&["reset", &pipeline.topic, "--to", "stored", "--reason", "renamed"]);
+    wait_until_halted(&new, "sink differs").await;
+
+    // It has joined the group, and the old process still writes all four partitions.
+    let added_rows = format!("\"{added}_v2\"");
+    eventually_within(TIMEOUT, || pipeline.schema.count(&added_rows), |rows| *rows == 1).await;
+    pipeline.produce(5).await;
+    pipeline.wait_for_all_rows().await;
+    pipeline.cli("status --check").await.assert_success();
+
+    let (code, lines) = confirm.run(TIMEOUT).await;
+    assert_eq!(code, 0, "{lines:#?}");
+    wait_until_started(&new).await;
+    pipeline.produce(1).await;
+    let renamed_rows = format!("\"{}_v2\"", pipeline.topic);
+    eventually_within(TIMEOUT, || pipeline.schema.count(&renamed_rows), |rows| *rows > 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() {
+    let mut pipeline = TestPipeline::new("rollout_alone", 2).await;
+    pipeline.produce(1).await;
+    pipeline.run_until_end().await;
+
+    pipeline.schema.execute(&format!("CREATE TABLE orders_v2 (LIKE \"{}\")", pipeline.topic)).await;
+    pipeline.sink_lines = "table.table = 'orders_v2'".to_owned();
+    let new = pipeline.run();
+    let http = Http::of(&new).await;
+    let refused = |(_, text): &(u16, String)| text.matches("state=\"refused\"} 1").count() == 2;
+    eventually_within(TIMEOUT, || http.get("/metrics"), refused).await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 503).await;
+
+    let status = async || pipeline.cli("status").await.assert_success();
+    eventually_within(TIMEOUT, status, |text| text.contains("sink differs") && text.contains("--to stored"))
+        .await;
+
+    pipeline.cli("reset @ --to stored --reason renamed").await.assert_success();
+    pipeline.produce(3).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count("orders_v2"), |rows| *rows == 6).await;
+    eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 200).await;
+}
+
 async fn a_renamed_sink_halts_until_its_reset<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::create("rollout_name", 1).await;
     pipeline.produce(1).await;

@@ -209,18 +209,15 @@ async fn second_sink_in_group_is_refused_without_fencing_the_first() {
 
     let other = pipeline.config().replace("[sinks.ledger]", "[sinks.second]");
     let second = command_with_config(&other, &["run"]).start();
-    let line = wait_for_log(&second, &["refused", "sink differs", "oncesink reset second"]).await;
-    let moved = if line.text.contains(&format!("{}/0 refused", pipeline.topic)) { 0 } else { 1 };
-    assert_eq!(offset_column(&pipeline, &pipeline.topic, moved, "owner_epoch").await, epochs[moved as usize]);
-    assert_eq!(offset_column(&pipeline, &pipeline.topic, moved, "state").await.as_deref(), Some("running"));
+    wait_for_log(&second, &["refused", "sink differs", "oncesink reset second"]).await;
 
-    // The first sink continues with the partition that it kept. It regains the other one when the second sink
-    // has left.
-    let kept = 1 - moved;
-    let more = pipeline.records(kept, 5);
-    pipeline.kafka.produce(&pipeline.topic, more).await;
-    wait_for_offset(&pipeline, &pipeline.topic, kept, 15).await;
-    assert_eq!(offset_column(&pipeline, &pipeline.topic, kept, "owner_epoch").await, epochs[kept as usize]);
+    // The first sink keeps both partitions.
+    pipeline.produce(5).await;
+    pipeline.wait_for_all_rows().await;
+    for (partition, epoch) in (0..).zip(epochs) {
+        assert_eq!(offset_column(&pipeline, &pipeline.topic, partition, "owner_epoch").await, epoch);
+    }
+
     shut_down(second).await;
     pipeline.produce(5).await;
     pipeline.wait_for_all_rows().await;

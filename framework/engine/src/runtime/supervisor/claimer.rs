@@ -334,17 +334,7 @@ impl<S: Store> Claimer<S> {
     fn halted(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
         let (halt, found) = match answer {
             Claim::Refused(refusal) => {
-                // The cluster and topic ids are compared before the sink's name, so they are known to match.
-                let renamed = refusal.what == Refusal::SINK;
-                let is_other_cluster = refusal.what == Refusal::CLUSTER || refusal.may_be_moved();
-                (
-                    PartitionHalt {
-                        renamed,
-                        is_other_cluster,
-                        ..PartitionHalt::refused(refusal.to_string())
-                    },
-                    ClaimFinding::OtherIdentity(refusal.fence),
-                )
+                (PartitionHalt::for_refusal(&refusal), ClaimFinding::OtherIdentity(refusal.fence))
             }
             _ if self.store.seat().is_some() => (
                 PartitionHalt::stopped(

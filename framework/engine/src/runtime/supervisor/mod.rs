@@ -14,6 +14,7 @@ mod lag_ages;
 mod live;
 mod new_topics;
 pub(crate) mod preflight;
+mod refused_topics;
 mod restarts;
 mod rollout;
 mod run;

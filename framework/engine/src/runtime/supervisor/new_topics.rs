@@ -65,6 +65,8 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
             let new: Vec<(Arc<str>, i32)> = matching
                 .into_iter()
                 .filter(|(topic, _)| !self.checked.subscription.contains(topic))
+                // A topic whose offsets are refused has its own watcher.
+                .filter(|(topic, _)| !self.checked.targets.contains_key(topic))
                 .collect();
 
             // A topic that is being read by now, or that was deleted, is not waiting any more.

@@ -173,6 +173,10 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
     let checks = async {
         let mut checked =
             check_for::<S, K>(settings, store, config, Some(live)).await.map_err(SinkOutcome::Refused)?;
+        // A batch job ends at once, and its exit code reports a refused partition.
+        if !settings.until_end {
+            super::refused_topics::withhold(&**store, &checked).await;
+        }
         static_member::drop_outdated_assignment(settings, &checked).await;
         Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
     };
@@ -248,6 +252,8 @@ struct Supervisor<S: Store> {
     subscription: Subscription,
     /// Whether the sink has no topic yet, and so has no reason to join the group.
     no_topic_yet: bool,
+    /// Whether the session began without some topics, because their offsets were refused.
+    has_withheld_topics: bool,
     partitions: PartitionMachine,
     /// The partitions that have committed a transaction since the last tick.
     active: HashSet<TopicPartition>,

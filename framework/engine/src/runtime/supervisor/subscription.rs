@@ -1,8 +1,8 @@
 //! The topics that a sink currently reads, each with its target.
 //!
 //! Invariant: this one list determines the group subscription, the topics that are checked every second, and
-//! the targets that claims store. It only grows. A deleted topic stays in it, so that a recreated one is
-//! recognized by its new id.
+//! the targets that claims store. It only grows once a Kafka client exists. A deleted topic stays in it, so
+//! that a recreated one is recognized by its new id.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -43,6 +43,11 @@ impl Subscription {
 
     pub(crate) fn add(&self, topic: Arc<str>, target: Arc<str>) {
         self.lock().insert(topic, target);
+    }
+
+    /// Removes a topic before the first Kafka client is created. Returns whether it was in the list.
+    pub(crate) fn withhold(&self, topic: &str) -> bool {
+        self.lock().remove(topic).is_some()
     }
 
     /// Records the columns that identify the source records of a topic's rows.

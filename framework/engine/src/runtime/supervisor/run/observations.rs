@@ -105,7 +105,10 @@ impl<S: Store> Supervisor<S> {
         }
         // If these are the sink's first topics, it still has to join the group.
         self.joined &= !std::mem::take(&mut self.no_topic_yet);
-        let topics = self.subscription.topics().iter().map(|topic| topic.to_string()).collect();
+        self.dirty = true;
+
+        let topics: Vec<String> = self.subscription.topics().iter().map(|topic| topic.to_string()).collect();
+        self.live.set_topics(topics.len());
         self.consumer.send(ConsumerCommand::Subscribe(topics));
     }
 

@@ -3,7 +3,8 @@
 use super::*;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::preflight::empty_target_check;
-use crate::runtime::supervisor::{handover, lag_ages, rollout};
+use crate::runtime::supervisor::refused_topics::RefusedTopicWatcher;
+use crate::runtime::supervisor::{handover, lag_ages};
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -54,13 +55,15 @@ impl<S: Store> Supervisor<S> {
 
         let mut status_logger = StatusLogger::new(settings, checked, live);
         if no_topic_yet {
+            status_logger.joined();
+        }
+        if no_topic_yet && checked.targets.is_empty() {
             tracing::info!(
                 "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
                  beginning",
                 settings.name,
                 settings.topics.join(", ")
             );
-            status_logger.joined();
         }
 
         Ok(Self {
@@ -84,6 +87,7 @@ impl<S: Store> Supervisor<S> {
             completing: None,
             subscription,
             no_topic_yet,
+            has_withheld_topics: topics.len() < checked.targets.len(),
             active: HashSet::new(),
             topic_ids: HashMap::new(),
             foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
@@ -243,8 +247,13 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             // A batch job replaces no other process, and its exit code reports a refused partition.
             live.rollout().offsets = Some(Ok(()));
         } else {
-            let offsets = rollout::watch_offsets(Arc::clone(store), Arc::clone(checked), Arc::clone(live));
-            watchers.push(tokio::spawn(offsets).abort_handle());
+            let refused = RefusedTopicWatcher {
+                store: Arc::clone(store),
+                checked: Arc::clone(checked),
+                live: Arc::clone(live),
+                to_supervisor: to_supervisor.clone(),
+            };
+            watchers.push(tokio::spawn(refused.watch()).abort_handle());
         }
         if let Some(dedupe) = &settings.dedupe {
             let expiry = EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone());

@@ -45,7 +45,11 @@ impl<S: Store> Supervisor<S> {
         let here = |partition: &AssignedPartition| !partition.is_leaving();
         let halted =
             |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
-        let is_here = |place: &TopicPartition| self.partitions.get(place).is_some_and(here);
+        // The partitions of a withheld topic are reported by its watcher, although they are not assigned.
+        let is_here = |place: &TopicPartition| match self.partitions.get(place) {
+            Some(partition) => here(partition),
+            None => !self.subscription.contains(&place.topic),
+        };
         self.live.stall_table().tidy(Instant::now(), is_here, halted);
         let leaderless: HashSet<_> =
             self.live.stall_table().partitions_with(StallCause::Leader).into_iter().collect();
@@ -58,7 +62,9 @@ impl<S: Store> Supervisor<S> {
         }
         drop(shown);
         self.live.set_joined(self.joined);
-        self.live.rollout().is_admitted |= self.joined || self.consumer.was_member();
+        // A process whose only topics are withheld has not asked the group yet.
+        let has_joined = self.joined && !(self.no_topic_yet && self.has_withheld_topics);
+        self.live.rollout().is_admitted |= has_joined || self.consumer.was_member();
         let first = self
             .partitions
             .iter()

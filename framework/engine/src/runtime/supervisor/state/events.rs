@@ -7,7 +7,7 @@ use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
-use crate::model::store::{Fence, StoredState};
+use crate::model::store::{Fence, Refusal, StoredState};
 use crate::runtime::writer::GiveUpReason;
 use crate::util::command_hints;
 
@@ -201,6 +201,16 @@ impl PartitionHalt {
     /// Creates a halt for an offset row that has another identity.
     pub(crate) fn refused(reason: impl Into<String>) -> Self {
         Self { state: HaltCategory::Refused, ..Self::stopped(reason) }
+    }
+
+    /// Creates the halt for a refused claim.
+    pub(crate) fn for_refusal(refusal: &Refusal) -> Self {
+        Self {
+            // The cluster and topic ids are compared before the sink's name, so they are known to match.
+            renamed: refusal.what == Refusal::SINK,
+            is_other_cluster: refusal.what == Refusal::CLUSTER || refusal.may_be_moved(),
+            ..Self::refused(refusal.to_string())
+        }
     }
 }
 
