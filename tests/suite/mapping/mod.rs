@@ -5,6 +5,7 @@ pub(crate) mod behaviour;
 mod binlog_events;
 pub(crate) mod capabilities;
 mod debezium_types;
+mod envelopes;
 mod expressions;
 mod fixture;
 mod natural_keys;

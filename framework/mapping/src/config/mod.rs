@@ -214,6 +214,16 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
              mapping that writes must have the same format, fields, delimiter, header and null",
         );
     }
+    let mut unwrappings = sections
+        .iter()
+        .filter(|section| section.write_mode != WriteMode::Skip)
+        .map(|section| (section.unwraps_value, section.unwraps_key));
+    if unwrappings.next().is_some_and(|first| unwrappings.any(|other| other != first)) {
+        return Err(
+            "a record is decoded once for all table mappings, so every mapping that writes must have the same \
+             unwrap_value and unwrap_key",
+        );
+    }
     let replaces_beside = |one: &TableMappingSection| {
         sections.iter().any(|other| other.write_mode == WriteMode::Replace && !other.when.excludes(&one.when))
     };

@@ -37,6 +37,10 @@ pub struct TableMappingSection {
     pub(crate) flatten: Option<String>,
     /// The path to the rows within the record's value.
     pub(crate) rows: Option<Vec<String>>,
+    /// `unwrap_value`: whether the Kafka Connect envelope of a value is unwrapped.
+    pub(crate) unwraps_value: Option<bool>,
+    /// `unwrap_key`: whether the Kafka Connect envelope of a key is unwrapped.
+    pub(crate) unwraps_key: Option<bool>,
     pub(crate) when: RecordFilter,
     /// The condition under which a record deletes its rows instead of writing them.
     pub(crate) delete_when: Option<RecordFilter>,
@@ -263,6 +267,9 @@ impl TryFrom<TableMappingSection> for TableConfig {
         }
         if section.merges_into_rows() {
             return Err("this connector does not support unknown_fields = \"merge:...\"");
+        }
+        if section.unwraps_value.or(section.unwraps_key).is_some() {
+            return Err("this connector does not support unwrap_value or unwrap_key");
         }
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()

@@ -194,8 +194,9 @@ impl fmt::Debug for Document<'_> {
 /// Decodes the values, or the keys, of successive records in any format that a record reveals by itself.
 pub(crate) struct DocumentDecoder<'b> {
     pub(super) context: Rc<DocumentContext<'b>>,
-    /// This is `None` if a Kafka Connect envelope is to be read like any other object.
-    envelopes: Option<EnvelopeReader<'b>>,
+    /// This is false if a Kafka Connect envelope is to be read like any other object.
+    pub(crate) opens_envelopes: bool,
+    envelopes: EnvelopeReader<'b>,
     pub(super) registry: RegistryDecoder<'b>,
 }
 
@@ -203,14 +204,15 @@ impl<'b> DocumentDecoder<'b> {
     pub(crate) fn new(opens_envelopes: bool, arena: &'b RecordArena) -> Self {
         Self {
             context: Rc::new(DocumentContext { arena, objects: RefCell::new(ObjectReader::new()) }),
-            envelopes: opens_envelopes.then(EnvelopeReader::default),
+            opens_envelopes,
+            envelopes: EnvelopeReader::default(),
             registry: RegistryDecoder::new(JsonWriter::new(arena)),
         }
     }
 
     /// Creates a decoder that is dropped after one record. It opens envelopes.
     pub(super) fn for_one_record(arena: &'b RecordArena) -> Self {
-        Self { envelopes: Some(EnvelopeReader::for_one_record()), ..Self::new(false, arena) }
+        Self { envelopes: EnvelopeReader::for_one_record(), ..Self::new(true, arena) }
     }
 
     /// Makes a document of JSON text.
@@ -286,9 +288,10 @@ impl<'b> DocumentDecoder<'b> {
     /// Returns the payload of a Kafka Connect envelope, or `None` if the bytes are not an envelope.
     #[inline]
     pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, RecordError> {
-        match &mut self.envelopes {
-            Some(envelopes) if may_be_envelope(bytes) => envelopes.open(bytes, &self.context),
-            _ => Ok(None),
+        if self.opens_envelopes && may_be_envelope(bytes) {
+            self.envelopes.open(bytes, &self.context)
+        } else {
+            Ok(None)
         }
     }
 }

@@ -7,6 +7,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::envelopes::ImpliedArchive;
 use super::step::{RecordResult, RoutedValue, RowStep};
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
@@ -17,7 +18,7 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
-use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
+use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
 use crate::table::column::{AcceptedValueKind, Table};
 
@@ -79,23 +80,6 @@ impl<T: Table> TopicRoutes<T> {
         self.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))))
     }
 
-    /// Returns whether Kafka Connect envelopes are opened around values, and around keys. They stay closed
-    /// for a single plain mapping of a real table that has columns for the fields of the envelope itself.
-    fn opens_envelopes(&self) -> (bool, bool) {
-        const MEMBERS: [&str; 2] = ["schema", "payload"];
-        let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return (true, true) };
-        if !mapping.section.is_plain() || mapping.is_selection() {
-            return (true, true);
-        }
-        let known = MEMBERS.into_iter().filter(|name| mapping.slot_for(name).is_some()).count();
-        let takes_value = match mapping.unknown {
-            UnknownFieldPolicy::Error => known == MEMBERS.len(),
-            UnknownFieldPolicy::Ignore => known > 0 || mapping.has(&ColumnSource::Value(Vec::new())),
-            UnknownFieldPolicy::Column(_) => true,
-        };
-        (!takes_value, !MEMBERS.into_iter().any(|name| mapping.key_projection.reads(name)))
-    }
-
     /// Returns whether keys are only stored as bytes. Such a key may begin like one that names a schema, so
     /// the registry must not be asked about it.
     fn takes_keys_raw(&self) -> bool {
@@ -119,7 +103,7 @@ impl<T: Table> TopicRoutes<T> {
 
     /// Returns the decoder for values that are text or opaque bytes. Returns `None` if they reveal their
     /// format.
-    fn text_decoder(&self) -> Option<TextDecoder<'_>> {
+    pub(crate) fn text_decoder(&self) -> Option<TextDecoder<'_>> {
         let skips_by_value = self
             .sections
             .iter()
@@ -214,6 +198,8 @@ fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
 pub(crate) struct RecordRouter<'t, 'b, T> {
     topic: &'t TopicRoutes<T>,
     values: DocumentDecoder<'b>,
+    /// This is present if each value decides whether its envelope is unwrapped.
+    archive: Option<ImpliedArchive<'t, T>>,
     text: Option<TextDecoder<'t>>,
     /// Decodes the values that have no known format, if the mappings accept them.
     plain: Option<TextDecoder<'t>>,
@@ -230,15 +216,15 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
 
 impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
-        let (opens_value, opens_key) = topic.opens_envelopes();
         let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
             || topic.has_condition_on_key();
         Self {
             topic,
-            values: DocumentDecoder::new(opens_value, arena),
+            values: DocumentDecoder::new(topic.unwraps_values(), arena),
+            archive: topic.implied_archive(),
             text: topic.text_decoder(),
             plain: topic.plain_decoder(),
-            keys: reads_key.then(|| DocumentDecoder::new(opens_key, arena)),
+            keys: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
             takes_keys_raw: topic.takes_keys_raw(),
             splits_arrays: !topic.mappings().any(|mapping| {
                 mapping.section.rows.as_ref().is_some_and(Vec::is_empty) || mapping.stores_arrays_whole()
@@ -269,6 +255,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let key = self.key(record);
+        if let Some(archive) = &self.archive {
+            archive.unwraps(record.value().unwrap_or_default(), &mut self.values);
+        }
+
         let decoded = match self
             .text
             .as_ref()
@@ -298,6 +288,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         };
 
         for (nth, node) in several.into_iter().enumerate() {
+            if let Some(archive) = &self.archive {
+                archive.unwraps(node.raw.as_bytes(), &mut self.values);
+            }
+
             let payload =
                 self.values.payload(node.raw.as_bytes()).map_err(|error| self.topic.reject(record, error))?;
             let value = payload.unwrap_or_else(|| self.values.document(node));

@@ -128,6 +128,8 @@ pub(super) struct RawSection {
     null: Option<String>,
     flatten: Option<String>,
     rows: Option<FieldPath>,
+    unwrap_value: Option<bool>,
+    unwrap_key: Option<bool>,
     #[serde(default)]
     when: RecordFilter,
     delete_when: Option<RecordFilter>,
@@ -279,6 +281,8 @@ impl TryFrom<RawSection> for TableMappingSection {
             is_debezium,
             text,
             flatten: written.flatten,
+            unwraps_value: written.unwrap_value,
+            unwraps_key: written.unwrap_key,
             rows,
             when,
             delete_when: written.delete_when,

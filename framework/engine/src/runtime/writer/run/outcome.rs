@@ -184,7 +184,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return;
             }
             if records.len() < RECORDS_MIN {
-                account = Account::new(Vec::new(), account.left_out);
+                let Account { left_out, closed_envelopes, .. } = account;
+                account = Account { left_out, closed_envelopes, ..Account::default() };
             }
             account.left_out.retain(|field| self.settings.bad_record_log.is_new_field(topic, field));
             for (name, text) in account.remarks() {

@@ -1,0 +1,38 @@
+//! Warns about Kafka Connect envelopes that stay closed although no option says so. Adding an unrelated option
+//! to such a mapping would unwrap them, and so change its rows.
+
+use oncesink_engine::Record;
+
+use crate::decode::arena::RecordArena;
+use crate::decode::document::DocumentDecoder;
+use crate::route::topic::TopicRoutes;
+use crate::table::column::Table;
+
+const VALUES: &str = "the values have a Kafka Connect envelope, and the mapping reads that envelope instead of the \
+                      fields of its payload. To write those fields, set unwrap_value = true. To keep these rows, set \
+                      unwrap_value = false, so that other options cannot change them";
+const KEYS: &str = "the keys have a Kafka Connect envelope, and the mapping reads that envelope instead of its \
+                    payload. To keep such keys, set unwrap_key = false, so that other options cannot change them. If \
+                    the table is empty or has only the payloads, set unwrap_key = true";
+
+/// Returns a named warning for the values, and one for the keys, if such an envelope is among these records.
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<(String, String)> {
+    let arena = RecordArena::default();
+    let mut detector = DocumentDecoder::new(true, &arena);
+    let mut decoder = DocumentDecoder::new(true, &arena);
+    let mut is_envelope = |bytes| detector.payload(bytes).is_ok_and(|payload| payload.is_some());
+    let mut warnings = Vec::new();
+
+    // No option changes a value that is only stored as bytes.
+    if let Some(archive) = topic.implied_archive().filter(|_| topic.text_decoder().is_none()) {
+        let mut values = records.iter().filter_map(Record::value);
+        if values.any(|value| is_envelope(value) && !archive.unwraps(value, &mut decoder)) {
+            warnings.push(("unwrap_value".to_owned(), VALUES.to_owned()));
+        }
+    }
+
+    if topic.implies_wrapped_keys() && records.iter().filter_map(Record::key).any(is_envelope) {
+        warnings.push(("unwrap_key".to_owned(), KEYS.to_owned()));
+    }
+    warnings
+}

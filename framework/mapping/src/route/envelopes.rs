@@ -1,0 +1,113 @@
+//! Decides whether the Kafka Connect envelopes around a topic's values and keys are unwrapped.
+//!
+//! `unwrap_value` and `unwrap_key` decide that if they are set. Otherwise an envelope is unwrapped, unless the
+//! mapping appears to store the envelope itself. That implied choice must not change for a mapping that has
+//! written correct rows, so it is reported with a warning instead of being simplified.
+
+use super::topic::{TableRoute, TopicRoutes};
+use crate::decode::document::{Document, DocumentDecoder};
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::source::ColumnSource;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+const MEMBERS: [&str; 2] = ["schema", "payload"];
+
+impl<T: Table> TopicRoutes<T> {
+    /// Returns the only mapping of the topic, if it is of the kind that can imply a closed envelope.
+    fn plain_mapping(&self) -> Option<&Mapping<T>> {
+        let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return None };
+        (mapping.section.is_plain() && !mapping.is_selection()).then_some(&**mapping)
+    }
+
+    /// Returns false if `unwrap_value` is turned off. See [`Self::implied_archive`] for the other exception.
+    pub(super) fn unwraps_values(&self) -> bool {
+        self.mappings().all(|mapping| mapping.section.unwraps_value != Some(false))
+    }
+
+    /// Returns whether the envelopes of keys are unwrapped.
+    pub(super) fn unwraps_keys(&self) -> bool {
+        let explicit = self.mappings().find_map(|mapping| mapping.section.unwraps_key);
+        explicit.unwrap_or_else(|| !self.implies_wrapped_keys())
+    }
+
+    /// Returns whether keys keep their envelopes although no option says so.
+    pub(crate) fn implies_wrapped_keys(&self) -> bool {
+        self.plain_mapping().is_some_and(|mapping| {
+            mapping.section.unwraps_key.is_none()
+                && MEMBERS.into_iter().any(|name| mapping.key_projection.reads(name))
+        })
+    }
+
+    /// Returns the mapping if it could store the envelope of a value, and no option says whether it should.
+    pub(crate) fn implied_archive(&self) -> Option<ImpliedArchive<'_, T>> {
+        let mapping = self.plain_mapping().filter(|mapping| mapping.section.unwraps_value.is_none())?;
+        let members = Vec::from_iter(MEMBERS.into_iter().filter_map(|name| mapping.slot_for(name)));
+        let takes_envelope = match mapping.unknown {
+            UnknownFieldPolicy::Error => members.len() == MEMBERS.len(),
+            UnknownFieldPolicy::Ignore => {
+                !members.is_empty() || mapping.has(&ColumnSource::Value(Vec::new()))
+            }
+            UnknownFieldPolicy::Column(_) => true,
+        };
+        if !takes_envelope {
+            return None;
+        }
+
+        let mut data = data_slots(mapping);
+        data.retain(|slot| !members.contains(slot));
+        Some(ImpliedArchive { mapping, members, data })
+    }
+}
+
+/// Returns the slots of the columns that are meant for a record's fields. An archive of envelopes often has its
+/// own id, time or status, whose names can also occur in a payload.
+fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
+    let primary_key = mapping.table.primary_key();
+    let mut slots = Vec::new();
+
+    for (index, column) in mapping.table.columns().iter().enumerate() {
+        let Some(ColumnSource::Field(slot) | ColumnSource::Below(slot, _)) = &mapping.sources[index] else {
+            continue;
+        };
+        let may_be_own = primary_key.contains(&column.name)
+            || mapping.converters[index].is_time()
+            || (mapping.mode == Mode::Insert && column.not_null);
+        if column.required || !may_be_own {
+            slots.push(*slot);
+        }
+    }
+    slots
+}
+
+/// A mapping that stores the envelope of a value, unless the payload has data for its columns.
+pub(crate) struct ImpliedArchive<'t, T> {
+    mapping: &'t Mapping<T>,
+    /// The slots of `schema` and `payload`, if the mapping reads them.
+    members: Vec<usize>,
+    /// The slots that only a payload can fill.
+    data: Vec<usize>,
+}
+
+impl<T: Table> ImpliedArchive<'_, T> {
+    /// Returns whether these bytes are an envelope that must be unwrapped. It leaves the decoder in that mode.
+    pub(crate) fn unwraps<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> bool {
+        decoder.opens_envelopes = !self.data.is_empty();
+        let payload = decoder.payload(bytes).ok().flatten();
+
+        decoder.opens_envelopes = payload.is_some_and(|payload| self.is_filled_by(&payload));
+        decoder.opens_envelopes
+    }
+
+    /// Returns whether a payload fills a column that its envelope cannot, and all those that the envelope does.
+    fn is_filled_by(&self, payload: &Document<'_>) -> bool {
+        // The schema also describes a payload that is null or omits fields.
+        let declared = payload.schema.and_then(|schema| schema.fields()).unwrap_or_default();
+        let declared = declared.iter().map(|(name, _)| name.as_str());
+        let present = payload.names().unwrap_or_default().iter().map(|name| &**name);
+        let filled = Vec::from_iter(present.chain(declared).filter_map(|name| self.mapping.slot_for(name)));
+
+        self.data.iter().any(|slot| filled.contains(slot))
+            && self.members.iter().all(|slot| filled.contains(slot))
+    }
+}

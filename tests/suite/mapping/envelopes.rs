@@ -1,0 +1,104 @@
+//! Tests when the Kafka Connect envelopes of values and keys are unwrapped.
+
+use oncesink_test_support::kafka::Record;
+use serde_json::{Value, json};
+
+use crate::harness::{Sqlite, TestDatabase, TestPipeline, on_all};
+
+fn envelope(payload: &Value) -> String {
+    let fields = payload.as_object().unwrap().iter().map(
+        |(name, value)| json!({ "field": name, "type": if value.is_number() { "int32" } else { "string" } }),
+    );
+    let schema = json!({ "type": "struct", "fields": Vec::from_iter(fields) });
+    format!(r#"{{"schema":{schema},"payload":{payload}}}"#)
+}
+
+/// Runs `check` and `run`, and asserts that both or neither name this option.
+async fn run<P: TestDatabase>(pipeline: &TestPipeline<P>, option: &str, is_named: bool) {
+    for command in ["check", "run --until-end"] {
+        let (code, lines) =
+            pipeline.command(&Vec::from_iter(command.split(' '))).run(crate::harness::TIMEOUT).await;
+        assert_eq!(code, 0, "{lines:#?}");
+        assert_eq!(lines.iter().any(|line| line.text.contains(option)), is_named, "{command}: {lines:#?}");
+    }
+}
+
+async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::create("envelope_merge", 1).await;
+    let json = if P::KIND == "postgres" { "jsonb" } else { "json" };
+    pipeline.schema.execute(&format!("CREATE TABLE o (id int PRIMARY KEY, status text, extra {json})")).await;
+
+    let payloads = [json!({ "id": 1, "status": "new" }), json!({ "id": 1, "status": "paid", "coupon": "X" })];
+    let records = payloads.map(|payload| Record::to(0).key("1").value(envelope(&payload)));
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+
+    pipeline.sink_lines = "table = { table = 'o', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
+    run(&pipeline, "unwrap_value", false).await;
+
+    assert_eq!(pipeline.schema.count("o").await, 1);
+    let coupon = if P::KIND == "postgres" { "extra ->> 'coupon'" } else { "extra ->> '$.coupon'" };
+    assert_eq!(pipeline.schema.count(&format!("o WHERE status = 'paid' AND {coupon} = 'X'")).await, 1);
+}
+
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_column_for_unknown_fields_does_not_hide_the_payload
+);
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_keeps_its_envelopes_until_an_option_says_otherwise() {
+    let mut pipeline = TestPipeline::<Sqlite>::create("envelope_archive", 1).await;
+    let columns = "id INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, \
+                   status TEXT NOT NULL DEFAULT 'new', note TEXT, doc JSON";
+    pipeline.schema.execute(&format!("CREATE TABLE archive ({columns})")).await;
+    let value = envelope(&json!({ "id": 70, "at": "2026-01-01T00:00:00Z", "status": "paid", "n": 5 }));
+
+    for (options, warns) in [
+        ("", true),
+        (", unwrap_value = false", false),
+        (", unwrap_value = false, flatten = '__', columns.note = { optional = true }", false),
+        (", unwrap_value = true", false),
+    ] {
+        pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value.clone())]).await;
+        pipeline.sink_lines =
+            format!("table = {{ table = 'archive', unknown_fields = 'column:doc'{options} }}");
+        run(&pipeline, "unwrap_value", warns).await;
+    }
+
+    let rows =
+        "SELECT id || ' ' || status || ' ' || ifnull(doc ->> '$.payload.n', doc) FROM archive ORDER BY id";
+    assert_eq!(pipeline.schema.texts(rows).await, ["1 new 5", "2 new 5", "3 new 5", r#"70 paid {"n":5}"#]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ignoring_unknown_fields_does_not_hide_a_field_named_payload() {
+    let mut pipeline = TestPipeline::<Sqlite>::create("envelope_ignore", 1).await;
+    pipeline.schema.execute("CREATE TABLE events (kind TEXT, payload TEXT)").await;
+    let value = envelope(&json!({ "kind": "paid", "payload": "text", "other": 1 }));
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value)]).await;
+
+    pipeline.sink_lines = "table = { table = 'events', unknown_fields = 'ignore' }".to_owned();
+    run(&pipeline, "unwrap_value", false).await;
+
+    assert_eq!(pipeline.schema.texts("SELECT kind || ' ' || payload FROM events").await, ["paid text"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_key_keeps_its_envelope_once_the_named_option_is_set() {
+    const KEY: &str = r#"{"schema":{"type":"string"},"payload":"A-1"}"#;
+    let mut pipeline = TestPipeline::<Sqlite>::create("envelope_key", 1).await;
+    pipeline.schema.execute("CREATE TABLE o (id TEXT PRIMARY KEY, n INTEGER)").await;
+
+    for (n, options, warns, expected) in [
+        (1, "", true, vec![format!("{KEY} 1")]),
+        (2, ", unwrap_key = false, columns.n = { optional = true }", false, vec![format!("{KEY} 2")]),
+        (3, ", unwrap_key = true", false, vec![format!("{KEY} 2"), "A-1 3".to_owned()]),
+    ] {
+        let record = Record::to(0).key(KEY).value(envelope(&json!({ "n": n })));
+        pipeline.kafka.produce(&pipeline.topic, [record]).await;
+        pipeline.sink_lines = format!("table = {{ table = 'o', key = ['id'], columns.id = 'key'{options} }}");
+        run(&pipeline, "unwrap_key", warns).await;
+
+        assert_eq!(pipeline.schema.texts("SELECT id || ' ' || n FROM o ORDER BY n").await, expected);
+    }
+}
