@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::without_advice;
-use oncesink::plan::{Account, FieldPathMatch};
+use oncesink::plan::{Account, FieldPathMatch, Preview};
 use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
 use super::check::{CheckFinding, SAMPLED};
@@ -104,7 +104,9 @@ pub(super) async fn mapping(
     let sampled = previewed.becomes.len();
     let takeover =
         if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };
-    let has_warnings = !takeover.is_empty() || !previewed.account.misread.is_empty();
+    let has_warnings = !takeover.is_empty()
+        || !previewed.account.misread.is_empty()
+        || !previewed.account.closed_envelopes.is_empty();
     let records = match sampled {
         0 => {
             let text = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
@@ -129,14 +131,15 @@ pub(super) async fn mapping(
             )
         }
     };
-    let stops = describe_stop(sink, sample, &bad);
+    let stops = describe_stop(context, sink, topic, sample, &previewed.becomes).await;
     let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
 
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
-    let takes_none =
-        !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
+    let writes_nothing = previewed.becomes.iter().flatten().all(Vec::is_empty);
+    let takes_none = writes_nothing && !previewed.account.unmet.is_empty();
     let has_wrong_option = takes_none || previewed.account.places.iter().any(FieldPathMatch::is_missing);
-    let cannot_write = stops.is_some() || bad.len() == sampled;
+    let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, bad));
+    let cannot_write = stops.is_some() || bad.len() == sampled || (will_stop && writes_nothing);
     let is_wrong = cannot_write || has_wrong_option;
     let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
 
@@ -179,12 +182,44 @@ fn describe_fields(
     parts.join("; ")
 }
 
-/// Describes the first partition that cannot continue, because its next record is bad.
-fn describe_stop(sink: &SinkSection, sample: &TopicSample, bad: &[&BadRecord]) -> Option<String> {
-    let BadRecord { place: partition, offset, .. } =
-        bad.iter().find(|bad| stops_partition(sink, bad) && sample.continues_with(&bad.place, bad.offset))?;
-    let preview = command_hints::command(format_args!("preview {} {partition}@{offset}", sink.name));
-    Some(format!("{partition} cannot continue, because its next record is bad ({preview} shows it)"))
+/// What a record would write to each target, which is nothing if it is skipped.
+type RecordOutcome = Result<Vec<(String, Preview)>, BadRecord>;
+
+/// Describes the first partition that would stop at a bad record before it writes anything. `outcomes` are those
+/// of the first records of the sample.
+async fn describe_stop(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    sample: &TopicSample,
+    outcomes: &[RecordOutcome],
+) -> Option<String> {
+    let is_skipped = |outcome: &RecordOutcome| outcome.as_ref().is_ok_and(Vec::is_empty);
+    let records = sample.records(usize::MAX);
+
+    // A skipped record decides nothing, so the records behind it have to be looked at too.
+    let mut longer = None;
+    if sample.has_waiting() && outcomes.iter().any(is_skipped) && outcomes.len() < records.len() {
+        longer = sample::previewed(context, sink, topic, records.clone()).await.ok();
+    }
+    let outcomes = longer.as_ref().map_or(outcomes, |(_, previewed)| &previewed.becomes);
+
+    let mut decided = BTreeSet::new();
+    let bad = records
+        .iter()
+        .zip(outcomes)
+        .filter(|(record, outcome)| !is_skipped(outcome) && decided.insert(record.partition()))
+        .filter_map(|(_, outcome)| outcome.as_ref().err())
+        .find(|bad| stops_partition(sink, bad) && sample.has_certain_start(&bad.place))?;
+
+    let BadRecord { place, offset, .. } = bad;
+    let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
+    let skip =
+        command_hints::command(format_args!("skip {} {place} --expect {offset} --reason \"...\"", sink.name));
+    Some(format!(
+        "{place} cannot continue, because its next record is bad ({preview} shows it). If that is only a stray \
+         record, start the sink anyway, and when the partition has stopped there, run: {skip}"
+    ))
 }
 
 /// Suggests `optional` if no sampled record has the field path of a column.

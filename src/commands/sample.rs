@@ -142,11 +142,9 @@ impl TopicSample {
         alternate(self.newest.iter().map(|part| Vec::from_iter(part.records()).into_iter().rev()), limit)
     }
 
-    /// Returns whether a partition is certain to continue with this very record.
-    pub(crate) fn continues_with(&self, place: &TopicPartition, offset: i64) -> bool {
-        let part = self.next.iter().find(|part| part.topic_partition() == place);
-        self.positioned.contains(place)
-            && part.and_then(|part| part.records().next()).is_some_and(|first| first.offset() == offset)
+    /// Returns whether a partition is certain to continue with its records in [`Self::records`].
+    pub(crate) fn has_certain_start(&self, place: &TopicPartition) -> bool {
+        self.positioned.contains(place) && self.next.iter().any(|part| part.topic_partition() == place)
     }
 }
 

@@ -69,3 +69,21 @@ async fn check_fails_before_the_first_run_if_the_first_record_is_bad() {
         run(&pipeline, "check").await.assert_success();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_fails_if_only_skipped_records_precede_a_bad_one() {
+    let mut pipeline = TestPipeline::new("next_skipped", 2).await;
+    pipeline.sink_lines = "table = [{ when = { 'value.kind' = 'ddl' }, mode = 'skip' }, {}]".to_owned();
+    let skipped = (0..15).map(|_| Record::to(0).value("{\"kind\":\"ddl\"}"));
+    pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(skipped.chain([bad()]))).await;
+    pipeline.produce(30).await;
+
+    let skip = format!("skip ledger {}/0 --expect 15 --reason", pipeline.topic);
+    run(&pipeline, "check").await.assert_failure(3, &skip);
+    run(&pipeline, &format!("{skip} stray")).await.assert_failure(1, "If the sink has never run, start it");
+
+    assert_eq!(run(&pipeline, "run --until-end").await.code, 4);
+    run(&pipeline, &format!("{skip} stray")).await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.count().await, 60);
+}

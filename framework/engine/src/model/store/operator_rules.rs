@@ -274,7 +274,12 @@ pub fn standing(
     group: &str,
     place: &TopicPartition,
 ) -> Result<LockedRow, CommandError> {
-    found.ok_or_else(|| CommandError::Refused(format!("{place} has no stored offset in group {group}")))
+    found.ok_or_else(|| {
+        CommandError::Refused(format!(
+            "{place} has no stored offset in group {group}. If the sink has never run, start it, and repeat this \
+             command when the partition has stopped"
+        ))
+    })
 }
 
 /// Refuses a command unless the stored offset is the one that the operator expects.
