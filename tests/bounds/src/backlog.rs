@@ -7,9 +7,11 @@ use crate::scale::NOISE;
 use crate::testbed::Testbed;
 
 const PARTITIONS: i32 = 6;
-/// The default of the option `memory`. It applies to anonymous memory. The resident part of the program's code
-/// depends on the build and on the page cache, and says nothing about buffering.
-const LIMIT_MB: f64 = 64.0;
+/// The limit for anonymous memory, if the allocator retains no large blocks. The resident part of the program's
+/// code depends on the build and on the page cache, and says nothing about buffering.
+const LIMIT_MB: f64 = 50.0;
+/// Makes glibc return large blocks to the system. What it retains by default varies by a quarter between runs.
+const FIXED_THRESHOLD: (&str, &str) = ("MALLOC_MMAP_THRESHOLD_", "131072");
 pub(crate) const COLUMNS: &str =
     "id bigint, customer_id bigint, amount numeric(12,2), status text, note text";
 
@@ -27,10 +29,19 @@ pub(crate) fn order(n: u64) -> String {
 }
 
 pub(crate) async fn measure(testbed: &Testbed, rows: u64) -> Vec<Bound> {
-    let tenth = write_backlog(testbed, rows / 10).await.seconds;
-    let Cost { seconds, resident_mb, anonymous_mb } = write_backlog(testbed, rows).await;
-    let memory =
-        format!("backlog: peak anonymous memory with {rows} records ({resident_mb:.0} MB with code)");
+    let small_topic = fill_topic(testbed, rows / 10).await;
+    let tenth = write_backlog(testbed, &small_topic, rows / 10, &[]).await.seconds;
+
+    let topic = fill_topic(testbed, rows).await;
+    let by_default = write_backlog(testbed, &topic, rows, &[]).await;
+    let anonymous_mb = write_backlog(testbed, &topic, rows, &[FIXED_THRESHOLD]).await.anonymous_mb;
+
+    let seconds = by_default.seconds;
+    let memory = format!(
+        "backlog: peak anonymous memory with {rows} records and a fixed mmap threshold (by default {:.0} MB, and \
+         {:.0} MB with code)",
+        by_default.anonymous_mb, by_default.resident_mb
+    );
     let time =
         format!("backlog: time of {rows} records ({seconds:.1} s) against a tenth of them ({tenth:.1} s)");
     vec![
@@ -46,12 +57,17 @@ struct Cost {
     anonymous_mb: f64,
 }
 
-async fn write_backlog(testbed: &Testbed, rows: u64) -> Cost {
+async fn fill_topic(testbed: &Testbed, rows: u64) -> String {
     let topic = testbed.kafka.topic("backlog", PARTITIONS).await;
     testbed.kafka.fill(&topic, PARTITIONS, rows, order).await;
-    let sink = testbed.sink(&topic, COLUMNS, "", "").await;
+    topic
+}
 
-    let process = sink.start(&["run", "--until-end"]);
+async fn write_backlog(testbed: &Testbed, topic: &str, rows: u64, environment: &[(&str, &str)]) -> Cost {
+    let sink = testbed.sink(topic, COLUMNS, "", "").await;
+
+    let launch = sink.launch(&["run", "--until-end"]);
+    let process = environment.iter().fold(launch, |launch, (name, value)| launch.env(*name, *value)).start();
     // The kernel records no peak for anonymous memory alone.
     let sample = async {
         let mut peak = 0.0_f64;

@@ -12,6 +12,7 @@ mod message;
 mod metadata;
 mod partitions;
 mod requests;
+mod reset;
 mod restart;
 mod scale;
 mod slow_table;
@@ -64,6 +65,8 @@ enum Name {
     Start,
     /// The first row after a restart with a backlog in 50 Debezium topics.
     Restart,
+    /// The deletion of a long range of rows, within the server's idle timeout.
+    Reset,
 }
 
 /// A measured value and its limit.
@@ -136,6 +139,7 @@ async fn run(arguments: &Arguments) -> ExitCode {
             Name::Scale => scale::measure(&testbed).await,
             Name::Requests => requests::measure(&testbed).await,
             Name::Restart => restart::measure(&testbed).await,
+            Name::Reset => reset::measure(&testbed).await,
             Name::Start => start::measure(&testbed).await,
         };
         for bound in bounds {

@@ -68,10 +68,15 @@ impl Sink {
         Self { schema: self.schema.clone(), config: self.config.replace(old, new) }
     }
 
+    /// Prepares the command with this sink's configuration.
+    pub(crate) fn launch(&self, arguments: &[&str]) -> Launch {
+        let launch = Launch::new(program()).file("oncesink.toml", &self.config);
+        launch.args(["--config", "oncesink.toml"]).args(arguments.iter().copied())
+    }
+
     /// Starts the command with this sink's configuration.
     pub(crate) fn start(&self, arguments: &[&str]) -> Process {
-        let launch = Launch::new(program()).file("oncesink.toml", &self.config);
-        launch.args(["--config", "oncesink.toml"]).args(arguments.iter().copied()).start()
+        self.launch(arguments).start()
     }
 
     /// Waits until the table has exactly this many rows.

@@ -15,7 +15,7 @@ on_all!(
     #[slow_on(mysql, sqlite)]
     a_bug_stops_only_its_partition_at_its_record,
     #[ignore = "slow"]
-    a_hanging_call_gets_the_full_timeout_only_once,
+    retries_of_a_hanging_call_get_a_shorter_timeout,
     #[ignore = "slow"]
     an_error_that_may_pass_is_retried_and_can_be_skipped
 );
@@ -106,7 +106,7 @@ async fn hanging<C: Sql>(db: &mut C, payment: Payment, service: &Arc<Service>) -
     Ok(())
 }
 
-async fn a_hanging_call_gets_the_full_timeout_only_once<P: BankDatabase>() {
+async fn retries_of_a_hanging_call_get_a_shorter_timeout<P: BankDatabase>() {
     async fn hanging_batch<C: Sql>(
         db: &mut C,
         payments: Vec<Payment>,

@@ -7,7 +7,7 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{Sqlite, TIMEOUT, TestPipeline};
 
-const PEAK_MAX_MB: f64 = 200.0;
+const PEAK_MAX_MB: f64 = 150.0;
 
 /// Loads this many copies of a document, and checks the peak memory of the process.
 async fn load(copies: i64, document: &str) {

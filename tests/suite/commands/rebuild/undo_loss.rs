@@ -288,7 +288,7 @@ async fn rows_of_compacted_records_are_kept_after_compaction_is_switched_off() {
 }
 
 /// Uses SQLite, which has no idle timeout. On a busy machine, an unoptimized build can exceed that of a server
-/// while it reads the rows of one window.
+/// while it reads the rows of one window. `scripts/bounds reset` runs the optimized build on Postgres.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_long_range_is_checked_to_its_end() {
