@@ -5,12 +5,13 @@ import subprocess
 from graphlib import TopologicalSorter
 
 metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--format-version=1", "--no-deps"]))
+members = {crate["name"] for crate in metadata["packages"]}
 # `cargo publish` drops a development dependency that has no version. All others must be in the registry first.
 needs = {
     crate["name"]: sorted(
         dependency["name"]
         for dependency in crate["dependencies"]
-        if "path" in dependency and (dependency["kind"], dependency["req"]) != ("dev", "*")
+        if dependency["name"] in members and (dependency["kind"], dependency["req"]) != ("dev", "*")
     )
     for crate in metadata["packages"]
     if crate["publish"] != []
