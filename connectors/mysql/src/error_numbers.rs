@@ -99,6 +99,7 @@ pub(crate) const ER_SP_DOES_NOT_EXIST: u16 = 1305;
 pub(crate) const ER_QUERY_INTERRUPTED: u16 = 1317;
 pub(crate) const ER_WRONG_OBJECT: u16 = 1347;
 pub(crate) const ER_VIEW_INVALID: u16 = 1356;
+pub(crate) const ER_TRG_DOES_NOT_EXIST: u16 = 1360;
 pub(crate) const ER_NO_DEFAULT_FOR_FIELD: u16 = 1364;
 pub(crate) const ER_DIVISION_BY_ZERO: u16 = 1365;
 pub(crate) const ER_TRUNCATED_WRONG_VALUE_FOR_FIELD: u16 = 1366;

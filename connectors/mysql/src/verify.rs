@@ -33,7 +33,8 @@ const COLUMNS: &str = "
 const TRIGGERS: &str = "
     SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
 
-/// A query for the triggers on the other tables of a database.
+/// A query for the triggers on the other tables of a database. MySQL lists their code without the escapes of
+/// its strings. That does no harm here, because the search for a table ignores all quotes.
 const OTHER_TRIGGERS: &str = "
     SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, '') FROM information_schema.TRIGGERS
      WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE <> ?";

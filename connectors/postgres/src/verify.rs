@@ -16,7 +16,7 @@ use oncesink_sql::plan::Changes;
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
-use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions, read_objects};
+use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions, read_objects, with_user_triggers};
 use crate::encode::{Attempt, EncodedBatch};
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
@@ -65,7 +65,7 @@ const RULES: &str = r"
                       AND (i.indisexclusion OR pg_get_indexdef(i.indexrelid) ~ 'NULLS NOT DISTINCT')) AS has_exclusions,
            EXISTS (SELECT FROM pg_catalog.pg_constraint k
                     WHERE k.conrelid = $1 AND (k.contype = 'f' OR 1 > ANY (k.conkey)))
-               OR EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND NOT t.tgisinternal)
+               OR EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND @is_user_trigger)
                OR EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = $1) AS has_others";
 
 /// A query for the rules of a table, and for the triggers that may write it. The latter come with their bodies.
@@ -77,7 +77,7 @@ const WRITERS: &str = r"
       FROM pg_catalog.pg_class own JOIN pg_catalog.pg_namespace n ON n.oid = own.relnamespace,
            pg_catalog.pg_trigger t JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid
       JOIN pg_catalog.pg_class c ON c.oid = t.tgrelid
-     WHERE own.oid = $1 AND NOT t.tgisinternal AND t.tgenabled::text IN ('A', $2)
+     WHERE own.oid = $1 AND @is_user_trigger AND t.tgenabled::text IN ('A', $2)
        AND strpos(lower(p.prosrc), lower(own.relname::text)) > 0
        AND (c.relnamespace = n.oid OR n.nspname = 'public' OR strpos(lower(p.prosrc), lower(n.nspname::text)) > 0)";
 
@@ -110,7 +110,11 @@ impl VerifiableDatabase for Postgres {
         // Printing a definition can lock its table, and the rollback releases that lock.
         tx.sql().execute("SAVEPOINT oncesink_catalog").await?;
         let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
-        let found = sqlx::query(RULES).persistent(false).bind(table.oid).fetch_one(tx.sql()).await?;
+        let found = sqlx::query(&with_user_triggers(RULES))
+            .persistent(false)
+            .bind(table.oid)
+            .fetch_one(tx.sql())
+            .await?;
         tx.sql()
             .execute("ROLLBACK TO SAVEPOINT oncesink_catalog; RELEASE SAVEPOINT oncesink_catalog")
             .await?;
@@ -136,7 +140,7 @@ impl VerifiableDatabase for Postgres {
     async fn objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, Failure> {
         let mut objects = read_objects(tx, table).await?;
         let enabled = if tx.is_replica() { "R" } else { "O" };
-        let writers: Vec<(String, Option<String>)> = sqlx::query_as(WRITERS)
+        let writers: Vec<(String, Option<String>)> = sqlx::query_as(&with_user_triggers(WRITERS))
             .persistent(false)
             .bind(table.oid)
             .bind(enabled)

@@ -1,6 +1,8 @@
 //! Which triggers let records be merged, and which values they see. `random::triggers` tries their
 //! combinations.
 
+use oncesink_test_support::sqlite::File;
+
 use super::fixture::{Fixture, UPSERT, row_trigger};
 use crate::harness::schema_in_new_database;
 use crate::harness::writer::migrate;
@@ -25,6 +27,8 @@ async fn only_unknown_code_that_fires_prevents_merging_on_postgres() {
         (stamp.clone(), UPSERT, true),
         (with_condition("OLD.* IS DISTINCT FROM NEW.*"), UPSERT, true),
         (with_condition("NEW.n = 1"), UPSERT, false),
+        (stamp.replace("UPDATE", "UPDATE OF n"), UPSERT, false),
+        (stamp.replace("UPDATE", "UPDATE OF n"), HARMLESS, true),
         (unknown.clone(), UPSERT, false),
         (unknown.clone(), HARMLESS, true),
         (unknown.replace("EACH ROW", "EACH STATEMENT"), UPSERT, true),
@@ -154,4 +158,114 @@ async fn an_omitted_default_does_not_bypass_a_trigger_that_masks_only_inserts() 
         fixture.write([(1, r#""card":"123456""#)]).await;
         assert_eq!(fixture.query("SELECT n, card FROM t").await, "50 56", "{trigger}");
     }
+}
+
+#[tokio::test]
+async fn an_escape_in_a_string_does_not_hide_the_rest_of_a_mysql_trigger() {
+    for (sql_mode, message) in [
+        ("", "'id can''t be negative'"),
+        ("", r"'id can\'t be negative'"),
+        ("", r#""id is below 0"" again""#),
+        ("", r"_utf8mb4'@event in C:\\'"),
+        ("NO_BACKSLASH_ESCAPES", r"'C:\'"),
+    ] {
+        let mut fixture = Fixture::on_mysql(
+            &format!("{ACCOUNT} SET sql_mode = '{sql_mode}'; {}", guard_and_clamp(message)),
+            "table.columns.n.add = true",
+        )
+        .await;
+
+        fixture.write([(1, r#""n":-5"#)]).await;
+        assert_eq!(fixture.query("SELECT n FROM t").await, "45", "{message}");
+    }
+}
+
+/// Returns MySQL triggers for INSERT and UPDATE, whose code only differs if the message contains `@event`.
+fn guard_and_clamp(message: &str) -> String {
+    let triggers = ["INSERT", "UPDATE"].map(|event| {
+        format!(
+            "CREATE TRIGGER `for each row {event}` BEFORE {event} ON t FOR /* Always. */ each ROW BEGIN
+                 IF NEW.ext < 0 THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = {}; END IF;
+                 SET NEW.n = GREATEST(NEW.n, 0);
+             END",
+            message.replace("@event", event)
+        )
+    });
+    triggers.join(";")
+}
+
+#[tokio::test]
+async fn timestamp_triggers_from_a_dump_or_with_an_order_are_recognized_on_mysql() {
+    let setup = format!(
+        "{TABLE};
+         /*!50003 CREATE*/ /*!50003 TRIGGER g BEFORE UPDATE ON t FOR EACH ROW SET NEW.at = NOW() */;
+         CREATE TRIGGER h BEFORE UPDATE ON t FOR EACH ROW FOLLOWS g SET NEW.at = NOW()"
+    );
+
+    assert!(is_merged(&mut Fixture::on_mysql(&setup, UPSERT).await).await);
+}
+
+#[tokio::test]
+async fn a_timestamp_for_the_update_of_another_column_is_set_in_every_row() {
+    const ORDERS: &str = "CREATE TABLE t (ext int PRIMARY KEY, status text, changed_at timestamp);";
+    let on_postgres = row_trigger("BEFORE UPDATE OF status", "NEW.changed_at := now();");
+    let on_sqlite = "CREATE TRIGGER g AFTER UPDATE OF status ON t
+                     BEGIN UPDATE t SET changed_at = CURRENT_TIMESTAMP WHERE ext = NEW.ext; END";
+    let file = File::new("update_of");
+    migrate(&file.url()).await;
+
+    for mut fixture in [
+        Fixture::on_postgres(&format!("{ORDERS} {on_postgres}"), UPSERT).await,
+        Fixture::new(&file.url(), &file.url(), &format!("{ORDERS} {on_sqlite}"), UPSERT).await,
+    ] {
+        let orders = (0..20).flat_map(|ext| [(ext, r#""status":"new""#), (ext, r#""status":"paid""#)]);
+        fixture.write(orders).await;
+        assert_eq!(fixture.query("SELECT count(changed_at) FROM t WHERE status = 'paid'").await, "20");
+    }
+}
+
+#[tokio::test]
+async fn a_timestamp_for_another_column_leaves_the_total_to_other_triggers() {
+    let setup = format!(
+        "{ACCOUNT} ALTER TABLE t ADD at timestamp; {} {}",
+        row_trigger("BEFORE INSERT OR UPDATE", "NEW.n := greatest(NEW.n, 0);"),
+        row_trigger("BEFORE INSERT OR UPDATE OF card", "NEW.at := now();").replace("on_row", "stamp")
+    );
+    let mut fixture = Fixture::on_postgres(&setup, "table.columns.n.add = true").await;
+
+    fixture.write([(1, r#""n":-5"#)]).await;
+    assert_eq!(fixture.query("SELECT n FROM t").await, "45");
+}
+
+/// The table `t` is a partition. It inherits the internal triggers of a foreign key and a deferrable constraint.
+const PARTITION: &str = "
+    CREATE TABLE owners (id int PRIMARY KEY);
+    CREATE TABLE whole (ext int PRIMARY KEY, n int, owner int REFERENCES owners, UNIQUE (ext, n) DEFERRABLE)
+        PARTITION BY RANGE (ext);
+    CREATE TABLE t PARTITION OF whole DEFAULT;
+    CREATE TABLE audit (n int); GRANT ALL ON audit TO @role;";
+
+fn inherited_audit_trigger() -> String {
+    row_trigger("AFTER INSERT OR UPDATE", "INSERT INTO audit VALUES (NEW.n);").replace("ON t", "ON whole")
+}
+
+/// Postgres 13 and 14 mark such a trigger as internal.
+#[tokio::test]
+async fn a_trigger_that_a_partition_inherits_sees_each_record() {
+    let trigger = inherited_audit_trigger();
+    let changes = Vec::from_iter((0..10).map(|n| format!(r#""n":{n}"#)));
+
+    for trigger in [trigger.replace("CREATE TRIGGER", "CREATE CONSTRAINT TRIGGER"), trigger] {
+        let mut fixture = Fixture::on_postgres(&format!("{PARTITION} {trigger}"), UPSERT).await;
+
+        fixture.write(changes.iter().map(|change| (1, change.as_str()))).await;
+        assert_eq!(fixture.query("SELECT n FROM audit ORDER BY n").await, "0 1 2 3 4 5 6 7 8 9", "{trigger}");
+    }
+}
+
+#[tokio::test]
+async fn a_trigger_that_a_partition_inherits_later_is_noticed() {
+    let setup = format!("{PARTITION} ALTER TABLE whole ADD CHECK (n <> 2)");
+
+    assert_change_is_noticed(Fixture::on_postgres(&setup, UPSERT).await, &inherited_audit_trigger()).await;
 }

@@ -14,6 +14,7 @@ mod nontransactional;
 mod objects;
 mod omissions;
 mod read;
+mod stored_code;
 mod time_zone;
 mod triggers;
 pub(crate) mod unique;

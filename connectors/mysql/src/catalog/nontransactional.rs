@@ -12,20 +12,16 @@ use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind};
 use oncesink_sql::plan;
 use sqlx::Row;
 
-use super::Table;
+use super::stored_code::create_statement;
+use super::{CatalogTrigger, Table};
 use crate::quote;
 use crate::store::Tx;
 
-/// MariaDB hides the body of a trigger from an account without the TRIGGER privilege.
-const TRIGGERS: &str = "
-    SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, ''), EVENT_MANIPULATION
-      FROM information_schema.TRIGGERS
-     WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
-
+/// Finds a procedure if our account may see its code.
 const PROCEDURE: &str = "
-    SELECT ROUTINE_DEFINITION
+    SELECT 1
       FROM information_schema.ROUTINES
-     WHERE ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ? AND ROUTINE_TYPE = 'PROCEDURE'";
+     WHERE ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ? AND ROUTINE_TYPE = 'PROCEDURE' AND ROUTINE_DEFINITION <> ''";
 
 const ENGINE: &str = "
     SELECT t.ENGINE
@@ -57,14 +53,14 @@ impl SqlOperation {
         })
     }
 
-    /// Returns whether this operation can fire a trigger for the given event.
-    fn fires(self, event: &str) -> bool {
+    /// Returns whether this operation can fire a trigger.
+    fn fires(self, trigger: &CatalogTrigger) -> bool {
         match self {
-            Self::Insert => event == "INSERT",
-            Self::Upsert => event != "DELETE",
+            Self::Insert => trigger.fires_on("INSERT"),
+            Self::Upsert => trigger.fires_on("INSERT") || trigger.fires_on("UPDATE"),
             Self::Replace => true,
-            Self::Update => event == "UPDATE",
-            Self::Delete => event == "DELETE",
+            Self::Update => trigger.fires_on("UPDATE"),
+            Self::Delete => trigger.fires_on("DELETE"),
             Self::Call => false,
         }
     }
@@ -102,7 +98,7 @@ pub(super) async fn refuse_nontransactional_writes(
         {
             return Err(refusal(table, by, &schema, &name, &engine));
         }
-        for (trigger, body) in bodies(tx, operation, &schema, &name).await? {
+        for (trigger, body) in bodies(tx, table, operation, &schema, &name).await? {
             let by = by.clone().or(trigger);
             next.extend(actions(&body).into_iter().map(|action| {
                 (action.operation, action.schema.unwrap_or_else(|| schema.clone()), action.name, by.clone())
@@ -138,23 +134,27 @@ async fn nontransactional_engine(
 /// see them. A trigger comes with its name.
 async fn bodies(
     tx: &mut Tx,
+    target: &Table,
     operation: SqlOperation,
     schema: &str,
     name: &str,
 ) -> Result<Vec<(Option<String>, String)>, sqlx::Error> {
-    let mut bodies = Vec::new();
     if operation == SqlOperation::Call {
-        for row in sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await? {
-            bodies.push((None, row.try_get_unchecked::<Option<String>, _>(0)?.unwrap_or_default()));
+        let visible = sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await?;
+        if visible.is_empty() {
+            return Ok(Vec::new());
         }
-        return Ok(bodies);
+        let statement = create_statement(tx, "PROCEDURE", schema, name).await?;
+        return Ok(Vec::from_iter(statement.map(|statement| (None, statement))));
     }
-    for row in sqlx::query(TRIGGERS).bind(schema).bind(name).fetch_all(tx.sql()).await? {
-        if operation.fires(&row.try_get_unchecked::<String, _>(2)?) {
-            bodies.push((Some(row.try_get_unchecked(0)?), row.try_get_unchecked(1)?));
-        }
-    }
-    Ok(bodies)
+
+    let triggers = if schema == target.schema && name == target.name {
+        target.triggers.clone().unwrap_or_default()
+    } else {
+        CatalogTrigger::read_visible(tx, schema, name).await?
+    };
+    let fired = triggers.into_iter().filter(|trigger| operation.fires(trigger));
+    Ok(fired.map(|trigger| (Some(trigger.name), trigger.body)).collect())
 }
 
 /// The keywords that can appear between a statement's first keyword and its table.

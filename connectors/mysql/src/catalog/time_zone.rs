@@ -17,16 +17,10 @@ use crate::store::Tx;
 /// The second at which the server's time zone tables end, in January 2038.
 const END_OF_RULES: i64 = i32::MAX as i64;
 
-const TRIGGERS: &str = "
-    SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, '')
-      FROM information_schema.TRIGGERS
-     WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?
-     ORDER BY 1";
-
 /// Gives a table or a custom statement the session's zone, or what the warning about a missing zone needs.
 pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Table, SinkError> {
     if let Some(zone) = tx.other_time_zone() {
-        let computations = computations(tx, &table).await?;
+        let computations = computations(tx, &table);
         table.objects.push(TableObject::OtherTimeZone { zone, computations });
     }
     let Some(session_zone) = tx.server().local_zone().cloned() else { return Ok(table) };
@@ -62,11 +56,11 @@ async fn require_same_rules(tx: &mut Tx, zone: &SessionZone) -> Result<(), Failu
     )))
 }
 
-async fn computations(tx: &mut Tx, table: &Table) -> Result<Vec<Computation>, sqlx::Error> {
+fn computations(tx: &Tx, table: &Table) -> Vec<Computation> {
     let mut computations = Vec::new();
     // The values of a copy were computed by its source.
     if table.statement.is_some() || tx.is_replica() {
-        return Ok(computations);
+        return computations;
     }
     let items = definition::items(&table.definition, &MYSQL);
     for (column, kind) in table.columns.iter().zip(&table.kinds) {
@@ -80,9 +74,8 @@ async fn computations(tx: &mut Tx, table: &Table) -> Result<Vec<Computation>, sq
             is_instant: matches!(kind, Some(ColumnType::Timestamp { .. })),
         });
     }
-    for row in sqlx::query(TRIGGERS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await? {
-        computations
-            .push(Computation::Trigger { name: row.try_get_unchecked(0)?, sql: row.try_get_unchecked(1)? });
+    for trigger in table.triggers.iter().flatten() {
+        computations.push(Computation::Trigger { name: trigger.name.clone(), sql: trigger.body.clone() });
     }
-    Ok(computations)
+    computations
 }

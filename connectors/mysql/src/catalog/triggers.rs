@@ -9,6 +9,7 @@ use sqlx::{Executor, Row};
 
 use super::Table;
 use super::objects::sees_triggers;
+use super::stored_code::create_statement;
 use crate::store::Tx;
 
 const FORMS: TriggerForms<'static> = TriggerForms::new(&[
@@ -27,35 +28,68 @@ const FORMS: TriggerForms<'static> = TriggerForms::new(&[
     ("FUNCTION", &["now", "sysdate", "curdate"]),
 ]);
 
-/// A trigger as the catalog lists it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A trigger as the catalog lists it, with its code.
+#[derive(Clone, Debug)]
 pub(crate) struct CatalogTrigger {
-    name: String,
+    pub(super) name: String,
     pub(super) is_before: bool,
     /// On MariaDB, one trigger can have several events.
     events: String,
-    /// MariaDB may list a trigger without its code.
-    body: String,
+    /// The code as it is listed, which only serves to notice changes.
+    listed_body: String,
+    /// The code as it runs. MariaDB may list a trigger without its code.
+    pub(super) body: String,
 }
 
 impl CatalogTrigger {
     /// Returns `None` if our account cannot see the table's triggers.
     pub(super) async fn read_all(tx: &mut Tx, table: &Table) -> Result<Option<Vec<Self>>, sqlx::Error> {
-        let triggers = Self::from_rows(&tx.sql().fetch_all(&*Self::query(table)).await?)?;
+        let triggers = Self::read_visible(tx, &table.schema, &table.name).await?;
         Ok((!triggers.is_empty() || sees_triggers(tx, table).await?).then_some(triggers))
     }
 
-    pub(crate) fn query(table: &Table) -> String {
+    /// Returns those triggers of a table that our account can see, sorted by name.
+    pub(super) async fn read_visible(
+        tx: &mut Tx,
+        schema: &str,
+        table: &str,
+    ) -> Result<Vec<Self>, sqlx::Error> {
+        let rows = tx.sql().fetch_all(&*Self::query(schema, table)).await?;
+
+        let mut triggers = Vec::new();
+        for mut trigger in Self::from_rows(&rows)? {
+            if !trigger.listed_body.is_empty() {
+                let Some(statement) = create_statement(tx, "TRIGGER", schema, &trigger.name).await? else {
+                    continue;
+                };
+                trigger.body = body_of(&statement);
+            }
+            triggers.push(trigger);
+        }
+        Ok(triggers)
+    }
+
+    pub(crate) fn query(schema: &str, table: &str) -> String {
         format!(
             "SELECT TRIGGER_NAME, ACTION_TIMING, EVENT_MANIPULATION, ACTION_STATEMENT FROM information_schema.TRIGGERS \
              WHERE EVENT_OBJECT_SCHEMA = _utf8mb4 X'{}' AND EVENT_OBJECT_TABLE = _utf8mb4 X'{}'",
-            hex::encode(&table.schema),
-            hex::encode(&table.name)
+            hex::encode(schema),
+            hex::encode(table)
         )
     }
 
-    /// Reads the result of [`Self::query`].
-    pub(crate) fn from_rows(rows: &[MySqlRow]) -> Result<Vec<Self>, sqlx::Error> {
+    /// Returns whether the result of [`Self::query`] still lists exactly the known triggers.
+    pub(crate) fn are_unchanged(known: &[Self], rows: &[MySqlRow]) -> Result<bool, sqlx::Error> {
+        let listed = Self::from_rows(rows)?;
+        Ok(known.iter().map(Self::listing).eq(listed.iter().map(Self::listing)))
+    }
+
+    fn listing(&self) -> (&str, bool, &str, &str) {
+        (&self.name, self.is_before, &self.events, &self.listed_body)
+    }
+
+    /// Reads the result of [`Self::query`], which lacks `body`.
+    fn from_rows(rows: &[MySqlRow]) -> Result<Vec<Self>, sqlx::Error> {
         let mut triggers = Vec::new();
         for row in rows {
             let body: Option<&[u8]> = row.try_get_unchecked(3)?;
@@ -63,7 +97,8 @@ impl CatalogTrigger {
                 name: row.try_get_unchecked(0)?,
                 is_before: row.try_get_unchecked::<&str, _>(1)? == "BEFORE",
                 events: row.try_get_unchecked(2)?,
-                body: String::from_utf8_lossy(body.unwrap_or_default()).into_owned(),
+                listed_body: String::from_utf8_lossy(body.unwrap_or_default()).into_owned(),
+                body: String::new(),
             });
         }
 
@@ -96,6 +131,19 @@ impl CatalogTrigger {
     }
 }
 
+/// Returns what follows FOR EACH ROW in a CREATE TRIGGER statement. The servers store no FOLLOWS or PRECEDES.
+fn body_of(statement: &str) -> String {
+    let mut tokens = MYSQL.tokens(statement);
+    let mut previous = "";
+    for token in tokens.by_ref().filter(|token| !token.is_space_or_comment()) {
+        if previous.eq_ignore_ascii_case("EACH") && token.text.eq_ignore_ascii_case("ROW") {
+            break;
+        }
+        previous = token.text;
+    }
+    tokens.map(|token| token.text).collect()
+}
+
 /// Returns whether unknown code may run when a record is written to this table or to the dead letters.
 pub(crate) async fn runs_user_code(
     tx: &mut Tx,
@@ -106,10 +154,9 @@ pub(crate) async fn runs_user_code(
         return Ok(true);
     }
 
-    let dead_letters =
-        Table { schema: tx.names.schema.clone(), name: DEAD_LETTERS.to_owned(), ..Table::default() };
-    let rows = tx.sql().fetch_all(&*CatalogTrigger::query(&dead_letters)).await?;
-    Ok(CatalogTrigger::from_rows(&rows)?.iter().any(|trigger| !trigger.classify().is_timestamp))
+    let schema = tx.names.schema.clone();
+    let triggers = CatalogTrigger::read_visible(tx, &schema, DEAD_LETTERS).await?;
+    Ok(triggers.iter().any(|trigger| !trigger.classify().is_timestamp))
 }
 
 #[cfg(test)]
@@ -137,6 +184,7 @@ mod tests {
                 name: "t".into(),
                 is_before: true,
                 events: "UPDATE".into(),
+                listed_body: String::new(),
                 body: body.into(),
             };
             assert_eq!(trigger.classify().is_timestamp, is_timestamp, "{body}");

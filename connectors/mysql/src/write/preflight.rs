@@ -48,7 +48,9 @@ pub(super) async fn check<'p>(
     let mut watched = tables.clone();
     watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));
     let first_triggers = commands.len();
-    commands.extend(watched.iter().map(|table| Command::query(CatalogTrigger::query(table))));
+    commands.extend(
+        watched.iter().map(|table| Command::query(CatalogTrigger::query(&table.schema, &table.name))),
+    );
 
     let first_plan = commands.len();
     let mut explained = Vec::new();
@@ -69,7 +71,7 @@ pub(super) async fn check<'p>(
         }
     }
     for (table, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
-        if Some(CatalogTrigger::from_rows(&reply.rows)?) != table.triggers {
+        if !CatalogTrigger::are_unchanged(table.triggers.as_deref().unwrap_or_default(), &reply.rows)? {
             return Err(altered(table));
         }
     }

@@ -6,7 +6,7 @@ use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
-use super::{Table, partitions_of};
+use super::{Table, partitions_of, with_user_triggers};
 use crate::store::Tx;
 
 /// The query for the fingerprints of the tables `$1`.
@@ -33,8 +33,9 @@ const QUERY: &str = "
                || CASE WHEN c.relhastriggers OR c.relkind = 'p' THEN
                       (SELECT array_to_string(ARRAY(
                                   SELECT format(' %s %s', g, (SELECT p.xmin FROM pg_catalog.pg_proc p WHERE p.oid = g.tgfoid))
-                                    FROM (SELECT DISTINCT tgtype, tgenabled, tgfoid, tgqual IS NULL, CASE WHEN tgrelid = c.oid THEN xmin::text END
-                                            FROM pg_catalog.pg_trigger WHERE tgrelid = ANY (c.oid || tree.oids) AND NOT tgisinternal) g
+                                    FROM (SELECT DISTINCT tgtype, tgenabled, tgfoid, tgqual IS NULL, tgattr::text = '' AS has_no_columns,
+                                                 CASE WHEN tgrelid = c.oid THEN xmin::text END
+                                            FROM pg_catalog.pg_trigger WHERE tgrelid = ANY (c.oid || tree.oids) AND @is_user_trigger) g
                                    ORDER BY 1), '')
                               || (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
                                    WHERE l.oid = ANY (tree.oids) AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
@@ -50,7 +51,7 @@ const QUERY: &str = "
 
 /// Returns the query for the fingerprints of the tables in an array of OIDs.
 pub(super) fn query(tables: &str) -> String {
-    QUERY.replace("@tables", tables).replace("@partitions", &partitions_of("c.oid"))
+    with_user_triggers(QUERY).replace("@tables", tables).replace("@partitions", &partitions_of("c.oid"))
 }
 
 /// The current name and fingerprint of a table.

@@ -23,7 +23,7 @@ SELECT CASE WHEN t.tgenabled = 'O' THEN 'trigger' ELSE 'persistent trigger' END,
        format('ALTER TABLE %s ENABLE TRIGGER %I;', (pg_identify_object('pg_class'::regclass, t.tgrelid, 0)).identity, t.tgname),
        '{}'
   FROM mode, pg_catalog.pg_trigger t
- WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND NOT t.tgisinternal AND (t.tgparentid = 0 OR t.tgrelid = $1)
+ WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND @is_user_trigger AND (t.tgparentid = 0 OR t.tgrelid = $1)
    -- The bits stand for INSERT, DELETE and UPDATE. TimescaleDB puts its trigger on every hypertable.
    AND t.tgtype & 28 <> 0 AND t.tgname <> 'ts_insert_blocker'
    AND t.tgenabled::text IN ('A', CASE WHEN is_replica THEN 'R' ELSE 'O' END)

@@ -12,7 +12,7 @@ use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
 use super::omission::{self, Omission};
-use super::triggers::{self, TRIGGERS};
+use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use super::{Table, fingerprint, partitions_of};
@@ -36,7 +36,7 @@ const RELATION: &str = "
                                      WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
-           EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal
+           EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND @is_user_trigger
                       AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS filled,
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
              WHERE c.relkind = 'p' AND l.oid = ANY (@partitions)
@@ -241,13 +241,13 @@ pub(crate) async fn read(
 fn relation_query() -> String {
     let fingerprint = fingerprint::query("ARRAY[found.oid]");
     let relation = RELATION.replace("@partitions", &partitions_of("c.oid"));
-    format!(
+    with_user_triggers(&format!(
         "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
                 ({REACHED_TABLES} {TRIGGERS}) AS triggers,
                 COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
                 to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary) FROM ({UNIQUE}) u))::text AS unique_indexes
            FROM ({relation}) found"
-    )
+    ))
 }
 
 /// See [`oncesink_sql::Database::vacancy`].

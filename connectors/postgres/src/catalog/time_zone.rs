@@ -4,7 +4,7 @@ use oncesink_engine::SinkError;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::time_zone::Computation;
 
-use super::Table;
+use super::{Table, with_user_triggers};
 use crate::store::Tx;
 
 /// Lists the defaults, check constraints and triggers. A default comes with the bodies of the user's functions
@@ -27,7 +27,7 @@ const COMPUTATIONS: &str = "
     UNION ALL
     SELECT 'trigger', t.tgname::text, p.prosrc
       FROM pg_catalog.pg_trigger t JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid
-     WHERE t.tgrelid = $1 AND NOT t.tgisinternal AND t.tgenabled IN ('O', 'A')
+     WHERE t.tgrelid = $1 AND @is_user_trigger AND t.tgenabled IN ('O', 'A')
      ORDER BY 1, 2";
 
 /// Adds what the warning about the time zone needs to the description of a table or a custom statement.
@@ -37,7 +37,8 @@ pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Tabl
     let rows: Vec<(String, String, String)> = if table.statement.is_some() || tx.is_replica() {
         Vec::new()
     } else {
-        sqlx::query_as(COMPUTATIONS).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?
+        let sql = with_user_triggers(COMPUTATIONS);
+        sqlx::query_as(&sql).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?
     };
     let computations = rows.into_iter().map(|(kind, name, sql)| match kind.as_str() {
         "check" => Computation::Check { name, sql },

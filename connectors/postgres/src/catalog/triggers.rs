@@ -6,6 +6,14 @@ use serde::Deserialize;
 
 use super::Table;
 
+/// Replaces `@is_user_trigger` with a condition on a row of `pg_trigger`.
+///
+/// Before Postgres 15, the copy of a user's trigger on a partition is marked as internal. Later versions give
+/// the triggers of foreign keys a parent too, but those also refer to an index.
+pub(crate) fn with_user_triggers(sql: &str) -> String {
+    sql.replace("@is_user_trigger", "(NOT tgisinternal OR (tgparentid <> 0 AND tgconstrindid = 0))")
+}
+
 /// A subquery for the triggers that fire in our sessions, as a JSON array of [`CatalogTrigger`]. It reads
 /// [`reached`](super::user_code::REACHED_TABLES), and `$3` says whether the store is in replica mode.
 ///
@@ -27,7 +35,7 @@ pub(super) const TRIGGERS: &str = "
           FROM reached r,
                LATERAL (SELECT * FROM pg_catalog.pg_trigger WHERE tgrelid = r.oid OFFSET 0) g,
                LATERAL (SELECT prosrc, prolang FROM pg_catalog.pg_proc WHERE oid = g.tgfoid OFFSET 0) p
-         WHERE NOT g.tgisinternal AND g.tgtype & 28 <> 0 AND NOT starts_with(g.tgfoid::regproc::text, '_timescaledb')
+         WHERE @is_user_trigger AND g.tgtype & 28 <> 0 AND NOT starts_with(g.tgfoid::regproc::text, '_timescaledb')
            AND g.tgenabled::text IN ('A', CASE WHEN $3 OR current_setting('session_replication_role') = 'replica'
                                                THEN 'R' ELSE 'O' END)) t";
 

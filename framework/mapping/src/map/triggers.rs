@@ -44,8 +44,21 @@ impl<T: Table> Mapping<T> {
         self.merge.sums.is_empty() && self.unknown_row_triggers().next().is_some()
     }
 
+    /// A timestamp trigger with `UPDATE OF` counts too, because its column records that another one was updated.
+    /// For an INSERT and for the session, it remains a timestamp trigger.
     fn unknown_row_triggers(&self) -> impl Iterator<Item = &Trigger> {
-        self.table.behaviour().unknown_triggers(&self.section).filter(|trigger| trigger.is_for_each_row)
+        let is_harmless = self.section.has_harmless_triggers();
+        self.table.behaviour().fired_triggers(&self.section).filter(move |trigger| {
+            let watches_columns = self.mode.folds() && !trigger.update_columns.is_empty();
+            trigger.is_for_each_row && (!trigger.is_timestamp || watches_columns) && !is_harmless
+        })
+    }
+
+    /// Returns the triggers with unknown code that fire again if a change is written twice.
+    pub(crate) fn repeated_triggers(&self) -> impl Iterator<Item = &Trigger> {
+        // An ignored insert never reaches an AFTER INSERT trigger.
+        let triggers = self.table.behaviour().unknown_triggers(&self.section);
+        triggers.filter(|trigger| self.mode != Mode::InsertIgnore || trigger.is_before || trigger.on_update)
     }
 
     /// Returns the line that says how a table with triggers is written.

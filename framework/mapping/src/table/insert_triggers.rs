@@ -152,7 +152,9 @@ impl Trigger {
     /// Returns the code without the texts of the errors that it raises.
     fn code_without_messages(&self) -> impl Iterator<Item = &String> {
         let is_message = |at: usize| {
-            let mut introduction = self.code[..at].iter().rev().take(2).map(String::as_str);
+            // On MySQL, a character set such as `_utf8mb4` can precede the text.
+            let earlier = self.code[..at].iter().rev().filter(|word| !word.starts_with('_'));
+            let mut introduction = earlier.take(2).map(String::as_str);
             self.code[at].starts_with('\'')
                 && introduction.any(|word| ["message_text", "raise", "abort", "fail"].contains(&word))
         };

@@ -2,6 +2,7 @@
 //!
 //! A *timestamp trigger* only sets columns of the new row to the current time. Every other trigger is
 //! *unknown code*. This one answer decides whether records are merged, and whether sinks share a session.
+//! Only `UPDATE OF` also keeps the records of a timestamp trigger from being merged.
 //!
 //! Invariant: code is recognized only if all of it matches one of its database's [`TriggerForms`]. The
 //! absence of certain words proves nothing, because any function can have side effects.

@@ -198,7 +198,9 @@ pub(super) fn insert_trigger<P: TestDatabase>(table: &str, statement: &str) -> S
 }
 
 async fn a_trigger_on_another_table_prevents_a_repair<P: TestDatabase>() {
-    let trigger = insert_trigger::<P>("refunds", "UPDATE t SET n = 0 WHERE id = NEW.id");
+    // MySQL lists this code with a single apostrophe in the string.
+    let code = "DELETE FROM refunds_log WHERE note = 'it''s'; UPDATE t SET n = 0 WHERE id = NEW.id";
+    let trigger = format!("CREATE TABLE refunds_log (note text); {}", insert_trigger::<P>("refunds", code));
     let pipeline =
         pipeline::<P>(1, &format!("{KEYED}; CREATE TABLE refunds (id integer); {trigger}"), INSERT).await;
     load(&pipeline, [numbered(0, 1, 100)]).await;

@@ -49,6 +49,8 @@ async fn trigger_that_writes_to_a_non_transactional_table_is_refused_on_mysql() 
         ("MEMORY", "INSERT", "DELETE FROM log", true),
         ("MyISAM", "INSERT", "CALL note(NEW.id)", true),
         ("MyISAM", "INSERT", "INSERT INTO other VALUES (NEW.id)", true),
+        ("MyISAM", "INSERT", "BEGIN SET @a = 'can''t'; INSERT INTO log VALUES (1); END", true),
+        ("MyISAM", "INSERT", "SET @a = 'can''t INSERT INTO log'", false),
         ("MyISAM", "UPDATE", "INSERT INTO log VALUES (NEW.id)", false),
         ("MyISAM", "INSERT", "SET NEW.id = (SELECT count(*) FROM log)", false),
         ("InnoDB", "INSERT", "INSERT INTO log VALUES (NEW.id)", false),
@@ -57,8 +59,9 @@ async fn trigger_that_writes_to_a_non_transactional_table_is_refused_on_mysql() 
             "lasting",
             &format!(
                 "CREATE TABLE t (id int); CREATE TABLE other (id int); CREATE TABLE log (id int) ENGINE = {engine};
-                 CREATE PROCEDURE note(n int) INSERT INTO log VALUES (n);
-                 CREATE TRIGGER onwards AFTER INSERT ON other FOR EACH ROW INSERT INTO log VALUES (NEW.id);
+                 CREATE PROCEDURE note(n int) BEGIN SET @a = 'it''s'; INSERT INTO log VALUES (n); END;
+                 CREATE TRIGGER onwards AFTER INSERT ON other FOR EACH ROW
+                     BEGIN SET @a = 'it''s'; INSERT INTO log VALUES (NEW.id); END;
                  CREATE TRIGGER g BEFORE {event} ON t FOR EACH ROW {body}"
             ),
         )
