@@ -148,7 +148,10 @@ pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Res
         Some(group) => text::render(report, takeover::advice(report, group, context.config.kafka.brokers())),
         None => text::render(report, text::next_step(report, arguments.repair)),
     };
-    context.output.print(&summary, &Vec::from_iter(reports.iter().map(render)).join("\n"))?;
+    let mut lines = Vec::from_iter(reports.iter().map(render));
+    lines.extend((arguments.before_takeover && reports.len() > 1).then(|| takeover::summary(&reports)));
+    context.output.print(&summary, &lines.join("\n"))?;
+
     let is_accepted = arguments.allow_unverified && !reports.iter().any(SinkReport::needs_attention);
     Ok(match summary.result {
         VerifyOutcome::Equal => Exit::Done,

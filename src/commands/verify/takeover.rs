@@ -5,6 +5,38 @@ use oncesink::internal::verify::{PredecessorReport, SinkReport, UncommittedParti
 
 use crate::output::counted;
 
+/// Returns the verdict for a sink that has no difference, but was not compared completely.
+pub(super) fn incomplete_verdict(report: &SinkReport) -> String {
+    let problems = Vec::from_iter(report.codes_for_attention().into_iter().map(|code| match code {
+        "rejected_records" => "the mappings reject records",
+        "unwritten_column" => "the mappings do not write a column that has values",
+        "uncommitted_total" => "a takeover may add to totals again",
+        "uncommitted_trigger" => "a takeover may fire triggers again",
+        "not_started" => "the group lacks an offset",
+        "expired_unread" => "Kafka has deleted unread records",
+        "no_table" => "a table does not exist",
+        "unusable_table" => "a table cannot be used",
+        "unreadable_log" => "the group's offsets do not fit the topic",
+        _ => "the sink cannot be compared",
+    }));
+
+    if problems.is_empty() {
+        return "incomplete: no difference found, and nothing needs attention".to_owned();
+    }
+    format!("needs attention: {}", problems.join("; "))
+}
+
+/// Returns the last line for several sinks, in which a later sink must not hide an earlier one.
+pub(super) fn summary(reports: &[SinkReport]) -> String {
+    let unready = reports.iter().filter(|report| report.counts.differences() > 0 || report.needs_attention());
+    let names = Vec::from_iter(unready.map(|report| report.sink.as_str()));
+
+    if names.is_empty() {
+        return "no sink has a difference or needs attention".to_owned();
+    }
+    format!("these sinks have differences or need attention: {}", names.join(", "))
+}
+
 /// Returns the steps to take before the sink starts.
 pub(super) fn advice(report: &SinkReport, predecessor: &PredecessorReport, brokers: &str) -> Vec<String> {
     let group = &predecessor.group;

@@ -8,6 +8,7 @@ use oncesink::internal::verify::{
     VerifyOutcome,
 };
 
+use super::takeover;
 use crate::output::counted;
 
 /// The number of characters that are shown of a value. The JSON has whole values.
@@ -35,7 +36,11 @@ pub(super) fn render(report: &SinkReport, next_steps: impl IntoIterator<Item = S
         notes.into_iter().flatten().chain(next_steps).map(|line| format!("sink {}: {line}", report.sink)),
     );
 
-    let verdict = verdict(report.result, report.counts);
+    let verdict = if report.predecessor.is_some() && report.result == VerifyOutcome::Incomplete {
+        with_unverified(takeover::incomplete_verdict(report), report.counts.unverified)
+    } else {
+        verdict(report.result, report.counts)
+    };
     let records = records(report);
     lines.push(format!("sink {}: {verdict} ({records})", report.sink));
     lines.join("\n")
@@ -75,6 +80,10 @@ fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
         }
         VerifyOutcome::Different => format!("{missing} missing, {extra} extra, {different} different"),
     };
+    with_unverified(text, unverified)
+}
+
+fn with_unverified(text: String, unverified: u64) -> String {
     if unverified == 0 { text } else { format!("{text}, {unverified} unverified") }
 }
 

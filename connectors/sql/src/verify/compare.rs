@@ -3,7 +3,7 @@
 //! Invariant: each row is passed to the tally at most once, with the doubts that can explain it. Only the
 //! distinct rows of the current group are held in memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::Failure;
 
@@ -55,6 +55,8 @@ struct Group {
     keys: usize,
     /// The notes of the record that has deleted all rows of the key, apart from the expected ones.
     deletion: Option<RowNotes>,
+    /// The partitions whose uncommitted records insert the expected rows.
+    uncommitted_sources: BTreeSet<usize>,
 }
 
 impl Group {
@@ -153,6 +155,9 @@ impl<'c, T: Table> TableComparison<'c, T> {
             notes.doubts.cells = (0..self.model.table().columns().len()).map(skipped).collect();
             notes.doubts.existence |= Cause::SkippedRecords;
         }
+        self.group
+            .uncommitted_sources
+            .extend(notes.doubts.is_uncommitted_insert.then_some(notes.record.source));
         let copies = ExpectedCopies { unmatched: 0, record: notes.record };
         self.group.expected.entry((notes.doubts, owned(values))).or_insert(copies).unmatched += 1;
         Ok(())
@@ -196,12 +201,14 @@ impl<'c, T: Table> TableComparison<'c, T> {
         self.tally_extra(&mut group, of_group, ambiguity);
     }
 
-    /// Notes the uncommitted inserts that have no matching row.
+    /// Notes the uncommitted inserts that have no matching row, or that cannot be told from other records.
     fn note_unmatched_inserts(&mut self, group: &Group, is_repeated: bool) {
         let Some(uncommitted) = &mut self.uncommitted else { return };
 
+        if is_repeated {
+            group.uncommitted_sources.iter().for_each(|source| uncommitted.note_ambiguous(*source));
+        }
         for (_, copies) in group.expected.iter().filter(|((doubts, _), _)| doubts.is_uncommitted_insert) {
-            uncommitted.is_ambiguous |= is_repeated;
             if copies.unmatched > 0 {
                 uncommitted.note_unwritten(copies.record);
             }

@@ -129,6 +129,21 @@ impl Predecessor {
         causes
     }
 
+    /// Returns a gap if the group has stopped, and may have fired triggers that a takeover would fire again.
+    pub(super) fn repeated_triggers<T: Table>(&self, model: &TableModel<T>) -> Option<VerificationGap> {
+        if self.is_active || !model.seen.has_uncommitted_changes {
+            return None;
+        }
+
+        let triggers = list(&Vec::from_iter(model.destination.repeated_triggers.iter().cloned()))?;
+        let message = format!(
+            "records beyond the group's committed offsets fire triggers ({triggers}). If the group has written \
+             such a record, a takeover would fire them again. That is not the case after a clean stop. \
+             Otherwise, check what the triggers have done since the last commit"
+        );
+        Some(VerificationGap::new("uncommitted_trigger", message))
+    }
+
     /// Returns a gap if it is not known how far the group has read some partitions.
     pub(super) fn missing_offsets(&self) -> Option<VerificationGap> {
         let places = list(&Vec::from_iter(self.without_offset.iter().map(ToString::to_string)))?;

@@ -1,11 +1,9 @@
 //! The result of a verification. Its JSON form is part of the output of `oncesink verify --json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::AddAssign;
 
 use serde::Serialize;
-
-use super::doubts::Cause;
 
 /// The overall result, in order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -199,7 +197,8 @@ pub struct UncommittedPartition {
     pub rows: u64,
     /// The offset that separates the written records from the unwritten ones, if that is certain.
     pub written_until: Option<i64>,
-    /// Whether the rows may instead come from identical records that Kafka has removed, or from another writer.
+    /// Whether the rows may instead come from identical records that are removed or rejected, or from another
+    /// writer.
     pub assumes_distinct_records: bool,
 }
 
@@ -286,8 +285,14 @@ impl SinkReport {
         }
     }
 
-    /// Returns whether the sink has stopped or could not be compared at all, which an operator has to fix.
+    /// Returns whether an operator has to act, because the sink has stopped or could not be compared at all, or
+    /// because a takeover would be unsafe.
     pub fn needs_attention(&self) -> bool {
+        !self.codes_for_attention().is_empty()
+    }
+
+    /// Returns the codes of the gaps that [need attention](Self::needs_attention).
+    pub fn codes_for_attention(&self) -> BTreeSet<&'static str> {
         const CODES: [&str; 7] = [
             "stopped",
             "expired_unread",
@@ -297,14 +302,15 @@ impl SinkReport {
             "unsupported_target",
             "unreadable_log",
         ];
-        let has_cause = |cause: Cause| {
-            self.tables.iter().flat_map(|table| &table.not_verified).any(|gap| gap.code == cause.code())
+        let endangers_takeover = |code: &&str| match (&self.predecessor, *code) {
+            (Some(_), "rejected_records" | "unwritten_column" | "uncommitted_trigger") => true,
+            (Some(predecessor), "uncommitted_total") => !predecessor.active,
+            _ => false,
         };
-        let endangers_takeover = self.predecessor.as_ref().is_some_and(|predecessor| {
-            has_cause(Cause::RejectedRecords) || (!predecessor.active && has_cause(Cause::UncommittedTotal))
-        });
 
-        endangers_takeover || self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
+        let of_tables = self.tables.iter().flat_map(|table| &table.not_verified).map(|gap| gap.code);
+        let of_sink = self.not_verified.iter().map(|gap| gap.code).filter(|code| CODES.contains(code));
+        of_tables.filter(endangers_takeover).chain(of_sink).collect()
     }
 
     /// Returns whether a repair would change any row.

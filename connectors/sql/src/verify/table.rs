@@ -100,6 +100,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             );
             gaps.push(VerificationGap::new("unwritten_column", message));
         }
+        gaps.extend(self.sources.predecessor.as_ref().and_then(|group| group.repeated_triggers(model)));
 
         let uncommitted = comparison.uncommitted.unwrap_or_default();
         let has_other_effects = |topic: &str| self.has_several_targets(topic);

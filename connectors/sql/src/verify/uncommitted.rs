@@ -19,8 +19,6 @@ use crate::plan::Table;
 #[derive(Default)]
 pub(super) struct UncommittedRows {
     partitions: BTreeMap<usize, Progress>,
-    /// Whether some of the rows could also belong to other records.
-    pub(super) is_ambiguous: bool,
     /// The number of stored rows that no replayed record explains.
     pub(super) other_rows: u64,
 }
@@ -30,6 +28,8 @@ struct Progress {
     rows: u64,
     last_written: i64,
     first_unwritten: Option<i64>,
+    /// Whether some of the rows could also belong to other records.
+    is_ambiguous: bool,
 }
 
 impl UncommittedRows {
@@ -44,6 +44,10 @@ impl UncommittedRows {
         *first = record.offset.min(*first);
     }
 
+    pub(super) fn note_ambiguous(&mut self, source: usize) {
+        self.partitions.entry(source).or_default().is_ambiguous = true;
+    }
+
     /// Returns the partitions that are ahead of their offsets. `has_other_effects` says whether a topic also
     /// writes something other than this table.
     pub(super) fn finish<T: Table>(
@@ -54,16 +58,18 @@ impl UncommittedRows {
         sources: &Sources,
         has_other_effects: impl Fn(&str) -> bool,
     ) -> Vec<UncommittedPartition> {
-        let is_exact = !self.is_ambiguous
-            && model.destination.only_creates
-            && !model.causes.0.contains_key(&Cause::RejectedRecords);
-
-        // Unless each row of a removed record has been found elsewhere, it may be one of the counted rows.
+        // Unless each row of a removed record has been found elsewhere, it may be one of the counted rows. So may
+        // the row of a rejected record.
         let removed_rows = causes.rows_max(causes.select(|reach| reach.scope >= Scope::OtherRows));
-        let assumes_distinct_records = identity == Identity::Content && removed_rows != Some(self.other_rows);
+        let has_rejections = model.causes.0.contains_key(&Cause::RejectedRecords);
+        let assumes_distinct_records =
+            identity == Identity::Content && (has_rejections || removed_rows != Some(self.other_rows));
 
         let mut report = Vec::new();
         for (source, progress) in self.partitions.into_iter().filter(|(_, progress)| progress.rows > 0) {
+            let is_exact = model.destination.only_creates
+                && !progress.is_ambiguous
+                && !model.seen.uncommitted_rejections.contains(&source);
             let source = &sources.partitions[source];
             let has_gap = progress.first_unwritten.is_some_and(|first| first <= progress.last_written);
             let can_skip = is_exact && !has_gap && !has_other_effects(&source.place.topic);

@@ -37,6 +37,8 @@ pub struct DestinationTable<T> {
     pub constants: BTreeSet<usize>,
     /// The columns that some mapping sets to NULL if a record lacks their field.
     pub optional: BTreeSet<usize>,
+    /// The names of the triggers with unknown code that fire again if a change is written twice.
+    pub repeated_triggers: BTreeSet<String>,
     /// Some mapping copies a table of another database.
     pub is_copy: bool,
     /// The columns of the option `newer`.
@@ -104,6 +106,10 @@ impl<T: Table> DestinationTable<T> {
                 .filter(|column| each().any(|mapping| has_constant(mapping, *column)))
                 .collect(),
             optional: each().flat_map(|mapping| mapping.optional.clone()).collect(),
+            repeated_triggers: each()
+                .flat_map(Mapping::repeated_triggers)
+                .map(|one| one.name.clone())
+                .collect(),
             is_copy: each().any(|mapping| mapping.section.is_copy()),
             versions: each().filter_map(|mapping| mapping.merge.version).collect(),
             rows_per_value: most_rows.filter(|_| each().all(|mapping| mapping.section.rows.is_none())),

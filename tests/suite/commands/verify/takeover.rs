@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use oncesink_test_support::SeededRandom;
 use oncesink_test_support::postgres::Schema;
 
+use super::other_writers::insert_trigger;
 use super::*;
 use crate::delivery::handover::join_as_connect;
 use crate::harness::{Mysql, Sqlite, on_all};
@@ -14,6 +15,8 @@ on_all!(
     differences_below_the_offsets_are_reported,
     a_column_is_unwritten_unless_every_row_has_its_default,
     the_advised_offset_neither_loses_nor_duplicates_a_row,
+    #[slow_on(postgres, mysql)]
+    a_takeover_that_would_repeat_a_trigger_needs_attention,
     #[ignore = "slow"]
     random_stops_of_a_consumer_agree_with_a_reference
 );
@@ -50,6 +53,14 @@ async fn consume<P: TestDatabase>(pipeline: &TestPipeline<P>, committed: i64, wr
 
 async fn compare<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) -> Value {
     verify_with(pipeline, "verify --before-takeover --json", expected).await
+}
+
+/// Asserts the exit code and the last line of the command in the migration guide.
+async fn assert_verdict<P: TestDatabase>(pipeline: &TestPipeline<P>, expected_code: i32, verdict: &str) {
+    let (code, out) = command(pipeline, "verify --before-takeover --allow-unverified").await;
+
+    assert_eq!(code, expected_code, "{out}");
+    assert!(out.lines().last().unwrap().contains(verdict), "{out}");
 }
 
 async fn differences_below_the_offsets_are_reported<P: TestDatabase>() {
@@ -117,6 +128,10 @@ async fn uncommitted_rows_of_a_group_with_members_are_unverified() {
     compare(&pipeline, "exit 4, unverified 3, uncommitted").await;
     let text = pipeline.cli("verify --before-takeover --allow-unverified").await.assert_success();
     assert!(text.contains("is still active"), "{text}");
+    assert!(
+        text.lines().last().unwrap().contains("no difference found, and nothing needs attention"),
+        "{text}"
+    );
 
     // These are the duplicates that an earlier crash of the consumer has left.
     insert(&pipeline, [(1, 1), (5, 5)]).await;
@@ -148,6 +163,10 @@ async fn a_mapping_that_omits_a_column_or_rejects_records_is_not_equal() {
     let correct = pipeline.sink_lines.clone();
     pipeline.sink_lines = correct.replace("'t'", "'t', exclude = ['n']");
     compare(&pipeline, "exit 4, unwritten_column").await;
+    assert_verdict(&pipeline, 4, "needs attention: the mappings do not write a column that has values").await;
+
+    pipeline.sink_lines = correct.replace("'t'", "'t', columns.n = 'value.absent', by_name = true");
+    assert_verdict(&pipeline, 4, "needs attention: the mappings reject records").await;
 
     pipeline.sink_lines = correct;
     pipeline.kafka.produce(&pipeline.topic, [keyed(json!({ "id": 10, "n": "ten" }))]).await;
@@ -166,6 +185,74 @@ async fn totals_with_uncommitted_records_are_not_equal() {
     consume(&pipeline, 8, 10).await;
     compare(&pipeline, "exit 4, unverified 2, uncommitted_total").await;
     pipeline.cli("verify --before-takeover --allow-unverified").await.assert_failure(4, "add it again");
+}
+
+async fn a_takeover_that_would_repeat_a_trigger_needs_attention<P: TestDatabase>() {
+    let trigger = insert_trigger::<P>("t", "INSERT INTO audit VALUES (NEW.id)");
+    let tables = format!("{KEYED}; CREATE TABLE audit (id integer); {trigger}");
+    let mut pipeline = successor::<P>(1, &tables, UPSERT).await;
+    consume(&pipeline, 6, 10).await;
+    compare(&pipeline, "exit 4, uncommitted_trigger").await;
+    assert_verdict(&pipeline, 4, "needs attention: a takeover may fire triggers again").await;
+
+    let upsert = pipeline.sink_lines.clone();
+    pipeline.sink_lines = upsert.replace("'t'", "'t', harmless_triggers = true");
+    compare(&pipeline, EQUAL).await;
+
+    pipeline.sink_lines = upsert;
+    commit(&pipeline, 0, 10).await;
+    assert_verdict(&pipeline, 0, "sink ledger: equal").await;
+    pipeline.migrate().await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("audit").await, 10);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_triggers_of_a_running_consumer_need_no_attention() {
+    let trigger = insert_trigger::<Schema>("t", "INSERT INTO audit VALUES (NEW.id)");
+    let tables = format!("{KEYED}; CREATE TABLE audit (id integer); {trigger}");
+    let pipeline = successor::<Schema>(1, &tables, UPSERT).await;
+    consume(&pipeline, 6, 10).await;
+    let _member = join_as_connect(&pipeline, &old_group(&pipeline), "classic").await;
+
+    compare(&pipeline, EQUAL).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_line_covers_all_sinks() {
+    let mut pipeline = successor::<Sqlite>(1, KEYED, INSERT).await;
+    consume(&pipeline, 10, 10).await;
+    let TestPipeline { topic, url, sink_lines, .. } = &pipeline;
+
+    // The pipeline adds the target to the last section.
+    pipeline.sink_lines = format!(
+        "{}\ntarget = {{ kind = 'sqlite', url = '{url}' }}\n[sinks.second]\ntopics = ['{topic}']\n{sink_lines}",
+        sink_lines.replace("'t'", "'t', exclude = ['n']")
+    );
+    assert_verdict(&pipeline, 4, "these sinks have differences or need attention: ledger").await;
+}
+
+/// The group has read three records of each partition, and has committed the first.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_doubt_withholds_the_offset_only_for_its_own_uncommitted_records() {
+    let pipeline = successor::<Sqlite>(4, KEYLESS, INSERT).await;
+    let bad = |partition| Record::to(partition).value("not JSON");
+    let records = [
+        [bad(0), numbered(0, 1, 1), numbered(0, 2, 2)],
+        [numbered(1, 10, 10), numbered(1, 11, 11), numbered(1, 11, 11)],
+        [numbered(2, 20, 20), bad(2), numbered(2, 22, 22)],
+        [numbered(3, 30, 30), numbered(3, 31, 31), numbered(3, 32, 32)],
+    ];
+    pipeline.kafka.produce(&pipeline.topic, records.into_iter().flatten()).await;
+    insert(&pipeline, [1, 2, 10, 11, 11, 20, 22, 30, 31, 32].map(|id| (id, id))).await;
+    for partition in 0..4 {
+        commit(&pipeline, partition, 1).await;
+    }
+
+    let report = compare(&pipeline, "exit 1, extra 7, rejected_records").await;
+    let partitions = report["tables"][0]["uncommitted"].as_array().unwrap();
+    let offsets = Vec::from_iter(partitions.iter().map(|partition| partition["written_until"].as_i64()));
+    assert_eq!(offsets, [Some(3), None, None, Some(3)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -69,7 +69,7 @@ pub(crate) fn apply_records<T: Table>(
         let id = RecordId { source: source.index, offset: record.offset() };
 
         if source.history.is_of_predecessor {
-            note_rejection_before_takeover(tables, &record, &found, skips, &mut fate);
+            note_rejection_before_takeover(tables, source.index, &record, &found, skips, &mut fate);
         }
         if skips && (found.rejection.is_some() || found.has_unknown_fields) {
             keys.for_each(drop);
@@ -123,6 +123,7 @@ pub(crate) fn apply_records<T: Table>(
 /// Notes if the sink would reject a record that its predecessor has read.
 fn note_rejection_before_takeover<T: Table>(
     tables: &mut [&mut TableModel<T>],
+    source: usize,
     record: &Record<'_>,
     found: &RecordChanges,
     skips: bool,
@@ -145,6 +146,7 @@ fn note_rejection_before_takeover<T: Table>(
     for (nth, table) in tables.iter_mut().enumerate() {
         if found.is_incomplete || found.changes.iter().any(|change| change.table == nth) {
             table.note_unfit_mapping(&position, code);
+            table.seen.uncommitted_rejections.extend((!is_committed).then_some(source));
         }
     }
 }
@@ -212,6 +214,9 @@ impl<T: Table> TableModel<T> {
         appended: &mut Vec<AppendedRow>,
     ) -> Result<bool, Failure> {
         let uncertain = origin.fate.uncertain;
+        self.seen.has_uncommitted_changes |=
+            uncertain == Some(Cause::Uncommitted) && change.action != ChangeAction::Insert;
+
         if !matches!(change.action, ChangeAction::Delete | ChangeAction::Truncate | ChangeAction::Unknown) {
             for (column, cell) in change.row.cells().enumerate() {
                 let seen = if cell == EncodedCell::Omitted {

@@ -57,6 +57,10 @@ pub(super) struct Observations {
     pub(super) omitted: Vec<bool>,
     /// Whether a record was skipped as bad. The sink may have written it before the table changed.
     pub(super) has_bad_records: bool,
+    /// Whether a predecessor has not committed some change other than a plain insert.
+    pub(super) has_uncommitted_changes: bool,
+    /// The partitions in which the mappings reject a record that a predecessor has not committed.
+    pub(super) uncommitted_rejections: BTreeSet<usize>,
     has_keys: bool,
     /// The number of stored lists of appended rows.
     appended_lists: u64,
