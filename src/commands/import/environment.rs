@@ -19,7 +19,29 @@ const DEBEZIUM: [(&str, &str); 4] = [
 
 pub(super) fn is_environment(text: &str) -> bool {
     let has_property = text.lines().any(|line| line.trim_start().starts_with("bootstrap.servers"));
-    !has_property && text.lines().any(is_variable)
+    !has_property && text.lines().map(without_export).any(is_variable)
+}
+
+/// Removes the indentation and the word `export`, which an env file may have before a variable.
+fn without_export(line: &str) -> &str {
+    let line = line.trim_start();
+    line.strip_prefix("export").filter(|rest| rest.starts_with([' ', '\t'])).map_or(line, str::trim_start)
+}
+
+/// Refuses an exported variable whose value only a shell can work out.
+fn refuse_expansions(text: &str, name: &str) -> Result<(), String> {
+    for (line, number) in text.lines().zip(1..) {
+        let variable = without_export(line);
+        let is_exported = variable != line.trim_start() && is_variable(variable);
+        let value = variable.split_once('=').map_or("", |(_, value)| value);
+
+        if is_exported && !value.starts_with('\'') && value.contains(['$', '`']) {
+            return Err(format!(
+                "{name}:{number}: a shell would expand this value. Pass the output of env in the worker's container"
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn is_variable(line: &str) -> bool {
@@ -29,6 +51,8 @@ fn is_variable(line: &str) -> bool {
 }
 
 pub(super) fn settings(text: &str, name: &str) -> Result<ConnectorSettings, String> {
+    refuse_expansions(text, name)?;
+    let text = &Vec::from_iter(text.lines().map(without_export)).join("\n");
     let mut settings = read::properties(&only_variables(text), name)?;
 
     let has_short_names = DEBEZIUM.iter().any(|(variable, _)| settings.has(variable));
@@ -88,12 +112,17 @@ fn only_variables(text: &str) -> String {
     kept
 }
 
-/// Removes the quotes that an env file may have around a value.
+/// Removes the quotes that an env file may have around a value, and a comment after them.
 fn without_quotes(line: &str) -> String {
     let bare = line.split_once('=').filter(|_| is_variable(line)).and_then(|(name, value)| {
-        let value =
-            ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote))?;
-        Some(format!("{name}={value}"))
+        let quote = value.chars().next().filter(|first| ['"', '\''].contains(first))?;
+        let is_end = |end: &usize| {
+            let rest = &value[end + 1..];
+            rest.trim().is_empty() || (rest.starts_with([' ', '\t']) && rest.trim_start().starts_with('#'))
+        };
+
+        let end = value.match_indices(quote).map(|(end, _)| end).skip(1).find(is_end)?;
+        Some(format!("{name}={}", &value[1..end]))
     });
     bare.unwrap_or_else(|| line.to_owned())
 }

@@ -10,14 +10,24 @@ use super::settings::{ConnectorSettings, OVERRIDE, is_reference};
 pub(super) const JAAS: &str = "consumer.override.sasl.jaas.config";
 pub(super) const MECHANISM: &str = "consumer.override.sasl.mechanism";
 
+/// Matches a comment, or the semicolon that ends the login module with everything after it.
+const IGNORED: &str = r"(?s:/\*.*?\*/)|//.*|(?s:;.*)";
+const OPTION: &str = r#"([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))"#;
+
 /// Returns the options of the login module.
 pub(super) fn options(jaas: &str) -> Result<BTreeMap<String, String>, String> {
-    let pattern = Regex::new(r#"([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))"#);
-    let pattern = pattern.map_err(|error| error.to_string())?;
+    let pattern = Regex::new(&format!("{IGNORED}|{OPTION}")).map_err(|error| error.to_string())?;
 
-    let option = |(_, [name, value]): (&str, [&str; 2])| Some((name.to_owned(), unescaped(value)?));
-    let options: Option<_> = pattern.captures_iter(jaas).map(|found| option(found.extract())).collect();
-    options.ok_or_else(|| "a backslash is supported only before a quote or another backslash".to_owned())
+    let mut options = BTreeMap::new();
+    for found in pattern.captures_iter(jaas) {
+        let mut groups = found.iter().skip(1).flatten().map(|group| group.as_str());
+        let Some((name, value)) = groups.next().zip(groups.next()) else { continue };
+
+        let value =
+            unescaped(value).ok_or("a backslash is supported only before a quote or another backslash")?;
+        options.insert(name.to_owned(), value);
+    }
+    Ok(options)
 }
 
 fn unescaped(value: &str) -> Option<String> {

@@ -35,7 +35,7 @@ const TUNING: [&str; 20] = [
 pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, brokers: Option<&str>) {
     group(settings, draft);
     let key = format!("{OVERRIDE}bootstrap.servers");
-    let brokers = brokers.map(str::to_owned).or_else(|| settings.get(&key));
+    let brokers = brokers.map(str::to_owned).or_else(|| settings.get(&key).map(without_comment));
     match &brokers {
         Some(brokers) => {
             settings.take(&key, draft.kafka.set("brokers", brokers.as_str()));
@@ -65,6 +65,13 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
         Some(Err(_)) => settings.refuse("batch.size", "expected a number"),
         None => {}
     }
+}
+
+/// No address contains `#`, so it begins a comment even where other values can contain it.
+fn without_comment(mut brokers: String) -> String {
+    let address = brokers.split('#').next().unwrap_or_default();
+    brokers.truncate(address.trim_end().len());
+    brokers
 }
 
 fn group(settings: &mut ConnectorSettings, draft: &mut ConfigDraft) {
@@ -104,6 +111,7 @@ fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str
         "ssl.endpoint.identification.algorithm" if value.is_empty() => {
             settings.take(key, draft.kafka.set(name, "none"))
         }
+        "ssl.cipher.suites" => ciphers(settings, draft, key),
         _ if stores::is_property(name) => stores::translate(settings, draft, key),
         _ if FORCED_PROPERTIES.contains(&name) || TUNING.iter().any(|begin| name.starts_with(begin)) => {
             settings.replace(key, "oncesink uses its own value");
@@ -114,6 +122,30 @@ fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str
         }
         _ => settings.refuse(key, "librdkafka does not support this property or this value"),
     }
+}
+
+/// Converts Java's names of cipher suites to those of OpenSSL. The option does not apply to the suites of TLS 1.3,
+/// which are the standard names without `_WITH_`.
+fn ciphers(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str) {
+    const UNRESTRICTED: &str = "The ciphers of TLS 1.3 can be restricted only on the brokers";
+
+    let mut names = Vec::new();
+    for suite in settings.list(key) {
+        if suite.starts_with("TLS_") && !suite.contains("_WITH_") {
+            continue;
+        }
+        // The function panics for a name with a NUL character.
+        match (!suite.contains('\0')).then(|| openssl::ssl::cipher_name(&suite)) {
+            Some(name) if name != "(NONE)" => names.push(name.to_owned()),
+            _ => names.push(suite),
+        }
+    }
+
+    if names.is_empty() {
+        return settings
+            .replace(key, format!("oncesink offers the default ciphers of OpenSSL. {UNRESTRICTED}"));
+    }
+    settings.take(key, format!("{}. {UNRESTRICTED}", draft.kafka.set("ssl.cipher.suites", names.join(":"))));
 }
 
 /// Returns whether this consumer interceptor is known to leave records as they are.

@@ -61,6 +61,7 @@ pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<
     }
     if role == ConnectFileRole::Worker {
         strimzi::add_login(&mut settings, spec, name);
+        strimzi::report_rack(&mut settings, spec);
     }
     Ok(settings)
 }

@@ -98,7 +98,7 @@ pub(crate) fn run(
 
     let file = path.display().to_string();
     let steps = [
-        command("verify --before-takeover"),
+        command("verify --before-takeover --allow-unverified"),
         "stop the connector, and repeat that command".to_owned(),
         command("migrate"),
         command("check"),

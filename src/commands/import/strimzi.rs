@@ -39,10 +39,13 @@ const UNSUPPORTED_OAUTH: [(&str, &str); 3] = [
 struct StrimziLogin<'s> {
     settings: &'s mut ConnectorSettings,
     file: &'s str,
+    /// The consumer properties of `spec.config`.
+    configured: Vec<String>,
 }
 
 pub(super) fn add_login(settings: &mut ConnectorSettings, spec: &Yaml, file: &str) {
-    let mut login = StrimziLogin { settings, file };
+    let configured = settings.unhandled("consumer.");
+    let mut login = StrimziLogin { settings, file, configured };
     let has_tls = spec["tls"].as_hash().is_some();
     if has_tls && let Err(why) = login.tls(&spec["tls"]) {
         login.settings.refuse("spec.tls", why);
@@ -68,6 +71,19 @@ pub(super) fn add_login(settings: &mut ConnectorSettings, spec: &Yaml, file: &st
     });
 }
 
+/// Reports the section `rack`, from which Strimzi derives the consumer's rack anew in each pod.
+pub(super) fn report_rack(settings: &mut ConnectorSettings, spec: &Yaml) {
+    if let Some(label) =
+        scalar(&spec["rack"]["topologyKey"]).filter(|_| !settings.has("consumer.client.rack"))
+    {
+        let says = format!(
+            "to keep reading from the nearest replica, set ONCESINK_KAFKA__CLIENT__RACK in each pod to the label \
+             {label} of its node"
+        );
+        settings.remark("spec.rack", says);
+    }
+}
+
 impl StrimziLogin<'_> {
     /// Sets the protocol. Strimzi writes it after the settings of `spec.config`, so it overrides them.
     fn protocol(&mut self, protocol: &str) {
@@ -82,12 +98,18 @@ impl StrimziLogin<'_> {
         }
 
         if given.is_some() || protocol != "PLAINTEXT" {
-            self.set("security.protocol", protocol);
+            self.settings.add(CONSUMER, protocol, self.file);
         }
     }
 
+    /// Sets any other property. Strimzi writes those before the settings of `spec.config`, which override them.
     fn set(&mut self, property: &str, value: &str) {
-        self.settings.add(&format!("consumer.{property}"), value, self.file);
+        let key = format!("consumer.{property}");
+        if self.configured.contains(&key) {
+            let says = "overrides the value from spec.tls or spec.authentication, as in Strimzi";
+            return self.settings.remark(&format!("{key} in spec.config"), says);
+        }
+        self.settings.add(&key, value, self.file);
     }
 
     fn tls(&mut self, tls: &Yaml) -> Result<(), String> {

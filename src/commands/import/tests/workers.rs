@@ -63,6 +63,48 @@ fn worker_settings_that_do_not_reach_the_sink_are_reported() {
 }
 
 #[test]
+fn a_comment_after_the_brokers_is_no_part_of_their_address() {
+    for worker in [
+        "bootstrap.servers=k:1,k:2 # Production.",
+        "CONNECT_BOOTSTRAP_SERVERS=k:1,k:2 # Production.",
+        "export BOOTSTRAP_SERVERS=\"k:1,k:2\"  # It was \"k:3\"",
+    ] {
+        assert_imports(worker, &["brokers = \"k:1,k:2\"\n"], "");
+    }
+}
+
+#[test]
+fn cipher_suites_get_the_names_of_openssl() {
+    let tls13 = "ssl.cipher.suites=TLS_AES_256_GCM_SHA384, TLS_AES_128_GCM_SHA256";
+    let mixed = format!("{tls13},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,TLS_RSA_WITH_AES_128_CBC_SHA");
+
+    assert_imports(&consumer(tls13), &["k:9093\"\n\n"], "offers the default ciphers");
+    assert_imports(&consumer(&mixed), &["suites = \"ECDHE-RSA-AES256-GCM-SHA384:AES128-SHA\""], "TLS 1.3");
+}
+
+#[test]
+fn the_config_of_strimzi_overrides_its_authentication() {
+    let worker = format!(
+        "{STRIMZI}authentication: {{type: plain, username: u, passwordSecret: {{secretName: s, password: p}}}}\n  \
+         config: {{consumer.sasl.jaas.config: a.PlainLoginModule required username='own' password='hunter2';}}"
+    );
+
+    let lines = ["username = \"own\"", "password = \"hunter2\"", "mechanism = \"PLAIN\""];
+    assert_imports(&worker, &lines, "overrides the value from");
+}
+
+#[test]
+fn the_rack_of_strimzi_is_reported() {
+    let worker = format!("{STRIMZI}rack: {{topologyKey: topology.kubernetes.io/zone}}");
+
+    assert_imports(
+        &worker,
+        &[],
+        "ONCESINK_KAFKA__CLIENT__RACK in each pod to the label topology.kubernetes.io/zone",
+    );
+}
+
+#[test]
 fn java_logins_are_translated() {
     const TOKEN: &str = "security.protocol=SASL_SSL|sasl.mechanism=OAUTHBEARER";
     const IAM: &str = "security.protocol=SASL_SSL|sasl.mechanism=AWS_MSK_IAM";
@@ -248,6 +290,7 @@ fn an_unusable_worker_is_refused_with_its_cause() {
     for (worker, expected) in [
         (String::new(), "w: this file has no setting of a worker"),
         ("PATH=/bin\nCONNECT_PASSWORD=hunter2".into(), "no setting of a worker"),
+        ("A=1\nexport CONNECT_BOOTSTRAP_SERVERS=\"$hunter2\"".into(), "w:2: a shell would expand"),
         ("services:\n  connect:\n    environment:\n      group.id: a".into(), "Compose files are not read"),
         (
             consumer("sasl.jaas.config=a.Krb5LoginModule required keyTab='hunter2';"),

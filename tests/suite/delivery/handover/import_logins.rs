@@ -1,5 +1,6 @@
 //! The logins of Connect workers are imported, and the sink reads from a secured broker with them.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 use std::sync::Arc;
@@ -206,7 +207,8 @@ async fn an_imported_login_with_opaque_tokens_is_accepted() {
 async fn import_advises_a_comparison_before_the_connector_is_stopped() {
     let (process, _) = import("bootstrap.servers=k:1").await;
 
-    let steps = "next: oncesink verify --before-takeover\nthen: stop the connector, and repeat that command";
+    let steps = "next: oncesink verify --before-takeover --allow-unverified\n\
+                 then: stop the connector, and repeat that command";
     assert!(process.text().contains(steps), "{}", process.text());
 }
 
@@ -257,6 +259,70 @@ async fn imported_stores_are_accepted_after_the_printed_commands() {
         ),
     ] {
         trial.assert_logs_in(port, &variables(&format!("SECURITY_PROTOCOL=SSL|{stores}"))).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_store_with_an_outdated_cipher_is_accepted_after_the_advice_of_check() {
+    let mut trial = LoginTrial::new().await;
+    let directory = trial.directory.clone();
+    trial.shell(&format!("openssl pkcs12 -export -legacy -in both.pem -out old.p12 -passout pass:{SECRET}"));
+    let worker = variables(&format!(
+        "SECURITY_PROTOCOL=SSL|SSL_TRUSTSTORE_TYPE=PEM|SSL_TRUSTSTORE_LOCATION={directory}/ca.crt|\
+         SSL_KEYSTORE_TYPE=PKCS12|SSL_KEYSTORE_LOCATION={directory}/old.p12|SSL_KEYSTORE_PASSWORD={SECRET}"
+    ));
+    let (_, lines) = import(&worker).await;
+    trial.pipeline.brokers = format!("localhost:{}", trial.secured.kafka.certificate_port());
+    trial.pipeline.kafka_lines.clone_from(&lines);
+
+    let advice = trial.pipeline.cli("check").await.out;
+    let command = advice.lines().find_map(|line| line.split_once("this command creates: ")).expect(&advice).1;
+    trial.shell(&format!("{command} -passin pass:{SECRET}"));
+
+    let kept = Vec::from_iter(lines.lines().filter(|line| !line.starts_with("ssl.keystore."))).join("\n");
+    let pem = format!("{directory}/old.p12.pem");
+    trial.pipeline.kafka_lines =
+        format!("{kept}\nssl.certificate.location = '{pem}'\nssl.key.location = '{pem}'");
+    trial.pipeline.produce(1).await;
+    trial.pipeline.run_until_end().await;
+    trial.pipeline.assert_exactly_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn imported_cipher_suites_are_accepted() {
+    let mut trial = LoginTrial::new().await;
+    let port = trial.secured.kafka.certificate_port();
+    let shared = "SECURITY_PROTOCOL=SSL|SSL_TRUSTSTORE_TYPE=PEM|SSL_TRUSTSTORE_LOCATION=~/ca.crt|\
+                  SSL_KEYSTORE_TYPE=PEM|SSL_KEYSTORE_LOCATION=~/both.pem|SSL_CIPHER_SUITES";
+
+    for suites in ["TLS_AES_256_GCM_SHA384,TLS_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"] {
+        trial.assert_logs_in(port, &variables(&format!("{shared}={suites}"))).await;
+    }
+
+    trial.pipeline.kafka_lines =
+        "security.protocol = 'SSL'\nssl.cipher.suites = 'TLS_AES_256_GCM_SHA384'".into();
+    trial.pipeline.cli("check").await.assert_failure(3, "Remove this option, or list ciphers of TLS 1.2");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn comments_and_exports_of_a_worker_change_no_setting() {
+    let expected = "sasl.username = \"u\"\nsasl.password = \"a//s3cret;#\"\nsasl.mechanism = \"PLAIN\"\n\
+                    security.protocol = \"SASL_SSL\"\n\n";
+    let login = "a.PlainLoginModule required username=\"u\" password=\"a//s3cret;#\"";
+
+    for jaas in [
+        format!("CONNECT_CONSUMER_SASL_JAAS_CONFIG={login}; // password=\"old\""),
+        format!("CONNECT_CONSUMER_SASL_JAAS_CONFIG={login}; # password=old"),
+        format!("CONNECT_CONSUMER_SASL_JAAS_CONFIG={login} /* password=\"old\"; */;"),
+        format!("export CONNECT_CONSUMER_SASL_JAAS_CONFIG='{login};' # It's new."),
+    ] {
+        let worker = format!(
+            "CONNECT_CONSUMER_SASL_MECHANISM=PLAIN\n  export CONNECT_CONSUMER_SECURITY_PROTOCOL=SASL_SSL\n{jaas}"
+        );
+        let (_, lines) = import(&worker).await;
+        assert_eq!(BTreeSet::from_iter(lines.lines()), BTreeSet::from_iter(expected.lines()), "{jaas}");
     }
 }
 

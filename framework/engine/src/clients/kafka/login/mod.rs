@@ -22,6 +22,7 @@ use self::refresher::TokenRefresher;
 pub(super) use self::refresher::renew_all;
 use super::ffi::{NativeClient, WithTokenHandle};
 pub(super) use crate::clients::credentials::TokenError;
+use crate::util::command_hints::quoted;
 
 /// A client that is supplied with tokens for as long as it lives, if its login needs them.
 pub(super) struct AuthenticatedClient<T> {
@@ -48,6 +49,9 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Native
     let client = for_librdkafka(config).create_with_context(context).map_err(|error| match error {
         // This error would print the value, which can be a password under a misspelled name.
         KafkaError::ClientConfig(_, description, ..) => KafkaError::ClientCreation(description),
+        KafkaError::ClientCreation(description) => {
+            KafkaError::ClientCreation(with_advice(description, config))
+        }
         other => other,
     })?;
     let (client, handle) = WithTokenHandle::new(client);
@@ -57,6 +61,28 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Native
         refresher.serve(handle);
     }
     Ok(AuthenticatedClient { client, tokens: TokenStatus(refresher) })
+}
+
+/// Adds the fix to librdkafka's errors about TLS settings that work in Java.
+fn with_advice(description: String, config: &ClientConfig) -> String {
+    let has_old_cipher = description.contains("PKCS#12") && description.contains("unsupported");
+    if let Some(store) = config.get("ssl.keystore.location").filter(|_| has_old_cipher) {
+        let pem = quoted(&format!("{store}.pem"));
+        return format!(
+            "{description}. The store is encrypted with an outdated cipher. Replace the options ssl.keystore.* \
+             with ssl.certificate.location and ssl.key.location. Set both to the unencrypted file that this \
+             command creates: openssl pkcs12 -legacy -nodes -in {} -out {pem}",
+            quoted(store)
+        );
+    }
+
+    if description.starts_with("ssl.cipher.suites") {
+        return format!(
+            "{description}. Remove this option, or list ciphers of TLS 1.2 by their names in OpenSSL, such as \
+             ECDHE-RSA-AES256-GCM-SHA384"
+        );
+    }
+    description
 }
 
 /// Returns a copy of the configuration without the options that this module handles.
