@@ -1,8 +1,8 @@
 //! Parses 32-bit and 64-bit floats.
 //!
 //! Invariant: a number is accepted for a `real` only if Postgres would print the stored float as the same
-//! number. A `double` is the nearest float, as is usual for JSON. A number never becomes infinite, and only
-//! zero becomes zero.
+//! number, or if the text is how Java prints that float. A `double` is the nearest float, as is usual for JSON.
+//! A number never becomes infinite, and only zero becomes zero.
 
 use std::fmt::Write;
 
@@ -23,7 +23,7 @@ pub fn double(text: &str) -> Result<f64, ConversionError> {
     Ok(value)
 }
 
-/// Returns the 32-bit float that Postgres prints as this number.
+/// Returns the 32-bit float that Postgres prints as this number, or that Java prints as this text.
 ///
 /// # Errors
 /// Fails if the text is not a number, is out of range, or has more digits than a 32-bit float keeps.
@@ -33,7 +33,7 @@ pub fn real(text: &str) -> Result<f32, ConversionError> {
     if value.is_infinite() || (value == 0.0 && !exact.is_zero()) {
         return Err(out_of_range());
     }
-    if value == 0.0 || postgres_prints_as(value, &exact) {
+    if value == 0.0 || postgres_prints_as(value, &exact) || old_java_prints_as(value, text) {
         return Ok(value);
     }
     Err(ConversionError::new(Reason::Inexact, "a number with more digits than a real keeps"))
@@ -51,6 +51,37 @@ fn postgres_prints_as(value: f32, number: &Decimal<'_>) -> bool {
     (0..DIGITS_MAX)
         .find_map(|digits| format_with_digits(value, digits))
         .is_some_and(|text| Decimal::parse(text.as_str()).as_ref() == Some(number))
+}
+
+/// Returns whether the text is one of the longer forms of `Float.toString` before Java 19. Each is the float
+/// itself, shortened to at most nine digits.
+///
+/// The notation must be Java's too. Otherwise the integer 2147483650 would pass for 2.14748365E9, which stands
+/// for the float 2147483648.
+fn old_java_prints_as(value: f32, text: &str) -> bool {
+    let magnitude = text.trim_start_matches('-');
+    let Some((mantissa, exponent)) = magnitude.split_once('E') else { return false };
+    let Some((whole, fraction)) = mantissa.split_once('.') else { return false };
+    if whole.len() != 1 || fraction.len() >= DIGITS_MAX || exponent.starts_with('+') {
+        return false;
+    }
+
+    let integer = value.abs() as u128;
+    let printed = if (10_000_000..1 << 63).contains(&integer) {
+        // Java rounds such a float to the largest power of ten within a quarter of the gap to the next float.
+        let quarter_gap = (1_u128 << integer.ilog2()) >> (f32::MANTISSA_DIGITS + 1);
+        let unit = 10_u128.pow(quarter_gap.checked_ilog10().unwrap_or(0));
+        ((integer + unit / 2) / unit * unit).to_string()
+    } else if (1 << 82..1 << 86).contains(&integer) {
+        // In this range, Java may fail to round the eighth digit up.
+        (integer - integer % 10_u128.pow(integer.ilog10() - 7)).to_string()
+    } else if value.is_subnormal() || value.to_bits().trailing_zeros() >= f32::MANTISSA_DIGITS - 1 {
+        // Powers of two and the smallest floats can get further digits.
+        format!("{:.*e}", fraction.len(), value.abs())
+    } else {
+        return false;
+    };
+    Decimal::parse(&printed) == Decimal::parse(magnitude)
 }
 
 /// Returns the shortest text that [`real`] accepts for this float.
