@@ -42,6 +42,23 @@ async fn the_option_that_an_error_names_converts_the_value() {
 }
 
 #[tokio::test]
+async fn spaces_in_csv_are_ignored_unless_they_are_text_or_part_of_a_pattern() {
+    let columns = "n numeric, day date, ok boolean, absent int, epoch timestamp, padded date, words text";
+    let options = "format = 'csv'\nfields = ['n', 'day', 'ok', 'absent', 'epoch', 'padded', 'words']\n\
+                   columns = { epoch = { as = 'epoch-s' }, padded = { time_format = ' d/M/yyyy' } }";
+    let record = r#"{"value":" 1.5 , 2026-11-30, true, , 1796040000, 1/12/2026, a b "}"#;
+
+    let printed =
+        folder_with(columns, options, record).assert_output(&format!("{PRINT} --whole"), 0, "").await;
+    let printed: serde_json::Value = serde_json::from_str(&printed).expect(&printed);
+    let expected = json!({
+        "n": 1.5, "day": "2026-11-30", "ok": true, "absent": null, "epoch": "2026-11-30T12:00:00",
+        "padded": "2026-12-01", "words": " a b ",
+    });
+    assert_eq!(printed["insert"], expected);
+}
+
+#[tokio::test]
 async fn as_json_parses_a_string_for_one_column() {
     const OPTION: &str = "columns.c = { as = \"json\" }";
     let record = r#"{"c":"{\"a\":1}","d":"[2]"}"#;

@@ -12,6 +12,7 @@ use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
 impl ColumnConverter {
     /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
     pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+        let value = self.without_padding(value, arena);
         let convert =
             |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
         let text = match (value::text(arena.json(value)), self.form.reading) {
@@ -52,6 +53,26 @@ impl ColumnConverter {
                 as_json()
             }
             _ => convert(value),
+        }
+    }
+
+    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`.
+    #[inline]
+    fn without_padding<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+        let raw = arena.json(value);
+        if !raw.starts_with("\" ") && !raw.ends_with(" \"") {
+            return value;
+        }
+
+        let has_type =
+            self.is_number() || self.is_time() || matches!(self.class, Class::Boolean | Class::Uuid);
+        let is_in_pattern =
+            |text: &str| self.time_format.as_ref().is_some_and(|format| format.to_iso(text).is_ok());
+        match value::text(raw) {
+            Ok(text) if has_type && !self.imitates_connect() && !is_in_pattern(&text) => {
+                json::parse_value(arena.keep(&json::string(text.trim_matches(' '))))
+            }
+            _ => value,
         }
     }
 }

@@ -12,8 +12,11 @@ use super::widen::TypeChange;
 use crate::convert::is_zero_date;
 use crate::decode::json;
 use crate::decode::text::TextFormat;
+use crate::decode::unsupported::has_control_bytes;
 use crate::dialect::capability::Class;
 use crate::map::row::RowBuilder;
+use crate::map::source::ColumnSource;
+use crate::offline::toml_key;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
@@ -22,7 +25,8 @@ use crate::value;
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
 const ADVISED_COLUMNS_MAX: usize = 3;
 
-/// The text with which the advice for a column begins in a message.
+/// The text with which the advice for a column begins in a message. The cause of a bad record must not contain
+/// it, because [`without_advice`] would remove the rest.
 const ADVICE_START: &str = ". To ";
 
 const NULL_MARKER: &str =
@@ -99,6 +103,9 @@ impl<T: Table> RowStep<'_, '_, T> {
     #[cold]
     pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
         let columns = self.mapping.table.columns();
+        // This belongs to the cause, because `check` has no separate advice for a key that cannot be decoded.
+        bad.message.extend((0..columns.len()).filter_map(|index| self.big_endian_advice(index)));
+
         let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
         let reported = (0..columns.len())
             .filter(|index| reports_all_fields || bad.column.as_ref() == Some(&columns[*index].name));
@@ -109,9 +116,37 @@ impl<T: Table> RowStep<'_, '_, T> {
         bad
     }
 
+    /// Returns the advice for a numeric column whose key or header looks like a binary integer.
+    fn big_endian_advice(&self, index: usize) -> Option<String> {
+        let record = self.input.record;
+        let is_key_decoded = self.input.key.as_ref().is_ok_and(|key| key.at(&[]).is_some());
+        let (from, bytes) = match self.mapping.sources[index].as_ref()? {
+            ColumnSource::Header(name) => (format!("header.{name}"), record.headers().last(name)?),
+            _ if is_key_decoded => return None,
+            ColumnSource::Key(path) if path.is_empty() => ("key".to_owned(), record.key()?),
+            ColumnSource::KeyColumn { alone: true } => ("key".to_owned(), record.key()?),
+            _ => return None,
+        };
+
+        let converter = &self.mapping.converters[index];
+        let is_binary_integer = matches!(bytes.len(), 4 | 8) && has_control_bytes(bytes);
+        (is_binary_integer && converter.is_number() && converter.conversion.is_none()).then(|| {
+            format!(
+                ". If Java's LongSerializer or IntegerSerializer wrote it, set columns.{} = {{ from = {}, \
+                 as = \"big-endian\" }}",
+                toml_key(&self.mapping.table.columns()[index].name),
+                json::string(&from)
+            )
+        })
+    }
+
     /// Returns `None` if the row's value fits, or if there is nothing to add to its error.
     pub(super) fn advice(&self, row: &RowBuilder<'_>, index: usize) -> Option<ColumnAdvice> {
         let reason = row.encoded(self, index).err()?.reason;
+        if self.big_endian_advice(index).is_some() {
+            return None;
+        }
+
         let mapping = self.mapping;
         let converter = &mapping.converters[index];
         let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;

@@ -6,7 +6,7 @@ use crate::config::template::TableName;
 use crate::declared::{DeclaredColumn, DeclaredTable};
 use crate::dialect::SqlDialect;
 use crate::dialect::ddl::PlainIndex;
-use crate::dialect::types::ColumnType;
+use crate::dialect::types::{ColumnType, KEY_LENGTH};
 
 /// Returns one line of comment. A line break in a name cannot end it.
 pub(super) fn comment(text: &str) -> String {
@@ -36,7 +36,7 @@ impl TableLayout {
     pub(super) fn type_name(&self, nth: usize, dialect: &SqlDialect) -> String {
         let NewColumn { of, is_array, .. } = self.columns[nth];
         if nth < self.key && !is_array {
-            of.name_in_key(dialect, (dialect.types.key_characters / self.key).min(255))
+            of.name_in_key(dialect, (dialect.types.key_characters / self.key).min(KEY_LENGTH))
         } else {
             of.column_name(is_array, dialect)
         }

@@ -61,7 +61,7 @@ impl<'b> ChangeEvent<'b> {
 
         if object.has("iodebeziumop") && object.has("specversion") {
             let message = "a change event from Debezium's CloudEvents converter, which is not supported; configure \
-                 another converter on the source connector. To read only its inserts, remove format and set \
+                 another converter on the source connector, or to read only its inserts, remove format and set \
                  rows = \"value.data.after\"";
             return Err(RecordError::new(Reason::Rejected, message));
         }

@@ -16,6 +16,22 @@ const APICURIO_FIX: &str = "Set apicurio.registry.headers.enabled=false and apic
 /// to be.
 #[cold]
 pub(crate) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
+    let no_schema = "it is binary and names no schema. If it is Avro or Protobuf, set value_schema in the sink \
+                     to the file of its schema";
+    explain_known_beginning(bytes).or_else(|| may_need_schema_file(bytes).then(|| not_json(bytes, no_schema)))
+}
+
+/// Returns whether a value is binary, and does not begin like any known format.
+pub(crate) fn may_need_schema_file(bytes: &[u8]) -> bool {
+    has_control_bytes(bytes) && explain_known_beginning(bytes).is_none()
+}
+
+/// Returns whether some of the bytes do not occur in text.
+pub(crate) fn has_control_bytes(bytes: &[u8]) -> bool {
+    bytes.iter().any(|byte| *byte < b' ' && !byte.is_ascii_whitespace())
+}
+
+fn explain_known_beginning(bytes: &[u8]) -> Option<RecordError> {
     if let [0, a, b, c, d, ..] = bytes
         && let id @ 1.. = i32::from_be_bytes([*a, *b, *c, *d])
     {
@@ -34,9 +50,9 @@ pub(crate) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
             "it begins with a schema id of eight bytes, as Apicurio's serializers write it. {APICURIO_FIX}"
         ),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => "it begins like UTF-16. Let the producer write UTF-8",
-        _ if bytes.iter().any(|byte| *byte < b' ' && !byte.is_ascii_whitespace()) => {
-            "it is binary and names no schema. To read Avro or Protobuf without a schema id, set \
-             value_schema to the file of its schema"
+        [0, 0, 0, 0, _, _, _, _] => {
+            "it looks like a number of Java's LongSerializer, which a mapping reads with columns.<column> = \
+             { from = \"value\", as = \"big-endian\" }"
         }
         _ => return None,
     };

@@ -4,6 +4,9 @@ use super::SqlDialect;
 use super::capability::Class;
 use super::jdbc::JdbcRules;
 
+/// The length of a text column in a key, if the database needs one and the key has room for it.
+pub(crate) const KEY_LENGTH: usize = 255;
+
 /// A column type, independent of the database. Type inference from samples relies on the order of the
 /// variants up to `JsonText`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -154,7 +154,7 @@ impl<T: Table> Mapping<T> {
                 let fix = if is_partial {
                     "If the source omitted it as a large value, set REPLICA IDENTITY FULL on the source table"
                 } else {
-                    "To pass NULL instead, set optional = true in columns.<parameter>"
+                    "Set optional = true in columns.<parameter> to pass NULL instead"
                 };
                 let message = format!(
                     "{}: the record has no value for this parameter, while another parameter of the expression \

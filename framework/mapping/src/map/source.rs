@@ -278,7 +278,7 @@ impl<T: Table> Mapping<T> {
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
         let is_bytes = |path: &FieldPath| {
             matches!(path, FieldPath::Record(Path::Header(_)))
-                || *path == FieldPath::Record(Path::Key(Vec::new()))
+                || matches!(path, FieldPath::Record(Path::Key(names) | Path::Value(names)) if names.is_empty())
         };
 
         match (keys.reading, keys.conversion) {
@@ -329,8 +329,8 @@ impl<T: Table> Mapping<T> {
                 if keys.from.is_empty() || !keys.from.iter().all(is_bytes) =>
             {
                 return Err(
-                    "as = \"big-endian\" reads the bytes of a key or a header; set from = \"key\" or \
-                     \"header.<name>\""
+                    "as = \"big-endian\" reads the bytes of a whole key, value or header; set from = \"key\", \
+                     \"value\" or \"header.<name>\""
                         .to_owned(),
                 );
             }
@@ -442,20 +442,27 @@ impl<T: Table> Mapping<T> {
         self.has(&ColumnSource::Row) || (value_is_row && self.has(&ColumnSource::Value(Vec::new())))
     }
 
-    /// Returns whether the record value is only stored as bytes, so that it does not have to be parsed.
+    /// Returns whether a column takes a whole value as bytes, which need not be text.
+    pub(crate) fn takes_bytes(&self, column: usize) -> bool {
+        self.table.columns()[column].takes == AcceptedValueKind::Bytes
+            || self.converters[column].conversion == Some(ValueConversion::BigEndian)
+    }
+
+    /// Returns whether the record value is only taken as bytes, so that it does not have to be parsed.
     pub(crate) fn stores_value_raw(&self) -> bool {
         let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
-        let needs_no_parsing = |(sources, column): (&Option<ColumnSource>, &Column)| {
-            let is_raw = |source: &ColumnSource| *source == whole && column.takes == AcceptedValueKind::Bytes;
+        let needs_no_parsing = |(column, sources): (usize, &Option<ColumnSource>)| {
+            let is_raw = |source: &ColumnSource| *source == whole && self.takes_bytes(column);
             sources
                 .iter()
                 .flat_map(ColumnSource::each)
                 .all(|source| source.is_outside_value() || is_raw(source))
         };
         self.has(&whole)
-            && self.sources.iter().zip(self.table.columns()).all(needs_no_parsing)
+            && self.sources.iter().enumerate().all(needs_no_parsing)
             && !(section.is_debezium || section.manages() || section.tests_value())
             && section.rows.is_none()
+            && section.unwraps_value != Some(true)
             && section.text.is_none()
             && self.deleted_field.is_none()
             && !matches!(self.unknown, UnknownFieldPolicy::Column(_))
@@ -471,7 +478,23 @@ impl<T: Table> Mapping<T> {
         })
     }
 
+    /// Returns whether a column reads the whole record value as a binary integer.
+    fn has_big_endian_value(&self) -> bool {
+        self.sources.iter().zip(&self.converters).any(|(source, converter)| {
+            converter.conversion == Some(ValueConversion::BigEndian)
+                && source.iter().any(|source| source.each().contains(&ColumnSource::Value(Vec::new())))
+        })
+    }
+
     pub(crate) fn check_sources(&self) -> Result<(), String> {
+        if self.has_big_endian_value() && !self.stores_value_raw() {
+            return Err(
+                "a value that is read with as = \"big-endian\" has no fields; set by_name = false, and \
+                        remove every other column and option that reads the value"
+                    .to_owned(),
+            );
+        }
+
         for index in &self.key {
             let name = &self.table.columns()[*index].name;
             let Some(source) = &self.sources[*index] else {

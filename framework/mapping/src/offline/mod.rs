@@ -15,6 +15,7 @@ use oncesink_engine::{Account, Batch, Record, SinkError};
 
 pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;
+pub(crate) use self::propose::toml_key;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::template::TableName;

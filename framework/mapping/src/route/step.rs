@@ -11,6 +11,7 @@ use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
+use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::{self, Projection};
 use crate::map::source::ColumnSource;
@@ -315,15 +316,37 @@ fn not_rows(path: &[String]) -> RecordError {
 /// tombstones.
 fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordError> {
     match mapping.tombstones {
-        TombstonePolicy::Bad => Err(RecordError::new(
-            Reason::Tombstone,
-            "a record without a value (delete = \"none\" would skip it)",
-        )),
+        TombstonePolicy::Bad => Err(unexpected_tombstone(mapping)),
         TombstonePolicy::Delete => {
             Ok(!mapping.ignores_tombstones() && !mapping.section.events.skips_tombstones())
         }
         TombstonePolicy::Skip => Ok(false),
     }
+}
+
+#[cold]
+fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
+    let error =
+        RecordError::new(Reason::Tombstone, "a record without a value (delete = \"none\" would skip it)");
+    let Some(factory) = mapping.table_factory.filter(|_| mapping.mode == Mode::Insert) else { return error };
+    if mapping.is_statement() {
+        return error;
+    }
+
+    let is_record_key = |source: &Option<ColumnSource>| *source == Some(ColumnSource::Key(Vec::new()));
+    let column = mapping.sources.iter().position(is_record_key).map(|index| &mapping.table.columns()[index]);
+    let definition = column.map(|column| {
+        let type_name = match factory.dialect.types.unindexable.contains(&column.type_name.as_str()) {
+            true => ColumnType::Text.name_in_key(factory.dialect, KEY_LENGTH),
+            false => column.type_name.clone(),
+        };
+        format!(" ({} {type_name} PRIMARY KEY)", factory.dialect.identifier(&column.name))
+    });
+    error.with_suffix(format_args!(
+        ". If it should delete a row, rebuild the table with a primary key that is filled from the record's \
+         key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
+        definition.unwrap_or_default()
+    ))
 }
 
 impl<'b, T: Table> RowStep<'_, 'b, T> {

@@ -20,7 +20,7 @@ use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::Table;
 
 /// A table mapping that has been compiled against its table.
 #[derive(Debug)]
@@ -183,11 +183,11 @@ impl<T: Table> TopicRoutes<T> {
 
 /// Returns whether a mapping uses a record's value as anything other than its bytes.
 fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
-    let mut sources = mapping.sources.iter().zip(mapping.table.columns());
+    let mut sources = mapping.sources.iter().enumerate();
     mapping.section.tests_value()
         || mapping.has(&ColumnSource::Row)
-        || sources.any(|(source, column)| {
-            column.takes != AcceptedValueKind::Bytes
+        || sources.any(|(column, source)| {
+            !mapping.takes_bytes(column)
                 && source
                     .as_ref()
                     .is_some_and(|source| source.each().contains(&ColumnSource::Value(Vec::new())))

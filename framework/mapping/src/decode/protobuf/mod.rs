@@ -106,7 +106,8 @@ impl TypeDecoder for MessageDecoder {
     }
 
     fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError> {
-        ProtobufToJson::new(&self.messages, out, 0).whole(self.top, bytes)
+        let outcome = ProtobufToJson::new(&self.messages, out, 0).whole(self.top, bytes);
+        outcome.map_err(|error| explain_length_prefix(error, bytes))
     }
 
     fn fields<'b>(
@@ -117,4 +118,18 @@ impl TypeDecoder for MessageDecoder {
     ) -> Option<()> {
         fields::read(&self.messages, &self.messages[self.top], bytes, fields, out)
     }
+}
+
+/// Adds the likely cause to the error for a message that begins with the number of its remaining bytes.
+#[cold]
+fn explain_length_prefix(error: RecordError, bytes: &[u8]) -> RecordError {
+    let mut wire = ProtobufReader(bytes);
+    if wire.delimited().is_err() || !wire.0.is_empty() {
+        return error;
+    }
+
+    error.with_suffix(
+        "; it seems to have a length prefix, which is not supported. Let the producer write the message \
+         without it, for example with toByteArray instead of writeDelimitedTo",
+    )
 }

@@ -140,6 +140,9 @@ impl<'b> RowBuilder<'b> {
 
         Ok(match (step.input.value, path.first().map(String::as_str)) {
             (None, _) => None,
+            (Some(_), None) if converter.conversion == Some(ValueConversion::BigEndian) => {
+                record.value().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?
+            }
             (Some(value), None) if takes == AcceptedValueKind::Bytes => {
                 let whole = if step.input.nth.is_none() { record.value() } else { None };
                 Some(converter.raw_bytes(whole.unwrap_or_else(|| value.node().raw.as_bytes()), arena))

@@ -4,7 +4,7 @@ use super::names::{toml_key, toml_string};
 use super::strings::StringContent;
 use super::{ProposalBuilder, ProposedColumn};
 use crate::dialect::epoch_columns::EpochColumn;
-use crate::dialect::types::ColumnType;
+use crate::dialect::types::{ColumnType, KEY_LENGTH};
 
 const CHANGING_A_TYPE: &str = "to change the type of a column, edit the CREATE TABLE statement. If the table exists \
     and is still empty, drop the column and add it again";
@@ -31,8 +31,44 @@ impl<T> ProposalBuilder<'_, '_, T> {
         if new_table.is_some() && self.sample.csv.is_none() {
             self.add_number_note();
         }
+        if new_table.is_some() {
+            self.add_double_notes();
+        }
         if self.notes.len() > earlier_notes {
             self.notes.push(CHANGING_A_TYPE.to_owned());
+        }
+    }
+
+    /// Says how tombstones can delete rows. They have only a key, so its column must become the primary key.
+    pub(super) fn add_tombstone_note(&mut self) {
+        let dialect = self.table_factory.dialect;
+        let key = self.columns.iter().find(|column| column.from.as_deref() == Some("key"));
+        let definition = key.map(|column| {
+            let of = if column.can_be_key() { column.of } else { ColumnType::Text };
+            format!(
+                " ({} {} PRIMARY KEY)",
+                dialect.identifier(&column.name),
+                of.name_in_key(dialect, KEY_LENGTH)
+            )
+        });
+
+        self.notes.push(format!(
+            "some records are tombstones (they have no value), and are skipped. To make them delete rows, \
+             give the table a primary key that is filled from the record's key{}, and set mode = \"upsert\" \
+             and delete = \"tombstone\". Do this before the first run",
+            definition.unwrap_or_default()
+        ));
+    }
+
+    fn add_double_notes(&mut self) {
+        for column in self.columns.iter().filter(|column| column.may_change_doubles) {
+            self.notes.push(format!(
+                "column {} has a JSON type that can change the last digit of a double. To keep every digit, \
+                 give it the type {} before the first run, and {}",
+                toml_key(&column.name),
+                ColumnType::JsonText.name(self.table_factory.dialect),
+                column.how_to_set("as = \"json-text\"")
+            ));
         }
     }
 

@@ -14,6 +14,7 @@ mod types;
 use oncesink_engine::Record;
 
 use self::names::NameAllocator;
+pub(crate) use self::names::toml_key;
 pub use self::names::toml_string;
 use self::sample::{RecordSample, SampledField, fields};
 use self::strings::StringContent;
@@ -90,6 +91,8 @@ struct ProposedColumn {
     optional: bool,
     /// Whether neither a schema nor a sampled value shows the type.
     is_type_unknown: bool,
+    /// Whether the type is a JSON type that can change the doubles in the column's values.
+    may_change_doubles: bool,
     /// See [`hints::epoch_unit`].
     epoch_unit: Option<(i64, &'static str)>,
     string_content: Option<StringContent>,
@@ -133,6 +136,9 @@ pub(super) fn propose<T: Table>(
     };
     if request.ledger.is_none() {
         draft.add_key_and_header_notes(records);
+    }
+    if sample.has_tombstones && !sample.is_debezium {
+        draft.add_tombstone_note();
     }
     let suits_offsets =
         draft.primary.is_empty() && request.allows("kafka_partition") && request.allows("kafka_offset");
@@ -198,11 +204,6 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         self.add_option("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
         if self.sample.has_tombstones {
             self.add_option("delete = \"none\"", "records without a value are skipped");
-            self.notes.push(
-                "some records are tombstones (they have no value), and are skipped. To make them delete \
-                 rows, give the table a primary key, and set mode = \"upsert\" and delete = \"tombstone\""
-                    .to_owned(),
-            );
         }
         if let Some(csv) = &self.sample.csv {
             self.add_csv_options(csv);
@@ -322,6 +323,9 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             let string_content =
                 if is_bare_text { strings::content(self.table_factory, field) } else { None };
 
+            let may_change_doubles =
+                types::may_change_doubles(self.table_factory.dialect, of, is_array, field);
+
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let is_rare = from.is_some() && field.present().count() < rows.len();
             // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
@@ -335,6 +339,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 from,
                 optional,
                 is_type_unknown,
+                may_change_doubles,
                 epoch_unit,
                 string_content,
             });
@@ -435,6 +440,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             from: from.map(ToOwned::to_owned),
             optional,
             is_type_unknown: false,
+            may_change_doubles: false,
             epoch_unit: None,
             string_content: None,
         });

@@ -63,7 +63,7 @@ pub fn toml_string(text: &str) -> String {
     json::string(text).replace('\u{7f}', "\\u007f")
 }
 
-pub(super) fn toml_key(name: &str) -> String {
+pub(crate) fn toml_key(name: &str) -> String {
     if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
         name.to_owned()
     } else {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use oncesink_engine::Record;
+use oncesink_engine::{Record, command_hints};
 
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
@@ -14,7 +14,7 @@ use crate::decode::json::{self};
 use crate::decode::key::RecordKey;
 use crate::decode::may_be_envelope;
 use crate::decode::text::{TextDecoder, TextFormat};
-use crate::decode::unsupported::{explain_binary, is_glue_frame};
+use crate::decode::unsupported::{explain_binary, is_glue_frame, may_need_schema_file};
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
@@ -180,8 +180,15 @@ fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]
             .to_owned();
     }
 
-    // The error for a binary value has its own advice.
-    if records.iter().find_map(Record::value).and_then(explain_binary).is_some() {
+    let first = records.iter().find_map(Record::value).unwrap_or_default();
+    if may_need_schema_file(first) {
+        format!(
+            "{why}. init cannot use that option, so write the configuration yourself, as \
+             docs/guides/schema-files.md shows. Then {} proposes the table",
+            command_hints::command("preview --ddl")
+        )
+    } else if explain_binary(first).is_some() {
+        // The error for such a value has its own advice.
         why
     } else if csv_fields.is_empty() {
         format!(

@@ -4,12 +4,14 @@
 //! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
 //! so, and a string never becomes a number.
 
+use std::collections::HashSet;
+
 use super::sample::SampledField;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
-use crate::decode::schema::Encoding;
+use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::SqlDialect;
 use crate::dialect::types::ColumnType;
 use crate::table::column::Table;
@@ -94,6 +96,34 @@ pub(super) fn choose<T: Table>(
         (of == ColumnType::Instant && dialect.types.has_unzoned_instants).then(|| "UTC".to_owned())
     };
     ProposedType { of, is_array, remark }
+}
+
+/// Returns whether a field with nested doubles gets a JSON type that does not keep all their digits.
+pub(super) fn may_change_doubles(
+    dialect: &SqlDialect,
+    of: ColumnType,
+    is_array: bool,
+    field: &SampledField<'_>,
+) -> bool {
+    let is_json = of == ColumnType::Json || (is_array && dialect.types.array.is_none());
+    let mut schemas = field.values.iter().filter_map(|node| node.schema);
+    let mut visited = HashSet::new();
+    is_json && !dialect.types.has_exact_json && schemas.any(|schema| has_doubles(schema, &mut visited))
+}
+
+/// Each type is visited once, because a schema can refer to the same type many times.
+fn has_doubles(schema: &Schema, visited: &mut HashSet<*const Schema>) -> bool {
+    if !visited.insert(std::ptr::from_ref(schema)) {
+        return false;
+    }
+
+    match (&schema.encoding, schema.fields()) {
+        (Encoding::Array(inner) | Encoding::Map(_, inner), _) => has_doubles(inner, visited),
+        (_, Some(fields)) => fields.iter().any(|(_, inner)| has_doubles(inner, visited)),
+        (encoding, None) => {
+            matches!(encoding, Encoding::Document) || schema.logical_type == LogicalType::Float64
+        }
+    }
 }
 
 fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
