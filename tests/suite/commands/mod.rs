@@ -14,6 +14,7 @@ mod demo_records;
 mod environment;
 mod event_log;
 mod fixture;
+mod following;
 mod init;
 mod init_payloads;
 mod installing;

@@ -1,0 +1,77 @@
+//! Tests the advice in messages by following it. The cases are in `cases.txt`.
+//!
+//! A case takes the command, the option or the SQL from the output, and compares the table with rows that are
+//! written in the case. `verify` is no reference, because it uses the same mapping as the sink.
+
+mod script;
+
+use oncesink_test_support::postgres::Schema as Postgres;
+
+use crate::harness::Mysql;
+
+/// Declares a test for each case, on its database.
+macro_rules! cases {
+    (fast: [$($fast:ident on $fast_on:ty,)+] slow: [$($slow:ident on $slow_on:ty,)+]) => {
+        $(
+            #[tokio::test(flavor = "multi_thread")]
+            async fn $fast() {
+                script::run::<$fast_on>(stringify!($fast)).await;
+            }
+        )+
+        $(
+            #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "slow"]
+            async fn $slow() {
+                script::run::<$slow_on>(stringify!($slow)).await;
+            }
+        )+
+
+        #[test]
+        fn every_case_has_a_test() {
+            let mut names = [$(stringify!($fast),)+ $(stringify!($slow),)+];
+            names.sort_unstable();
+            assert_eq!(Vec::from_iter(script::cases().into_keys()), names);
+        }
+    };
+}
+
+cases! {
+    fast: [
+        stray_first_record on Postgres,
+        key_of_long_serializer on Postgres,
+        new_field_in_connect_envelope on Postgres,
+        init_with_spaces_in_csv on Postgres,
+        init_with_tombstones on Mysql,
+        counts_of_kafka_streams on Postgres,
+    ]
+    slow: [
+        missing_internal_tables on Postgres,
+        missing_table on Postgres,
+        missing_privilege on Postgres,
+        table_that_connect_has_filled on Postgres,
+        upsert_without_delete_option on Postgres,
+        upsert_without_unique_index on Postgres,
+        avro_without_registry_url on Postgres,
+        change_events_without_format on Postgres,
+        decimal_in_base64 on Postgres,
+        csv_header on Postgres,
+        fields_in_camel_case on Postgres,
+        nested_fields on Postgres,
+        time_as_a_number on Postgres,
+        time_without_a_zone on Postgres,
+        new_field on Postgres,
+        text_that_is_too_long on Mysql,
+        fraction_for_an_integer on Postgres,
+        first_tombstone_in_a_generated_pipeline on Mysql,
+        skipping_a_bad_record on Postgres,
+        saving_and_replaying_a_dead_letter on Postgres,
+        reset_that_would_duplicate_rows on Postgres,
+        init_with_times_as_numbers on Mysql,
+        init_with_times_in_another_format on Postgres,
+        init_with_nested_doubles on Mysql,
+        init_with_protobuf_without_registry on Postgres,
+        protobuf_without_schema_file on Postgres,
+        protobuf_with_length_prefix on Postgres,
+        binary_key_that_is_not_utf8 on Postgres,
+    ]
+}
