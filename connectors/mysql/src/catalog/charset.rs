@@ -6,6 +6,8 @@
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{ConversionError, characters};
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::canonical_combining_class;
 
 /// The character set of a text column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,6 +156,42 @@ impl Collation {
         {
             text.make_ascii_lowercase();
         }
+    }
+
+    /// Appends a form of a text without the differences that such a collation usually ignores. Unlike
+    /// [`Collation::form`], it can be the same for texts that the server distinguishes.
+    pub(crate) fn loose_form(&self, fixed: bool, text: &[u8], out: &mut Vec<u8>) {
+        if !self.name.ends_with("_ci") {
+            return self.form(fixed, text, out);
+        }
+
+        let ignores_accents = !self.name.ends_with("_as_ci");
+        let mut loose = String::new();
+        for character in String::from_utf8_lossy(text).nfkd().flat_map(char::to_lowercase) {
+            match character {
+                '\0'..='\x08'
+                | '\x0e'..='\x1f'
+                | '\x7f'
+                | '\u{ad}'
+                | '\u{200b}'..='\u{200f}'
+                | '\u{feff}' => {}
+                'ς' => loose.push('σ'),
+                _ if !ignores_accents => loose.push(character),
+                _ if canonical_combining_class(character) != 0 => {}
+                'ß' => loose.push_str(if self.name.contains("_general_") { "s" } else { "ss" }),
+                'æ' => loose.push_str("ae"),
+                'œ' => loose.push_str("oe"),
+                'đ' | 'ð' => loose.push('d'),
+                'ħ' => loose.push('h'),
+                'ı' => loose.push('i'),
+                'ł' => loose.push('l'),
+                'ø' => loose.push('o'),
+                // Katakana equals hiragana.
+                'ァ'..='ヶ' => loose.extend(char::from_u32(u32::from(character) - 0x60)),
+                _ => loose.push(character),
+            }
+        }
+        self.form(fixed, loose.as_bytes(), out);
     }
 
     /// Returns whether the normalized form of this text is conclusive. Two such texts with different forms

@@ -245,6 +245,15 @@ impl plan::Table for Table {
         }
     }
 
+    fn loose_key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
+        if let Some(ColumnType::Text(text)) = self.kind(column)
+            && let Some(collation) = &text.collation
+        {
+            return collation.loose_form(text.fixed, encoded, out);
+        }
+        self.key_form(column, encoded, out);
+    }
+
     fn check_key(&self, columns: &[usize]) -> Result<(), String> {
         unique::check_key(self, columns)
     }

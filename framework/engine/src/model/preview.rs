@@ -3,6 +3,9 @@
 //!
 //! These reports contain field names. They contain values only if the user asks for a preview.
 
+use std::any::Any;
+use std::sync::Arc;
+
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::util::names;
@@ -162,7 +165,38 @@ pub enum Touches {
     /// and a version. The order matters only relative to a record with the same item, a truncate, or an
     /// unknown change with the same Kafka key.
     Versions(Vec<Vec<u8>>),
+    /// The record writes these versions of the rows with these keys, and the target keeps the highest one.
+    #[doc(hidden)]
+    OrderedVersions(Vec<(Vec<u8>, Arc<dyn OrderedVersion>)>),
+    /// The record changes the rows with these keys, and further rows for which its Kafka key stands.
+    #[doc(hidden)]
+    KeysAndUnknown(Vec<Vec<u8>>),
+    /// The sink would reject the record now. If it was written earlier, it has changed at most the rows with
+    /// these keys. With `None`, it may have changed any row.
+    #[doc(hidden)]
+    Unreadable(Option<Vec<Vec<u8>>>),
 }
+
+/// The version of a row, whose order only the sink knows.
+#[doc(hidden)]
+pub trait OrderedVersion: Any + std::fmt::Debug + Send + Sync + std::panic::RefUnwindSafe {
+    /// Returns whether this version is certainly lower than another.
+    fn is_below(&self, other: &dyn OrderedVersion) -> bool;
+}
+
+impl<V: Any + std::fmt::Debug + PartialOrd + Send + Sync + std::panic::RefUnwindSafe> OrderedVersion for V {
+    fn is_below(&self, other: &dyn OrderedVersion) -> bool {
+        (other as &dyn Any).downcast_ref::<V>().is_some_and(|other| self < other)
+    }
+}
+
+impl PartialEq for dyn OrderedVersion {
+    fn eq(&self, other: &Self) -> bool {
+        !self.is_below(other) && !other.is_below(self)
+    }
+}
+
+impl Eq for dyn OrderedVersion {}
 
 /// A topic's table, and the columns that identify the source record of each row. All names are quoted for use
 /// in a statement.

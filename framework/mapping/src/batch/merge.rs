@@ -216,16 +216,6 @@ impl RowVersion {
         })
     }
 
-    /// Returns a text that is the same for equal versions.
-    pub(crate) fn identity(&self) -> String {
-        match self {
-            Self::Text(text) => text_version::identity(&text.0),
-            // The addition turns -0.0 into 0.0.
-            Self::Float(number) => format!("{:?}", Self::Float(number + 0.0)),
-            _ => format!("{self:?}"),
-        }
-    }
-
     /// Returns whether this is the placeholder that Debezium puts in `before` for a NOT NULL column that is
     /// missing from the source's log.
     pub(crate) fn is_placeholder(&self) -> bool {

@@ -61,17 +61,6 @@ pub fn compare(one: &str, other: &str) -> Ordering {
     }
 }
 
-/// Returns a text that is the same for all spellings of a version.
-pub(super) fn identity(text: &str) -> String {
-    match MatchedPatterns::new(text) {
-        Some(patterns) if patterns.is_number => format!("number {:?}", number(text)),
-        Some(patterns) if patterns.is_time => format!("time {:?}", picoseconds(text)),
-        Some(patterns) if patterns.is_lsn => format!("LSN {:?}", lsn(text)),
-        Some(patterns) if patterns.has_whole_numbers => format!("text {}", padded(text).escape_ascii()),
-        _ => format!("text {text}"),
-    }
-}
-
 /// Returns the whole part of a decimal number, and its fraction in units of the given decimal place.
 fn parts(text: &str, places: usize) -> Option<(i128, i128)> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -201,8 +190,6 @@ mod tests {
             ("bin.000003:99", "bin.000003:099"),
         ] {
             assert_eq!(compare(one, other), Ordering::Equal, "{one} and {other}");
-            assert_eq!(identity(one), identity(other));
-            assert_ne!(identity(one), identity(&one.replace(['0', '7'], "1")));
         }
     }
 

@@ -1,13 +1,21 @@
 //! Shows what a record would do without writing it, for previews and for the replay of dead letters.
 
-use oncesink_engine::{Preview, Record, SinkError, Touches};
+use std::sync::Arc;
+
+use oncesink_engine::internal::OrderedVersion;
+use oncesink_engine::{BadRecord, Preview, Record, SinkError, Touches};
 
 use crate::batch::encode::TopicMappings;
+use crate::config::TruncateAction;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::dialect::capability::Class;
+use crate::map::mapping::Mapping;
+use crate::map::row::RowBuilder;
+use crate::map::source::ColumnSource;
 use crate::route::records::RecordReader;
-use crate::route::step::RowAction;
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::table::column::Table;
 use crate::value::{self, Value, iso};
 
@@ -62,51 +70,120 @@ impl<T: Table> TopicMappings<T> {
     /// Returns the rows whose final state depends on when this record is written relative to other records.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
-        let mut keys = Vec::new();
-        let mut versions = Vec::new();
-        let mut only_adds = true;
-        let mut whole = None;
-
         let arena = RecordArena::default();
-        let outcome = RecordReader::new(topic, &arena).read(record, |step, row| {
-            let mapping = step.mapping;
-            let row_identity = || row.key(step).map(|key| [mapping.table.sql().into_bytes(), key].concat());
+        let mut router = RecordRouter::new(topic, &arena);
 
-            if step.action == RowAction::Truncate {
-                whole = Some(Touches::Everything);
-            } else if mapping.is_statement() {
-                whole.get_or_insert(Touches::Unknown);
-            } else if let Some(version) = &row.version
-                && !mapping.has_source_version()
-                && !mapping.section.has_deleting_records()
-                && topic.sections.len() == 1
-            {
-                // The stored version decides, and no delete or snapshot can remove it. The order matters
-                // only between equal versions.
-                versions.push([row_identity()?, version.identity().into_bytes()].concat());
-            } else if !mapping.key.is_empty() {
-                keys.push(row_identity()?);
-                let sets = |column: usize| {
-                    row.carries(column)
-                        && !mapping.key.contains(&column)
-                        && !mapping.merge.sums.contains(&column)
-                };
-                only_adds &= step.action == RowAction::Write
-                    && !mapping.merge.sums.is_empty()
-                    && !(0..row.cells.len()).any(sets);
-            }
-            Ok(())
-        });
+        let mut rows = TouchedRows::new(topic, &arena);
+        if router.route(record, &mut |step| rows.add(step)).is_ok() {
+            return rows.into_touches();
+        }
 
-        keys.dedup();
-        match (outcome, whole) {
-            (Err(_), _) => Touches::Unknown,
-            (_, Some(whole)) => whole,
-            _ if keys.is_empty() && !versions.is_empty() => Touches::Versions(versions),
-            _ if only_adds && !keys.is_empty() => Touches::Sums(keys),
-            _ => Touches::Keys(keys),
+        // The record may have been written with another table or configuration. Its key may still name the rows.
+        let mut rows = TouchedRows::new(topic, &arena);
+        let is_known = topic.mappings().all(has_key_outside_value)
+            && router.route_key(record, &mut |step| rows.add(step)).is_ok();
+        Touches::Unreadable(is_known.then_some(rows.keys))
+    }
+}
+
+/// Collects the rows that the steps of one record change.
+struct TouchedRows<'b> {
+    arena: &'b RecordArena,
+    builders: Vec<Option<RowBuilder<'b>>>,
+    keys: Vec<Vec<u8>>,
+    /// The versions of those rows for which the stored version decides.
+    versions: Vec<Arc<dyn OrderedVersion>>,
+    overwrites: bool,
+    truncates: bool,
+    has_statement: bool,
+}
+
+impl<'b> TouchedRows<'b> {
+    fn new<T>(topic: &TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        Self {
+            arena,
+            builders: topic.sections.iter().map(|_| None).collect(),
+            keys: Vec::new(),
+            versions: Vec::new(),
+            overwrites: false,
+            truncates: false,
+            has_statement: false,
         }
     }
+
+    fn add<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+        let mapping = step.mapping;
+        if step.action == RowAction::Nothing || mapping.absent.is_some() {
+            return Ok(());
+        }
+
+        // The column of a field may have been dropped or renamed after the record was written.
+        let is_only_mapping = self.builders.len() == 1;
+        let row = self.builders[step.section].get_or_insert_with(|| RowBuilder::new(mapping, self.arena));
+        row.accepts_unknown_fields = true;
+        row.build(step)?;
+
+        if step.action == RowAction::Truncate {
+            self.truncates = true;
+        } else if mapping.is_statement() {
+            self.has_statement = true;
+        } else if !mapping.key.is_empty() {
+            self.keys.push(row_identity(step, row)?);
+            let sums = &mapping.merge.sums;
+            let sets =
+                |column| row.carries(column) && !mapping.key.contains(&column) && !sums.contains(&column);
+            self.overwrites |=
+                step.action != RowAction::Write || sums.is_empty() || (0..row.cells.len()).any(sets);
+
+            // The stored version decides only if no delete or snapshot can remove it.
+            if let Some(version) = &row.version
+                && is_only_mapping
+                && !mapping.has_source_version()
+                && !mapping.section.has_deleting_records()
+            {
+                self.versions.push(Arc::new(version.clone()));
+            }
+        } else if mapping.section.truncate == Some(TruncateAction::Apply) {
+            // An insert adds to its table. It must not come after a later truncate.
+            self.keys.push(mapping.table.sql().into_bytes());
+        }
+        Ok(())
+    }
+
+    fn into_touches(self) -> Touches {
+        let Self { mut keys, versions, .. } = self;
+        if !keys.is_empty() && versions.len() == keys.len() && !self.truncates {
+            return Touches::OrderedVersions(keys.into_iter().zip(versions).collect());
+        }
+
+        keys.dedup();
+        match (self.has_statement, keys.is_empty()) {
+            _ if self.truncates => Touches::Everything,
+            (true, true) => Touches::Unknown,
+            (true, false) => Touches::KeysAndUnknown(keys),
+            (false, false) if !self.overwrites => Touches::Sums(keys),
+            (false, _) => Touches::Keys(keys),
+        }
+    }
+}
+
+/// Returns bytes that are the same for all steps that may change the same row.
+fn row_identity<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    row: &RowBuilder<'_>,
+) -> Result<Vec<u8>, Box<BadRecord>> {
+    let table = &step.mapping.table;
+    let mut identity = table.sql().into_bytes();
+    for column in &step.mapping.key {
+        table.loose_key_form(*column, &row.encoded(step, *column)?.unwrap_or_default(), &mut identity);
+        identity.extend(identity.len().to_be_bytes());
+    }
+    Ok(identity)
+}
+
+fn has_key_outside_value<T: Table>(mapping: &Mapping<T>) -> bool {
+    let sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
+    sources.flat_map(ColumnSource::each).all(ColumnSource::is_outside_value)
 }
 
 /// Formats a cell as JSON. A time whose unit comes from a schema or from `times` is shown as the resulting

@@ -1,5 +1,4 @@
-//! [`RecordReader`], which turns records into steps with their rows. Encoding, previews and replays all use
-//! it.
+//! [`RecordReader`], which turns records into steps with their rows. Encoding and previews both use it.
 
 use oncesink_engine::{BadRecord, Reason, Record};
 

@@ -8,7 +8,7 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::envelopes::ImpliedArchive;
-use super::step::{RecordResult, RoutedValue, RowStep};
+use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::CsvFormat;
@@ -296,6 +296,30 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
                 self.values.payload(node.raw.as_bytes()).map_err(|error| self.topic.reject(record, error))?;
             let value = payload.unwrap_or_else(|| self.values.document(node));
             self.route_value(record, Some(&value), &key, Some(nth), take)?;
+        }
+        Ok(())
+    }
+
+    /// Calls `take` with a delete for each mapping, as if the record had no value and met all conditions.
+    pub(crate) fn route_key(
+        &mut self,
+        record: &Record<'b>,
+        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        let key = &self.key(record);
+        let topic = self.topic;
+        let input = &RoutedValue { topic, matched: &[], deleting: 0, record, value: None, key, nth: None };
+
+        for (section, route) in topic.sections.iter().enumerate() {
+            let Some(mapping) = route.mapping() else { continue };
+            take(&RowStep {
+                input,
+                section,
+                mapping,
+                action: RowAction::Delete,
+                location: None,
+                element: None,
+            })?;
         }
         Ok(())
     }

@@ -282,6 +282,13 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         out.extend_from_slice(encoded);
     }
 
+    /// Like [`Table::key_form`], but two values also have the same form if the database is likely to consider
+    /// them equal. It is for checks in which missing an equal key does more harm than a false match.
+    #[doc(hidden)]
+    fn loose_key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
+        self.key_form(column, encoded, out);
+    }
+
     /// Checks that a write by these columns matches at most one row. The database must enforce their
     /// uniqueness immediately and for all rows. If [`Table::target`] returns a database, the classes of the
     /// columns have already been checked.

@@ -1,35 +1,48 @@
 //! Determines which dead letters would undo a newer record if they were replayed, by scanning the records of
 //! the log. This module does no I/O.
 //!
-//! Invariant: a dead letter whose order matters is safe to replay only if its own record was found in the
-//! log. Retention, compaction or a recreated topic may have removed it, and then the later records are
-//! unknown too. A dead letter with versions is the exception, because it cannot overwrite a higher version.
-//! It is compared with the later records that remain. Memory use must not grow with the records that are not
-//! dead letters.
+//! Invariants: a dead letter is judged by the content that would be written, which an operator may have
+//! corrected. A later record whose rows are unknown never counts as a change of another row, unless the Kafka
+//! keys of both records stand for their rows. Memory use must not grow with the records that are not dead
+//! letters.
+//!
+//! A dead letter whose order matters is safe to replay only if its own record was found in the log. Retention,
+//! compaction or a recreated topic may have removed it, and then the later records are unknown too. A dead
+//! letter with versions is the exception, because it cannot overwrite a higher version. It is compared with
+//! the later records that remain.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 
 use super::NotReplayedReason;
-use crate::model::preview::Touches;
+use crate::model::preview::{OrderedVersion, Touches};
 use crate::model::record::Record;
+
+/// The version that a record writes to a row, if the target keeps the highest one.
+type Version = Option<Arc<dyn OrderedVersion>>;
 
 /// Tracks whether later records supersede the order-dependent dead letters of a partition.
 #[derive(Default)]
 pub(super) struct ReplayOrder {
-    letters: BTreeMap<i64, LetterOrderState>,
+    /// The dead letters whose order matters.
+    letters: BTreeMap<i64, TrackedLetter>,
     /// The dead letters that may be replayed so far, indexed by the effects that would supersede them.
-    watched: HashMap<RecordEffect, BTreeSet<i64>>,
+    watched: HashMap<RecordEffect, BTreeMap<i64, Version>>,
+    /// The hashes of the key and of the value with which each dead letter was judged.
+    contents: HashMap<i64, [u64; 2]>,
+    /// The dead letters that were saved before a reset, which may have moved the partition to another log.
+    before_reset: HashSet<i64>,
+    /// The number of dead letters that change unknown rows and have no Kafka key.
+    pub(super) unchecked: usize,
     hasher: RandomState,
 }
 
-enum LetterOrderState {
-    /// The dead letter's record has not been found yet. The value is the hash of its key and value.
-    Expected(u64),
-    /// The same for a dead letter with versions, which may be replayed nevertheless.
-    Unconfirmed(u64),
-    Free,
-    Superseded(i64),
+struct TrackedLetter {
+    timestamp: Option<i64>,
+    has_versions: bool,
+    is_in_log: bool,
+    obstacle: Option<NotReplayedReason>,
 }
 
 /// An effect that a record has on the target, as far as it matters for the order of a replay.
@@ -44,62 +57,94 @@ enum RecordEffect {
     Known(Vec<u8>),
     /// A change to unknown rows by a record with this Kafka key.
     Unknown(Vec<u8>),
+    /// A change to unknown rows by a record with any Kafka key.
+    UnknownWithAnyKey,
+    /// A change that may concern any row.
+    AnyRow,
 }
 
-fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
+fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
+    use RecordEffect::{Adds, AnyRow, Known, Overwrites, Unknown, UnknownWithAnyKey, WritesVersion};
+
     let key = key.map(<[u8]>::to_vec);
-    let mut record_effects: Vec<RecordEffect> = match touches {
+    let effects: Vec<RecordEffect> = match touches {
         Touches::Keys(rows) | Touches::Sums(rows) if rows.is_empty() => Vec::new(),
-        Touches::Keys(rows) => {
-            rows.iter().cloned().map(RecordEffect::Overwrites).chain(key.map(RecordEffect::Known)).collect()
+        Touches::Keys(rows) => rows.iter().cloned().map(Overwrites).chain(key.map(Known)).collect(),
+        Touches::Sums(rows) => rows.iter().cloned().map(Adds).chain(key.map(Known)).collect(),
+        Touches::KeysAndUnknown(rows) | Touches::Unreadable(Some(rows)) => {
+            rows.iter().cloned().map(Overwrites).chain(key.map(Unknown)).collect()
         }
-        Touches::Sums(rows) => {
-            rows.iter().cloned().map(RecordEffect::Adds).chain(key.map(RecordEffect::Known)).collect()
+        Touches::Versions(versions) => versions.iter().cloned().map(WritesVersion).collect(),
+        Touches::OrderedVersions(rows) => {
+            let effects =
+                rows.iter().map(|(row, version)| (Overwrites(row.clone()), Some(Arc::clone(version))));
+            return effects.chain([(RecordEffect::Anything, None)]).collect();
         }
-        Touches::Versions(versions) => versions.iter().cloned().map(RecordEffect::WritesVersion).collect(),
         Touches::Everything => vec![RecordEffect::Everything],
-        Touches::Unknown => key.map(RecordEffect::Unknown).into_iter().collect(),
+        Touches::Unknown => key.map_or_else(|| vec![AnyRow], |key| vec![Unknown(key), UnknownWithAnyKey]),
+        Touches::Unreadable(None) => key.map(Unknown).into_iter().chain([AnyRow]).collect(),
     };
-    record_effects.push(RecordEffect::Anything);
-    record_effects
+    effects.into_iter().chain([RecordEffect::Anything]).map(|effect| (effect, None)).collect()
 }
 
-/// Returns the effects after which this record must not be written.
-fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
-    let of = |effect| match effect {
-        RecordEffect::Anything => Vec::new(),
-        // A truncate would undo even a record that only inserted a row.
-        RecordEffect::Everything => vec![RecordEffect::Anything],
-        RecordEffect::Overwrites(row) => vec![RecordEffect::Overwrites(row.clone()), RecordEffect::Adds(row)],
-        RecordEffect::Adds(row) => vec![RecordEffect::Overwrites(row)],
-        RecordEffect::WritesVersion(version) => {
-            let unknown = key.map(|key| RecordEffect::Unknown(key.to_vec()));
-            unknown.into_iter().chain([RecordEffect::WritesVersion(version)]).collect()
-        }
-        RecordEffect::Known(key) => vec![RecordEffect::Unknown(key)],
-        RecordEffect::Unknown(key) => vec![RecordEffect::Unknown(key.clone()), RecordEffect::Known(key)],
-    };
-    let mut conflicts: Vec<RecordEffect> = record_effects(touches, key).into_iter().flat_map(of).collect();
-    if !conflicts.is_empty() {
-        conflicts.push(RecordEffect::Everything);
+/// Returns the effects after which this record must not be written, unless they have a lower version.
+fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
+    use RecordEffect::{Adds, AnyRow, Anything, Everything, Known, Overwrites, Unknown, WritesVersion};
+
+    let unknown = || key.map_or(RecordEffect::UnknownWithAnyKey, |key| Unknown(key.to_vec()));
+    let mut conflicts = Vec::new();
+    for (effect, version) in record_effects(touches, key) {
+        let effects = match effect {
+            Anything | AnyRow | Known(_) | RecordEffect::UnknownWithAnyKey => Vec::new(),
+            // A truncate would undo even a record that only inserted a row.
+            Everything => vec![Anything],
+            Overwrites(row) => vec![Overwrites(row.clone()), Adds(row), unknown(), AnyRow, Everything],
+            Adds(row) => vec![Overwrites(row), unknown(), AnyRow, Everything],
+            WritesVersion(item) => vec![WritesVersion(item), unknown(), AnyRow, Everything],
+            Unknown(key) => vec![Unknown(key.clone()), Known(key), Everything],
+        };
+        conflicts.extend(effects.into_iter().map(|effect| (effect, version.clone())));
     }
     conflicts
 }
 
 impl ReplayOrder {
-    /// Starts to track a dead letter, if its order matters.
+    /// Creates the tracker. `before_reset` has the dead letters that were saved before the last reset.
+    pub(super) fn new(before_reset: HashSet<i64>) -> Self {
+        Self { before_reset, ..Self::default() }
+    }
+
+    /// Starts to track a dead letter.
     pub(super) fn expect(&mut self, letter: &Record<'_>, touches: &Touches) {
-        if conflicts(touches, letter.key()).is_empty() {
+        // The write is going to report why the record is still bad, which is the first thing to fix.
+        if matches!(touches, Touches::Unreadable(_)) {
             return;
         }
 
-        let hash = self.hash(letter);
-        if matches!(touches, Touches::Versions(_)) {
-            self.letters.insert(letter.offset(), LetterOrderState::Unconfirmed(hash));
-            self.watch(letter, touches);
-        } else {
-            self.letters.insert(letter.offset(), LetterOrderState::Expected(hash));
+        let offset = letter.offset();
+        self.contents.insert(offset, self.hashes(letter));
+        if letter.key().is_none() && matches!(touches, Touches::Unknown | Touches::KeysAndUnknown(_)) {
+            self.unchecked += 1;
         }
+
+        let conflicts = conflicts(touches, letter.key());
+        if conflicts.is_empty() {
+            return;
+        }
+
+        let has_versions = matches!(touches, Touches::Versions(_) | Touches::OrderedVersions(_));
+        let timestamp = letter.timestamp();
+        self.letters
+            .insert(offset, TrackedLetter { timestamp, has_versions, is_in_log: false, obstacle: None });
+        for (effect, version) in conflicts {
+            self.watched.entry(effect).or_default().insert(offset, version);
+        }
+    }
+
+    /// Returns whether a dead letter could be written with a content that was not judged.
+    pub(super) fn has_changed(&self, letter: &Record<'_>, touches: &Touches) -> bool {
+        !matches!(touches, Touches::Unreadable(_))
+            && self.contents.get(&letter.offset()) != Some(&self.hashes(letter))
     }
 
     /// Returns the first offset to read from a log that begins at `log_start`, or `None` if it is not needed.
@@ -114,55 +159,65 @@ impl ReplayOrder {
     pub(super) fn unconfirmed(&self) -> impl Iterator<Item = i64> {
         let letters = self.letters.iter();
         letters
-            .filter(|(_, state)| matches!(state, LetterOrderState::Unconfirmed(_)))
+            .filter(|(_, letter)| letter.has_versions && !letter.is_in_log && letter.obstacle.is_none())
             .map(|(offset, _)| *offset)
     }
 
-    /// Processes the next record of the log.
-    pub(super) fn observe(&mut self, record: &Record<'_>, touches: &Touches, was_applied: bool) {
+    /// Notes that the log has this record, which may be that of a dead letter.
+    pub(super) fn note_in_log(&mut self, record: &Record<'_>) {
         let offset = record.offset();
-        if was_applied {
-            for effect in record_effects(touches, record.key()) {
-                let Some(letters) = self.watched.get_mut(&effect) else { continue };
-                let earlier = letters.extract_if(..offset, |_| true);
-                self.letters.extend(earlier.map(|letter| (letter, LetterOrderState::Superseded(offset))));
-            }
-        }
+        let Some(judged) = self.contents.get(&offset) else { return };
+        let found = self.hashes(record);
+        let Some(letter) = self.letters.get_mut(&offset) else { return };
 
-        if let Some(LetterOrderState::Expected(hash) | LetterOrderState::Unconfirmed(hash)) =
-            self.letters.get(&offset)
-            && *hash == self.hash(record)
-        {
-            self.letters.insert(offset, LetterOrderState::Free);
-            self.watch(record, touches);
-        }
+        // The timestamp identifies a corrected record. In a copy of the log, however, a neighbour with the
+        // same timestamp may have moved to this offset.
+        let has_same_time = letter.timestamp.is_some() && letter.timestamp == record.timestamp();
+        let has_same_key = record.key().is_some() && found[0] == judged[0];
+        letter.is_in_log =
+            found == *judged || (has_same_time && (has_same_key || !self.before_reset.contains(&offset)));
     }
 
-    /// Starts to look for later records that supersede a dead letter.
-    fn watch(&mut self, letter: &Record<'_>, touches: &Touches) {
-        for effect in conflicts(touches, letter.key()) {
-            self.watched.entry(effect).or_default().insert(letter.offset());
+    /// Notes that a record has been written. Records may be passed in any order.
+    pub(super) fn note_applied(&mut self, record: &Record<'_>, touches: &Touches) {
+        let by = record.offset();
+        for (effect, later) in record_effects(touches, record.key()) {
+            let Some(watched) = self.watched.get_mut(&effect) else { continue };
+            let is_outdated = |_: &i64, version: &mut Version| match (&later, version) {
+                (Some(later), Some(version)) => !later.as_ref().is_below(&**version),
+                _ => true,
+            };
+
+            for (offset, _) in watched.extract_if(..by, is_outdated) {
+                let Some(letter) = self.letters.get_mut(&offset) else { continue };
+                if matches!(effect, RecordEffect::AnyRow | RecordEffect::UnknownWithAnyKey) {
+                    letter.obstacle.get_or_insert(NotReplayedReason::MaybeSuperseded(by));
+                } else {
+                    letter.obstacle = Some(NotReplayedReason::Superseded(by));
+                }
+            }
         }
     }
 
     /// Returns what prevents the replay of a dead letter, according to the records processed so far.
     pub(super) fn obstacle(&self, offset: i64) -> Option<NotReplayedReason> {
-        match self.letters.get(&offset)? {
-            LetterOrderState::Free | LetterOrderState::Unconfirmed(_) => None,
-            LetterOrderState::Expected(_) => Some(NotReplayedReason::LogGone),
-            LetterOrderState::Superseded(by) => Some(NotReplayedReason::Superseded(*by)),
+        let letter = self.letters.get(&offset)?;
+        if !letter.is_in_log && !letter.has_versions {
+            return Some(NotReplayedReason::LogGone);
         }
+        letter.obstacle.clone()
     }
 
-    fn hash(&self, record: &Record<'_>) -> u64 {
-        self.hasher.hash_one((record.key(), record.value()))
+    fn hashes(&self, record: &Record<'_>) -> [u64; 2] {
+        [record.key(), record.value()].map(|bytes| self.hasher.hash_one(bytes))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::NotReplayedReason::{LogGone, MaybeSuperseded, Superseded};
     use super::*;
-    use crate::Touches::{Everything, Keys, Sums, Unknown, Versions};
+    use crate::Touches::{Everything, Keys, KeysAndUnknown, Sums, Unknown, Unreadable, Versions};
     use crate::{Slice, SliceBuilder, TopicPartition};
 
     fn log(keys: &[&str]) -> Slice {
@@ -173,43 +228,68 @@ mod tests {
         slice.build()
     }
 
+    fn single(timestamp: Option<i64>, key: Option<&str>, value: &str) -> Slice {
+        let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+        slice.push(0, timestamp, None, key.map(str::as_bytes), Some(value.as_bytes()), []);
+        slice.build()
+    }
+
     fn rows(names: &str) -> Vec<Vec<u8>> {
         names.bytes().map(|name| vec![name]).collect()
+    }
+
+    fn version(row: u8, version: i64) -> Touches {
+        Touches::OrderedVersions(vec![(vec![row], Arc::new(version))])
     }
 
     #[test]
     fn dead_letter_is_superseded_by_later_changes_to_its_rows() {
         let (same, other, none) = (["k", "k"], ["k", "l"], ["", ""]);
-        for (letter, later, keys, superseded) in [
-            (Keys(rows("ab")), Keys(rows("bc")), other, true),
-            (Keys(rows("a")), Keys(rows("b")), same, false),
-            (Keys(rows("a")), Sums(rows("a")), none, true),
-            (Sums(rows("a")), Keys(rows("a")), none, true),
-            (Sums(rows("a")), Sums(rows("a")), same, false),
-            (Sums(rows("a")), Everything, none, true),
-            (Everything, Keys(rows("")), none, true),
-            (Keys(rows("")), Unknown, same, false),
-            (Keys(rows("a")), Unknown, same, true),
-            (Keys(rows("a")), Unknown, other, false),
-            (Unknown, Sums(rows("a")), same, true),
-            (Unknown, Keys(rows("")), same, false),
-            (Unknown, Unknown, same, true),
-            (Unknown, Unknown, other, false),
-            (Unknown, Unknown, none, false),
-            (Versions(rows("ab")), Versions(rows("bc")), other, true),
-            (Versions(rows("a")), Versions(rows("b")), same, false),
-            (Versions(rows("a")), Everything, none, true),
-            (Versions(rows("a")), Unknown, same, true),
-            (Versions(rows("a")), Unknown, other, false),
+        let (yes, maybe, no) = (&Some(Superseded(1)), &Some(MaybeSuperseded(1)), &None);
+        for (letter, later, keys, expected) in [
+            (Keys(rows("ab")), Keys(rows("bc")), other, yes),
+            (Keys(rows("a")), Keys(rows("b")), same, no),
+            (Keys(rows("a")), Sums(rows("a")), none, yes),
+            (Sums(rows("a")), Keys(rows("a")), none, yes),
+            (Sums(rows("a")), Sums(rows("a")), same, no),
+            (Sums(rows("a")), Everything, none, yes),
+            (Everything, Keys(rows("")), none, yes),
+            (Keys(rows("")), Unknown, same, no),
+            (Keys(rows("a")), Unknown, same, yes),
+            (Keys(rows("a")), Unknown, other, no),
+            (Keys(rows("a")), Unknown, ["k", ""], maybe),
+            (Keys(rows("a")), Unknown, ["", "k"], maybe),
+            (Unknown, Sums(rows("a")), same, yes),
+            (Unknown, Keys(rows("")), same, no),
+            (Unknown, Unknown, same, yes),
+            (Unknown, Unknown, other, no),
+            (Unknown, Unknown, none, no),
+            (KeysAndUnknown(rows("a")), KeysAndUnknown(rows("a")), none, yes),
+            (KeysAndUnknown(rows("a")), KeysAndUnknown(rows("b")), none, no),
+            (KeysAndUnknown(rows("a")), Keys(rows("b")), same, yes),
+            (Keys(rows("a")), Unreadable(Some(rows("a"))), other, yes),
+            (Keys(rows("a")), Unreadable(Some(rows("b"))), other, no),
+            (Keys(rows("a")), Unreadable(None), other, maybe),
+            (Keys(rows("")), Unreadable(None), none, no),
+            (Unreadable(Some(rows("a"))), Keys(rows("a")), same, no),
+            (Versions(rows("ab")), Versions(rows("bc")), other, yes),
+            (Versions(rows("a")), Versions(rows("b")), same, no),
+            (Versions(rows("a")), Everything, none, yes),
+            (Versions(rows("a")), Unknown, same, yes),
+            (Versions(rows("a")), Unknown, other, no),
+            (version(b'a', 5), version(b'a', 4), same, no),
+            (version(b'a', 5), version(b'a', 5), other, yes),
+            (version(b'a', 5), version(b'a', 6), none, yes),
+            (version(b'a', 5), version(b'b', 6), same, no),
+            (version(b'a', 5), Keys(rows("a")), none, yes),
+            (Keys(rows("a")), version(b'a', 5), none, yes),
+            (version(b'a', 5), Unreadable(None), none, maybe),
         ] {
-            for was_applied in [true, false] {
-                let (log, mut order) = (log(&keys), ReplayOrder::default());
-                order.expect(&log.record(0).unwrap(), &letter);
-                order.observe(&log.record(0).unwrap(), &letter, false);
-                order.observe(&log.record(1).unwrap(), &later, was_applied);
-                let expected = (superseded && was_applied).then_some(NotReplayedReason::Superseded(1));
-                assert_eq!(order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
-            }
+            let (log, mut order) = (log(&keys), ReplayOrder::default());
+            order.expect(&log.record(0).unwrap(), &letter);
+            order.note_in_log(&log.record(0).unwrap());
+            order.note_applied(&log.record(1).unwrap(), &later);
+            assert_eq!(&order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
         }
     }
 
@@ -224,11 +304,11 @@ mod tests {
         order.expect(&record(3), &version);
         assert_eq!(order.first_from(2), Some(2));
 
-        order.observe(&record(2), &version, true);
-        order.observe(&record(3), &version, false);
+        order.note_applied(&record(2), &version);
+        order.note_in_log(&record(3));
 
         let obstacles = [0, 1, 3].map(|offset| order.obstacle(offset));
-        assert_eq!(obstacles, [Some(NotReplayedReason::Superseded(2)), None, None]);
+        assert_eq!(obstacles, [Some(Superseded(2)), None, None]);
         assert_eq!(Vec::from_iter(order.unconfirmed()), [1]);
     }
 
@@ -238,7 +318,46 @@ mod tests {
         order.expect(&kept.record(0).unwrap(), &Keys(Vec::new()));
         order.expect(&kept.record(1).unwrap(), &Unknown);
         assert_eq!(order.first_from(0), Some(1));
-        order.observe(&log(&["k", "another"]).record(1).unwrap(), &Unknown, false);
-        assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(NotReplayedReason::LogGone)]);
+        order.note_in_log(&log(&["k", "another"]).record(1).unwrap());
+        assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(LogGone)]);
+    }
+
+    #[test]
+    fn corrected_dead_letter_is_found_by_its_timestamp_and_after_a_reset_also_by_its_key() {
+        for (times, keys, was_reset, is_found) in [
+            ([Some(1), Some(1)], [None, None], false, true),
+            ([Some(1), Some(1)], [Some("k"), Some("l")], false, true),
+            ([Some(1), Some(2)], [Some("k"), Some("k")], false, false),
+            ([None, None], [Some("k"), Some("k")], false, false),
+            ([Some(1), Some(1)], [Some("k"), Some("k")], true, true),
+            ([Some(1), Some(1)], [Some("k"), Some("l")], true, false),
+            ([Some(1), Some(1)], [None, None], true, false),
+        ] {
+            let mut order = ReplayOrder::new(was_reset.then_some(0).into_iter().collect());
+            order.expect(&single(times[0], keys[0], "5").record(0).unwrap(), &Keys(rows("a")));
+            order.note_in_log(&single(times[1], keys[1], "5 EUR").record(0).unwrap());
+            assert_eq!(order.obstacle(0), (!is_found).then_some(LogGone), "{times:?} {keys:?} {was_reset}");
+        }
+    }
+
+    #[test]
+    fn correction_after_the_check_is_noticed() {
+        let [saved, corrected] = ["1", "2"].map(|value| single(None, None, value));
+        let (readable, unreadable) = (&Keys(rows("a")), &Unreadable(None));
+        for (judged, content, now, has_changed) in [
+            (readable, &saved, readable, false),
+            (readable, &corrected, readable, true),
+            (unreadable, &saved, unreadable, false),
+            (unreadable, &saved, readable, true),
+            (unreadable, &corrected, readable, true),
+        ] {
+            let mut order = ReplayOrder::default();
+            order.expect(&saved.record(0).unwrap(), judged);
+            assert_eq!(
+                order.has_changed(&content.record(0).unwrap(), now),
+                has_changed,
+                "{judged:?} {now:?}"
+            );
+        }
     }
 }

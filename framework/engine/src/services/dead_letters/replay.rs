@@ -187,16 +187,20 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
 
         if !self.permissions.force {
+            let last_reset = pass.history.resets.iter().map(|(at, _)| *at).max();
+            let predates_reset = letters.iter().filter(|letter| Some(letter.last_seen) <= last_reset);
+            pass.order = ReplayOrder::new(predates_reset.map(|letter| letter.offset).collect());
             for offsets in &batches {
                 let part = self.records(place, offsets).await?;
                 for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
                     pass.order.expect(&letter, &touches);
                 }
             }
+
             pass.log = self.log(&pass).await?;
             let stored = pass.history.offset;
             self.read_log(&mut pass, stored).await?;
-            warn_about_unchecked_versions(place, pass.order.unconfirmed().count());
+            warn_about_unchecked_letters(place, &pass.order);
         }
 
         for offsets in &batches {
@@ -208,8 +212,20 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 self.read_log(&mut pass, now.offset).await?;
             }
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
+            if !self.permissions.force {
+                self.require_unchanged(&pass, &records(place, &contents)?).await?;
+            }
             self.write(&mut pass, contents).await?;
             self.publish_progress();
+        }
+        Ok(())
+    }
+
+    /// Fails if a dead letter was corrected, or has become readable, after its order was checked.
+    async fn require_unchanged(&self, pass: &PartitionReplay<K>, letters: &Part) -> Result<(), Failure> {
+        let touches = self.touches(&pass.sink, letters).await?;
+        if letters.records().zip(touches).any(|(letter, touches)| pass.order.has_changed(&letter, &touches)) {
+            return Err(Failure::new(Class::Transient, "a dead letter has changed during the replay"));
         }
         Ok(())
     }
@@ -291,13 +307,28 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
         let mut within = Interval { from: *from, to };
-        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
-        letters.retain(|letter| letter.status != REPLAYED && !pass.history.went_back_before(letter));
-        let unapplied: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
+        let letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
+        let (replayed, mut rejected): (Vec<_>, Vec<_>) =
+            letters.into_iter().partition(|letter| letter.status == REPLAYED);
+        rejected.retain(|letter| !pass.history.went_back_before(letter));
+        let mut unapplied: HashSet<i64> = rejected.into_iter().map(|letter| letter.offset).collect();
+
+        // A replay has written the stored content of a dead letter, which may differ from the log.
+        for offsets in self.batches(&replayed) {
+            let part = self.records(&pass.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.note_applied(&letter, &touches);
+                unapplied.insert(letter.offset());
+            }
+        }
+
         log.begin(within.from).map_err(log_read_failure)?;
         while let Some(part) = log.next(&mut within).await.map_err(log_read_failure)? {
             for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.observe(&record, &touches, !unapplied.contains(&record.offset()));
+                pass.order.note_in_log(&record);
+                if !unapplied.contains(&record.offset()) {
+                    pass.order.note_applied(&record, &touches);
+                }
             }
         }
         *from = to;
@@ -387,13 +418,22 @@ fn duplication_risk(letter: &DeadLetterMetadata, history: &OffsetHistory) -> Opt
     history.went_back_before(letter).then_some(NotReplayedReason::ReadAgain)
 }
 
-fn warn_about_unchecked_versions(place: &TopicPartition, letters: usize) {
-    if letters > 0 {
+fn warn_about_unchecked_letters(place: &TopicPartition, order: &ReplayOrder) {
+    if let letters @ 1.. = order.unconfirmed().count() {
         log_partition!(
             warn,
             place,
-            "{place}: {letters} of the dead letters were corrected or are no longer in the topic. They cannot \
-             overwrite a higher version, but a later record with the same version may have gone unnoticed"
+            "{place}: {letters} of the dead letters are no longer in the topic. They cannot overwrite a higher \
+             version, but a later record with the same version may have gone unnoticed"
+        );
+    }
+
+    if let letters @ 1.. = order.unchecked {
+        log_partition!(
+            warn,
+            place,
+            "{place}: {letters} of the dead letters have no Kafka key, and the sink cannot tell which rows \
+             they change. They may overwrite the changes of later records"
         );
     }
 }

@@ -39,6 +39,8 @@ pub enum NotReplayedReason {
     Duplicate,
     /// An operator has paused the record's partition.
     Paused,
+    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined.
+    MaybeSuperseded(i64),
 }
 
 impl NotReplayedReason {
@@ -47,6 +49,7 @@ impl NotReplayedReason {
         match self {
             Self::StillBad(_) => "still_bad",
             Self::Superseded(_) => "superseded",
+            Self::MaybeSuperseded(_) => "maybe_superseded",
             Self::LogGone => "log_gone",
             Self::Ahead(_) => "ahead",
             Self::ReadAgain => "read_again",
@@ -59,8 +62,9 @@ impl NotReplayedReason {
 
 impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const FORCE: &str = "Use --force to overwrite the current row, or discard it. Discarding loses whatever \
-             the newer record lacks, such as an amount for a sum or a large value that it omitted";
+        const FORCE: &str = "Use --force to overwrite the current row unless that has a higher version, or discard \
+             it. Discarding loses whatever the newer record lacks, such as an amount for a sum or a field that \
+             it omitted";
 
         match self {
             Self::StillBad(bad) => {
@@ -74,10 +78,17 @@ impl fmt::Display for NotReplayedReason {
             Self::Superseded(by) => {
                 write!(f, "a newer record with the same key was applied, at offset {by}. {FORCE}")
             }
+            Self::MaybeSuperseded(by) => write!(
+                f,
+                "the rows of the newer record at offset {by} cannot be determined, so it may have changed the \
+                 same row. Compare the row with that record. Then replay only this dead letter with --force, \
+                 or discard it. To see the record, run: {}",
+                command(format_args!("preview TOPIC/PARTITION@{by}"))
+            ),
             Self::LogGone => write!(
                 f,
-                "this record was corrected or is no longer in the topic, so a newer one with the same key may \
-                 have been applied unnoticed. {FORCE}"
+                "this record is no longer in the topic, so a newer one with the same key may have been \
+                 applied unnoticed. {FORCE}"
             ),
             Self::Ahead(stored) => write!(
                 f,

@@ -1,12 +1,15 @@
 //! Tests that each dead letter is replayed once, and never overwrites newer data.
 //!
-//! The Kafka key of each record is also its row's key, so the results do not depend on whether the sink can
-//! tell which rows a record changes.
+//! The Kafka key of most records is also their row's key. The modules `later_records` and `random` test the
+//! cases in which only the sink can tell which rows a record changes.
 
+mod corrections;
 mod deleting;
 mod faults;
 mod kills;
+mod later_records;
 mod order;
+mod random;
 mod subcommands;
 
 use oncesink_test_support::kafka::Record;
@@ -30,6 +33,30 @@ async fn pipeline_with_columns<P: TestDatabase>(
     let table = &pipeline.topic;
     pipeline.schema.execute(&format!("DROP TABLE \"{table}\"; CREATE TABLE \"{table}\" ({columns})")).await;
     pipeline
+}
+
+/// Runs a sink with the options `lines` over the records. Its table has these columns.
+async fn pipeline_with_records<P: TestDatabase>(
+    columns: &str,
+    lines: &str,
+    records: impl IntoIterator<Item = Record>,
+) -> TestPipeline<P> {
+    let pipeline = pipeline_with_columns::<P>("replay", 1, columns, lines).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.run_until_end().await;
+    pipeline
+}
+
+/// Replaces the key or the value of a dead letter.
+async fn set_content<P: TestDatabase>(pipeline: &TestPipeline<P>, offset: i64, column: &str, content: &str) {
+    let bytes = match P::KIND {
+        "postgres" => format!("convert_to('{content}', 'UTF8')"),
+        "sqlite" => format!("CAST('{content}' AS BLOB)"),
+        _ => format!("'{content}'"),
+    };
+    let update =
+        format!("UPDATE oncesink_dead_letters SET {column} = {bytes} WHERE record_offset = {offset}");
+    pipeline.schema.execute(&update).await;
 }
 
 /// Runs a sink with the options `lines` over the records, and then adds the column `extra` to the table. The

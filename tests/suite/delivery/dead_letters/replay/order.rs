@@ -68,11 +68,26 @@ async fn dead_letter_does_not_overwrite_a_later_record_with_the_same_version<P: 
     let later = later.map(|(id, version)| versioned_record(id, 2, version, false));
     let pipeline = ready_with_versions::<P>(earlier.into_iter().chain(letters).chain(later)).await;
 
-    assert_eq!(replay(&pipeline, "", 4).await, "3 replayed, 1 superseded, 2 superseded");
+    assert_eq!(replay(&pipeline, "", 4).await, "2 replayed, 1 superseded, 2 superseded, 3 superseded");
     assert_eq!(table_contents(&pipeline).await, "0=2 1=2 2=2 3=1 4=1");
 
     assert_eq!(replay(&pipeline, "T/0@1 --force", 0).await, "1 replayed");
     assert_eq!(table_contents(&pipeline).await, "0=1 1=2 2=2 3=1 4=1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn dead_letter_below_a_later_version_is_not_counted_as_replayed() {
+    let records = [versioned_record(0, 1, "9", true), versioned_record(0, 2, "10", false)];
+    let pipeline = ready_with_versions::<Schema>(records).await;
+
+    let output = pipeline.cli("dead-letters replay").await;
+    assert!(output.out.contains("Discarding loses whatever the newer record lacks"), "{}", output.out);
+    output.assert_failure(1, "0 replayed, 1 left (superseded)");
+
+    pipeline.cli("dead-letters replay --force").await.assert_success();
+    assert_eq!(table_contents(&pipeline).await, "0=2");
+    assert_eq!(pipeline.schema.number(&format!("SELECT count(extra) FROM {}", pipeline.topic)).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -83,7 +98,7 @@ async fn expired_dead_letter_with_a_version_is_replayed_unless_the_topic_has_an_
     pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
 
     let process = start_command(&pipeline, "--json dead-letters replay");
-    let warning = "1 of the dead letters were corrected or are no longer in the topic";
+    let warning = "1 of the dead letters are no longer in the topic";
     process.wait_for_line(move |line| line.text.contains(warning), TIMEOUT).await;
 
     assert_eq!(summarize(&wait_for_json(process, 4).await), "1 replayed, 0 superseded");
