@@ -32,7 +32,8 @@ async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>(
     let records = payloads.map(|payload| Record::to(0).key("1").value(envelope(&payload)));
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
-    pipeline.sink_lines = "table = { table = 'o', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
+    pipeline.sink_lines =
+        "table = { table = 'o', mode = 'upsert', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
     run(&pipeline, "unwrap_value", false).await;
 
     assert_eq!(pipeline.schema.count("o").await, 1);
@@ -96,7 +97,8 @@ async fn a_stored_key_keeps_its_envelope_once_the_named_option_is_set() {
     ] {
         let record = Record::to(0).key(KEY).value(envelope(&json!({ "n": n })));
         pipeline.kafka.produce(&pipeline.topic, [record]).await;
-        pipeline.sink_lines = format!("table = {{ table = 'o', key = ['id'], columns.id = 'key'{options} }}");
+        pipeline.sink_lines =
+            format!("table = {{ table = 'o', mode = 'upsert', key = ['id'], columns.id = 'key'{options} }}");
         run(&pipeline, "unwrap_key", warns).await;
 
         assert_eq!(pipeline.schema.texts("SELECT id || ' ' || n FROM o ORDER BY n").await, expected);

@@ -158,9 +158,14 @@ impl<S: Store> RefusedTopicWatcher<S> {
         let StartupCheckReport { monitor, identity, .. } = &*self.checked;
         let read = async {
             // This request comes first, because the next must not be sent during an outage.
-            monitor.holders(&identity.group).await.ok()?;
-            let members = monitor.group_members(&identity.group).await.ok()?.members;
-            Some(members.into_iter().flat_map(|member| member.partitions).collect())
+            let holders = monitor.holders(&identity.group).await.ok()?;
+            if !holders.is_empty() {
+                return Some(holders.into_iter().flat_map(|member| member.places).collect());
+            }
+
+            // If the brokers answer but do not describe the group, the refusal is the best reason to show.
+            let members = monitor.group_members(&identity.group).await.into_iter();
+            Some(members.flat_map(|group| group.members).flat_map(|member| member.partitions).collect())
         };
         tokio::time::timeout(READ_MAX, read).await.ok()?
     }
