@@ -179,7 +179,7 @@ async fn a_replay_writes_nothing_for_a_paused_partition() {
         <Schema as TestDatabaseServer>::run(&mut pausing, "COMMIT").await;
     };
     let (replay, ()) = tokio::join!(command(&pipeline, "dead-letters replay"), commit);
-    replay.assert_failure(1, "an operator has paused its partition");
+    replay.assert_failure(1, "its partition is paused");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     output(&pipeline, "resume").await;
