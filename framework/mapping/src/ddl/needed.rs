@@ -242,8 +242,10 @@ impl<T: Table> PlannedTables<T> {
         // A column with a similar name needs an option, which the record's error names.
         let has_column = |field: &str| {
             let mut columns = mapping.table.columns().iter();
-            columns
-                .any(|column| column.name == field || messages::naming_option(field, &column.name).is_some())
+            unknown.flattened.contains(field)
+                || columns.any(|column| {
+                    column.name == field || messages::naming_option(field, &column.name).is_some()
+                })
         };
         let factory = self.factory;
         let by_value = |values: &[JsonNode<'_>], is_debezium| factory.type_of(values, is_debezium);
@@ -293,6 +295,11 @@ impl<T: Table> PlannedTables<T> {
                     projection::write_object(unmapped, &mut object);
                     rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });
                     rejected.names.extend(unmapped.iter().map(|(name, _)| name.to_string()));
+                    for (name, rest) in unmapped {
+                        if messages::flattened_column(name, rest, mapping, &row.cells).is_some() {
+                            rejected.flattened.insert(name.to_string());
+                        }
+                    }
                 }
                 Ok(())
             });
@@ -307,6 +314,8 @@ struct RejectedFields<'b> {
     rows: Vec<JsonNode<'b>>,
     /// The top-level names in these rows.
     names: HashSet<String>,
+    /// Those of the names whose objects would fill a column with the option `flatten`.
+    flattened: HashSet<String>,
 }
 
 /// Returns the columns that the options of a mapping name, and that its table lacks.

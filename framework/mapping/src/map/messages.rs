@@ -6,13 +6,19 @@ use oncesink_engine::command_hints;
 use oncesink_engine::internal::names;
 
 use super::mapping::Mapping;
-use super::projection::{UnmappedFields, paths};
+use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
+use crate::decode::json;
 use crate::table::column::Table;
+use crate::value::Value;
 
 /// Describes fields that have no column, and suggests a fix if the cause can be recognized.
-pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapping<T>) -> String {
+pub(crate) fn without_column<T: Table>(
+    left: &UnmappedFields<'_>,
+    mapping: &Mapping<T>,
+    cells: &[Option<Value<'_>>],
+) -> String {
     let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
     if mapping.is_statement() && !is_change_event(left) {
@@ -21,6 +27,9 @@ pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapp
     let message = format!("{what} {has} no column in {}", mapping.table.display());
     if is_change_event(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
+    }
+    if let Some(column) = left.iter().find_map(|(name, rest)| flattened_column(name, rest, mapping, cells)) {
+        return message + &flatten_advice(column);
     }
     let explanation = alike(&places, mapping);
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
@@ -34,6 +43,31 @@ pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapp
         ),
     };
     format!("{message} ({first}; the option unknown_fields can also keep or ignore such fields)")
+}
+
+/// Returns a column that the row's `cells` leave empty, and that `flatten = "_"` would fill from this field.
+pub(crate) fn flattened_column<'m, T: Table>(
+    field: &str,
+    rest: &UnmappedFieldPart<'_>,
+    mapping: &'m Mapping<T>,
+    cells: &[Option<Value<'_>>],
+) -> Option<&'m str> {
+    let section = &mapping.section;
+    let UnmappedFieldPart::Whole(raw) = rest else { return None };
+    if section.flatten.is_some() || section.config.by_name == Some(false) {
+        return None;
+    }
+
+    let members = json::fields(raw).ok()?;
+    let is_filled_by_member = |column: &&str| {
+        members.iter().any(|(name, _)| section.naming.matches(&format!("{field}_{name}"), column))
+    };
+    let empty = mapping.table.columns().iter().zip(cells).filter(|(_, cell)| cell.is_none());
+    empty.map(|(column, _)| column.name.as_str()).find(is_filled_by_member)
+}
+
+fn flatten_advice(columns: &str) -> String {
+    format!(" (it has {columns}; to fill such columns from nested fields, set flatten = \"_\")")
 }
 
 /// Describes a field that is not ignored because it differs from an unfilled column only by case.
@@ -91,7 +125,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
         None if section.flatten.is_none() && place != column && place.replace('.', "_") == column => {
-            format!(" (it has {columns}; to fill such columns from nested fields, set flatten = \"_\")")
+            flatten_advice(&columns)
         }
         // No field path can be suggested, because a dot may be part of a name or separate two names.
         None if place.contains(['.', '"']) => format!(" (it has {columns})"),

@@ -78,7 +78,11 @@ impl<'b> RowBuilder<'b> {
             UnknownFieldPolicy::Column(_) => false,
         };
         is_error.then(|| {
-            mapping.unknown_field_error(record, unmapped, messages::without_column(unmapped, mapping))
+            mapping.unknown_field_error(
+                record,
+                unmapped,
+                messages::without_column(unmapped, mapping, &self.cells),
+            )
         })
     }
 
