@@ -71,6 +71,14 @@ impl Postgres {
         let table = offsets::present(&mut control).await?;
         match table.problem(&found.offsets, &applied) {
             Some(problem) => found.problems.push(problem),
+            None if unreadable => {
+                // The versions are unknown, but the GRANTs must also cover a table that a migration has added.
+                let table = bookkeeping::COMPLETENESS;
+                let needs_grant =
+                    !lacking(control.sql(), &names.schema, table, &["INSERT"]).await?.is_empty();
+                let assumed = Vec::from_iter(needs_grant.then_some(bookkeeping::COMPLETENESS_SINCE));
+                check_tables(&mut control, &names, &assumed, &mut found).await?;
+            }
             None => check_tables(&mut control, &names, &applied, &mut found).await?,
         }
         control.rollback().await?.close().await;
