@@ -67,7 +67,7 @@ async fn write_backlog(testbed: &Testbed, topic: &str, rows: u64, environment: &
     let sink = testbed.sink(topic, COLUMNS, "", "").await;
 
     let launch = sink.launch(&["run", "--until-end"]);
-    let process = environment.iter().fold(launch, |launch, (name, value)| launch.env(*name, *value)).start();
+    let process = environment.iter().fold(launch, |launch, (name, value)| launch.env(name, value)).start();
     // The kernel records no peak for anonymous memory alone.
     let sample = async {
         let mut peak = 0.0_f64;
