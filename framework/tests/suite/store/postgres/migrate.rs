@@ -116,7 +116,8 @@ async fn each_preflight_problem_names_the_object_and_the_fix() {
     fixture.schema.execute(&format!("REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role}")).await;
     let found = fixture.store_at(&url).preflight().await.unwrap();
     let grant = format!("Run: GRANT SELECT ON \"{schema}\".\"oncesink_migrations\" TO \"{role}\"");
-    assert!(found.problems.len() == 5 && found.problems[4].contains(&grant), "{found:?}");
+    assert!(found.problems.len() == 6 && found.problems[4].contains(&grant), "{found:?}");
+    assert!(found.problems[5].contains("oncesink_completeness"), "{found:?}");
 
     let other = Postgres::new(PostgresConfig::new(&url).with_offsets(format!("{schema}.more")), "g").unwrap();
     let failure = other.apply(None).await.unwrap_err();
