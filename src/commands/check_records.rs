@@ -218,7 +218,7 @@ async fn describe_stop(
         command_hints::command(format_args!("skip {} {place} --expect {offset} --reason \"...\"", sink.name));
     Some(format!(
         "{place} cannot continue, because its next record is bad ({preview} shows it). If that is only a stray \
-         record, start the sink anyway, and when the partition has stopped there, run: {skip}"
+         record, start the sink anyway unless it runs, and once the partition has stopped there, run: {skip}"
     ))
 }
 

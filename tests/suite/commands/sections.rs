@@ -96,16 +96,18 @@ async fn new_group_or_reset_does_not_add_amounts_again_without_confirmation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_procedure_that_commits_commits_nothing_on_mysql() {
+async fn a_procedure_that_commits_is_not_called_again_on_mysql() {
     let pipeline = pipeline::<Mysql>("commits", "table.sql = 'CALL book(:n)'", &[r#"{"n":5}"#]).await;
     pipeline
         .schema
         .execute("CREATE PROCEDURE book(n int) BEGIN INSERT INTO a (id) VALUES (n); COMMIT; END")
         .await;
 
-    let (code, text) = run_command(&pipeline, "run --until-end").await;
-    assert_ne!(code, 0, "{text}");
-    assert_eq!((pipeline.schema.count("a").await, pipeline.stored_offset(0).await), (0, 0), "{text}");
+    for _ in 0..2 {
+        let (code, text) = run_command(&pipeline, "run --until-end").await;
+        assert!(code == 4 && text.contains("may have committed rows for offset 0"), "{text}");
+        assert_eq!((pipeline.schema.count("a").await, pipeline.stored_offset(0).await), (1, 0), "{text}");
+    }
 }
 
 /// There are as many rows as records, but the n-th row does not belong to the n-th record.

@@ -42,7 +42,7 @@ async fn only_a_reset_continues_after_a_procedure_has_committed() {
     define(&pipeline, "false", "").await;
     pipeline.cli("run --until-end").await.assert_failure(4, "may have committed rows for offset");
     pipeline.cli("pause @/0 --reason test").await.assert_success();
-    pipeline.cli("resume @/0").await.assert_failure(3, "--to OFFSET --expect 0");
+    pipeline.cli("resume @/0").await.assert_failure(1, "--to OFFSET --expect 0");
     assert!(pipeline.cli("status").await.out.contains("stopped"));
     assert_applied_once(&pipeline, applied).await;
 
@@ -68,7 +68,7 @@ async fn dead_letters_stay_pending_after_a_procedure_has_committed_in_a_replay()
     running.wait_for_line(|line| line.text.contains("stopped: custom code"), TIMEOUT).await;
     assert_applied_once(&pipeline, 18).await;
     assert_eq!(pipeline.schema.count("oncesink_dead_letters WHERE status = 'new'").await, 3);
-    pipeline.cli("resume @/0").await.assert_failure(3, "--to 20 --expect 20");
+    pipeline.cli("resume @/0").await.assert_failure(1, "--to 20 --expect 20");
 
     define(&pipeline, "false", "").await;
     pipeline

@@ -33,7 +33,7 @@ async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>(
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
     pipeline.sink_lines =
-        "table = { table = 'o', mode = 'upsert', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
+        "table = { table = 'o', mode = 'upsert', delete = 'none', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
     run(&pipeline, "unwrap_value", false).await;
 
     assert_eq!(pipeline.schema.count("o").await, 1);
@@ -50,7 +50,7 @@ on_all!(
 async fn an_archive_keeps_its_envelopes_until_an_option_says_otherwise() {
     let mut pipeline = TestPipeline::<Sqlite>::create("envelope_archive", 1).await;
     let columns = "id INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, \
-                   status TEXT NOT NULL DEFAULT 'new', note TEXT, doc JSON";
+                   status TEXT DEFAULT 'new', note TEXT, doc JSON";
     pipeline.schema.execute(&format!("CREATE TABLE archive ({columns})")).await;
     let value = envelope(&json!({ "id": 70, "at": "2026-01-01T00:00:00Z", "status": "paid", "n": 5 }));
 
@@ -97,8 +97,9 @@ async fn a_stored_key_keeps_its_envelope_once_the_named_option_is_set() {
     ] {
         let record = Record::to(0).key(KEY).value(envelope(&json!({ "n": n })));
         pipeline.kafka.produce(&pipeline.topic, [record]).await;
-        pipeline.sink_lines =
-            format!("table = {{ table = 'o', mode = 'upsert', key = ['id'], columns.id = 'key'{options} }}");
+        pipeline.sink_lines = format!(
+            "table = {{ table = 'o', mode = 'upsert', delete = 'none', key = ['id'], columns.id = 'key'{options} }}"
+        );
         run(&pipeline, "unwrap_key", warns).await;
 
         assert_eq!(pipeline.schema.texts("SELECT id || ' ' || n FROM o ORDER BY n").await, expected);

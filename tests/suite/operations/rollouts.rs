@@ -87,9 +87,12 @@ async fn a_halted_process_takes_only_the_partitions_that_it_can_write() {
     let (code, lines) = confirm.run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:#?}");
     wait_until_started(&new).await;
+
+    // The old process is refused now, and gives up all partitions although it keeps running.
     pipeline.produce(1).await;
     let renamed_rows = format!("\"{}_v2\"", pipeline.topic);
-    eventually_within(TIMEOUT, || pipeline.schema.count(&renamed_rows), |rows| *rows > 0).await;
+    eventually_within(TIMEOUT, || pipeline.schema.count(&renamed_rows), |rows| *rows == 4).await;
+    assert_eq!(pipeline.count().await, 24);
 }
 
 #[tokio::test(flavor = "multi_thread")]

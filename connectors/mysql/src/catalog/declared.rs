@@ -34,6 +34,7 @@ fn table(declared: &DeclaredTable) -> Table {
         unique: unique.collect(),
         ..Table::default()
     };
+    table.behaviour.columns_with_default = declared.columns_with_default();
     for column in &declared.columns {
         let kind = kind(&column.of);
         table.columns.push(

@@ -27,6 +27,7 @@ fn table(declared: &DeclaredTable) -> Table {
         unique: declared.keys().map(|(_, columns)| columns).collect(),
         ..Table::default()
     };
+    table.behaviour.columns_with_default = declared.columns_with_default();
     for column in &declared.columns {
         let column_type = column_type(&column.of);
         table.columns.push(declared.column(column, value::takes(&column_type)));

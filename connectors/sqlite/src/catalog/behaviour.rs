@@ -38,6 +38,7 @@ pub(super) async fn read(
             behaviour.triggers.push(triggers::classify(table, name, &sql));
         }
     }
+    behaviour.columns_with_default.clone_from(&rules.with_default);
     behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns, &behaviour);
 
     if !tx.is_replica() {

@@ -29,6 +29,7 @@ fn table(declared: &DeclaredTable) -> Table {
             .collect(),
         ..Table::default()
     };
+    table.behaviour.columns_with_default = declared.columns_with_default();
     for column in &declared.columns {
         let kind = ColumnType::from_declared(&format!("{}{}", column.of.name, column.of.list()), true);
         let is_rowid = column.of.name == "integer" && declared.primary == [column.name.as_str()];

@@ -78,6 +78,11 @@ impl DeclaredTable {
         Self { schema: name.schema.clone(), name: name.table.clone(), ..Self::default() }
     }
 
+    /// Returns the indices of the columns that a default or a sequence fills.
+    pub fn columns_with_default(&self) -> Vec<usize> {
+        (0..self.columns.len()).filter(|index| self.columns[*index].is_filled).collect()
+    }
+
     /// Converts a declared column to the form that a mapping uses. All privileges are assumed to be granted.
     pub fn column(&self, column: &DeclaredColumn, takes: AcceptedValueKind) -> Column {
         let not_null = column.not_null || self.primary.contains(&column.name);

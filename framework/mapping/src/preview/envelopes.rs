@@ -12,8 +12,8 @@ const VALUES: &str = "the values have a Kafka Connect envelope, and the mapping 
                       fields of its payload. To write those fields, set unwrap_value = true. To keep these rows, set \
                       unwrap_value = false, so that other options cannot change them";
 const KEYS: &str = "the keys have a Kafka Connect envelope, and the mapping reads that envelope instead of its \
-                    payload. To keep such keys, set unwrap_key = false, so that other options cannot change them. If \
-                    the table is empty or has only the payloads, set unwrap_key = true";
+                    payload. To read the payload, convert any keys that the table already has, and set unwrap_key = \
+                    true. To keep the envelopes, set unwrap_key = false, so that other options cannot change the keys";
 
 /// Returns a named warning for the values, and one for the keys, if such an envelope is among these records.
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<(String, String)> {

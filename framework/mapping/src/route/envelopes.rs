@@ -64,6 +64,8 @@ impl<T: Table> TopicRoutes<T> {
 /// own id, time or status, whose names can also occur in a payload.
 fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
     let primary_key = mapping.table.primary_key();
+    let with_default = &mapping.table.behaviour().columns_with_default;
+    let only_inserts = matches!(mapping.mode, Mode::Insert | Mode::InsertIgnore);
     let mut slots = Vec::new();
 
     for (index, column) in mapping.table.columns().iter().enumerate() {
@@ -72,7 +74,7 @@ fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
         };
         let may_be_own = primary_key.contains(&column.name)
             || mapping.converters[index].is_time()
-            || (mapping.mode == Mode::Insert && column.not_null);
+            || (only_inserts && with_default.contains(&index));
         if column.required || !may_be_own {
             slots.push(*slot);
         }

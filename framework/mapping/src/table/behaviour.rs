@@ -27,6 +27,8 @@ pub struct TableBehaviour {
     /// The columns that the server evaluates in a proposed row before it looks for an existing one, as a check
     /// constraint or a policy does.
     pub checked_columns: Vec<usize>,
+    /// The columns that have a default other than NULL.
+    pub columns_with_default: Vec<usize>,
 }
 
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
@@ -37,6 +39,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     insert_triggers: None,
     conflicts_fire_triggers: false,
     checked_columns: Vec::new(),
+    columns_with_default: Vec::new(),
 };
 
 impl TableBehaviour {

@@ -66,6 +66,21 @@ async fn static_member_joins_anew_only_when_a_topic_is_added_or_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn static_member_gets_a_new_assignment_after_a_confirmed_rename() {
+    let mut pipeline = stopped_static_member("static_renamed").await;
+    pipeline.kafka.grow(&pipeline.topic, 3).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(2).value(row(2, 0))]).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO renamed", pipeline.topic)).await;
+    pipeline.sink_lines = "table.table = 'renamed'".to_owned();
+
+    let process = pipeline.run();
+    process.wait_for_line(|line| line.text.contains("sink differs"), TIMEOUT).await;
+    pipeline.cli("reset @ --to stored --reason renamed").await.assert_success();
+
+    pipeline.wait_for_rows_in("renamed", 21).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn static_member_reads_a_partition_that_was_added_while_it_was_stopped() {
     let pipeline = stopped_static_member("static_partitions").await;
     pipeline.kafka.grow(&pipeline.topic, 3).await;

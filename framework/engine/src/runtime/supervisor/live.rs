@@ -67,6 +67,8 @@ pub struct LiveSink {
     /// Whether the sink has passed its startup checks, and has not failed since.
     started: AtomicBool,
     rollout: Mutex<RolloutProgress>,
+    /// Wakes the watcher of refused topics.
+    pub(super) refused_claim: tokio::sync::Notify,
     joined: AtomicBool,
     ended: AtomicBool,
     /// Whether the future that ran the sink was dropped or has panicked.
@@ -104,6 +106,7 @@ impl LiveSink {
             waiting_events: Mutex::default(),
             started: AtomicBool::new(false),
             rollout: Mutex::default(),
+            refused_claim: tokio::sync::Notify::new(),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             abandoned: AtomicBool::new(false),

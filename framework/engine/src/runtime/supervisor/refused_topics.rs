@@ -2,7 +2,8 @@
 //!
 //! Invariant: a process does not subscribe to a topic of which it could claim no partition, so that other
 //! processes keep those partitions. It subscribes as soon as an operator's `reset` has confirmed the change.
-//! Until then, it reports the partitions that nobody else reads as refused.
+//! Until then, it reports the partitions that nobody else reads as refused. The same `reset` refuses the processes
+//! that still have the old configuration, which then give the topic up.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -73,7 +74,7 @@ impl Refusals {
     }
 }
 
-/// Removes the refused topics from the subscription, before the first Kafka client is created.
+/// Removes the refused topics from the subscription, before a Kafka client is created.
 pub(super) async fn withhold<S: Store>(store: &S, checked: &StartupCheckReport) {
     let sink = &checked.identity.sink;
     let refusals = match Refusals::read(store, checked).await {
@@ -94,7 +95,7 @@ pub(super) async fn withhold<S: Store>(store: &S, checked: &StartupCheckReport) 
     }
 }
 
-/// The background task that reads the stored offsets until they all belong to this sink.
+/// The background task that reads the stored offsets while some are refused, and after a refused claim.
 pub(super) struct RefusedTopicWatcher<S> {
     pub(super) store: Arc<S>,
     pub(super) checked: Arc<StartupCheckReport>,
@@ -104,17 +105,28 @@ pub(super) struct RefusedTopicWatcher<S> {
 
 impl<S: Store> RefusedTopicWatcher<S> {
     pub(super) async fn watch(self) {
-        while self.live.rollout().offsets != Some(Ok(())) || !self.withheld_topics().is_empty() {
-            let offsets = match Refusals::read(&*self.store, &self.checked).await {
-                Ok(refusals) => {
-                    self.admit_or_report(&refusals).await;
-                    let first = refusals.reasons.first_key_value();
-                    first.map_or(Ok(()), |(place, reason)| Err(format!("{place}: {reason}")))
+        loop {
+            let refusals = Refusals::read(&*self.store, &self.checked).await;
+            if let Ok(refusals) = &refusals {
+                let is_subscribed = |place: &TopicPartition| self.checked.subscription.contains(&place.topic);
+                if refusals.of_whole_topics().any(|(place, _)| is_subscribed(place)) {
+                    let _ = self.to_supervisor.send(BackgroundTaskResult::RefusedTopic);
                 }
-                Err(reason) => Err(reason),
-            };
-            self.live.rollout().offsets = Some(offsets);
+                self.admit_or_report(refusals).await;
+            }
 
+            let offsets = refusals.and_then(|refusals| match refusals.reasons.first_key_value() {
+                Some((place, reason)) => Err(format!("{place}: {reason}")),
+                None => Ok(()),
+            });
+            let is_settled = offsets.is_ok() && self.withheld_topics().is_empty();
+            if self.live.rollout().offsets != Some(Ok(())) {
+                self.live.rollout().offsets = Some(offsets);
+            }
+
+            if is_settled {
+                self.live.refused_claim.notified().await;
+            }
             tokio::time::sleep(RETRY_AFTER).await;
         }
     }

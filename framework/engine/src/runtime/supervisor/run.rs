@@ -151,6 +151,10 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                     Err(ended) => return ended,
                 }
             }
+            SessionEnd::TopicRefused => tokio::select! {
+                () = prepare_subscription(&settings, &*store, &checked) => {}
+                () = shutdown_requested(&mut shutdown) => return SinkOutcome::Stopped,
+            },
             SessionEnd::ClientLost => {
                 attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };
                 tokio::select! {
@@ -173,11 +177,7 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
     let checks = async {
         let mut checked =
             check_for::<S, K>(settings, store, config, Some(live)).await.map_err(SinkOutcome::Refused)?;
-        // A batch job ends at once, and its exit code reports a refused partition.
-        if !settings.until_end {
-            super::refused_topics::withhold(&**store, &checked).await;
-        }
-        static_member::drop_outdated_assignment(settings, &checked).await;
+        prepare_subscription(settings, &**store, &checked).await;
         Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
     };
 
@@ -185,6 +185,15 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
         checked = checks => checked,
         () = shutdown_requested(shutdown) => Err(stopped_during_startup(live)),
     }
+}
+
+/// Leaves out the refused topics, and ends a static membership that has other topics.
+async fn prepare_subscription<S: Store>(settings: &SinkConfig, store: &S, checked: &StartupCheckReport) {
+    // A batch job ends at once, and its exit code reports a refused partition.
+    if !settings.until_end {
+        super::refused_topics::withhold(store, checked).await;
+    }
+    static_member::drop_outdated_assignment(settings, checked).await;
 }
 
 pub(crate) async fn shutdown_requested(shutdown: &mut Receiver<bool>) {
@@ -215,6 +224,8 @@ enum SessionEnd {
     ClientLost,
     /// The sink starts over, which includes the startup checks and what they store.
     TargetEmptied,
+    /// The next client must not subscribe to a topic whose offsets are refused.
+    TopicRefused,
 }
 
 /// The phase of a stop that is in progress.

@@ -27,9 +27,12 @@ pub(super) async fn drop_outdated_assignment(settings: &SinkConfig, checked: &St
     let topics = checked.subscription.topics();
     // The start of the sink's own client reports a secret that cannot be read.
     let Ok(properties) = settings.properties() else { return };
-    let consumer = settings.consumer(&topics, 1, &properties);
+    // Joining takes a topic, even if all of them are withheld.
+    let joined_topics =
+        if topics.is_empty() { checked.targets.keys().cloned().collect() } else { topics.clone() };
+    let consumer = settings.consumer(&joined_topics, 1, &properties);
     let Some(instance_id) = consumer.instance_id.as_deref() else { return };
-    if consumer.protocol != GroupProtocol::Cooperative || topics.is_empty() {
+    if consumer.protocol != GroupProtocol::Cooperative || joined_topics.is_empty() {
         return;
     }
 

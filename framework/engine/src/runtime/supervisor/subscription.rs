@@ -1,7 +1,7 @@
 //! The topics that a sink currently reads, each with its target.
 //!
 //! Invariant: this one list determines the group subscription, the topics that are checked every second, and
-//! the targets that claims store. It only grows once a Kafka client exists. A deleted topic stays in it, so
+//! the targets that claims store. It only grows while a Kafka client exists. A deleted topic stays in it, so
 //! that a recreated one is recognized by its new id.
 
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ impl Subscription {
         self.lock().insert(topic, target);
     }
 
-    /// Removes a topic before the first Kafka client is created. Returns whether it was in the list.
+    /// Removes a topic while no Kafka client exists. Returns whether it was in the list.
     pub(crate) fn withhold(&self, topic: &str) -> bool {
         self.lock().remove(topic).is_some()
     }

@@ -43,6 +43,8 @@ pub(crate) enum BackgroundTaskResult {
     Absent(Vec<(TopicPartition, KnownRow)>),
     /// New topics that match a pattern and may be read.
     NewTopics(Vec<NewTopic>),
+    /// The offsets of a subscribed topic have come to belong to another sink, table or cluster.
+    RefusedTopic,
     /// The positions of record batches that exceed the client's size limit.
     Oversized(Vec<(TopicPartition, i64, OversizedResponse)>),
     /// The offset rows that show whether `until_end` is reached, or `None` if they could not be read.

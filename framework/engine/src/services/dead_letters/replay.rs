@@ -307,10 +307,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
         let mut within = Interval { from: *from, to };
-        let letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
-        let (replayed, mut rejected): (Vec<_>, Vec<_>) =
+        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
+        // After a reset, the record at such an offset was read again, and may even belong to another log.
+        letters.retain(|letter| !pass.history.went_back_before(letter));
+        let (replayed, rejected): (Vec<_>, Vec<_>) =
             letters.into_iter().partition(|letter| letter.status == REPLAYED);
-        rejected.retain(|letter| !pass.history.went_back_before(letter));
         let mut unapplied: HashSet<i64> = rejected.into_iter().map(|letter| letter.offset).collect();
 
         // A replay has written the stored content of a dead letter, which may differ from the log.

@@ -62,15 +62,15 @@ impl NotReplayedReason {
 
 impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const FORCE: &str = "Use --force to overwrite the current row unless that has a higher version, or discard \
-             it. Discarding loses whatever the newer record lacks, such as an amount for a sum or a field that \
-             it omitted";
+        const FORCE: &str = "Discard it, or use --force, which overwrites the current row unless that has a higher \
+             version, and brings a deleted row back. Discarding loses whatever the newer record lacks, such as an \
+             amount for a sum or a field that it omitted";
 
         match self {
             Self::StillBad(bad) => {
                 write!(
                     f,
-                    "still bad ({}): {}. Fix the table or the configuration, or discard it",
+                    "still bad ({}): {}. Fix the table or the configuration, correct the dead letter, or discard it",
                     bad.code(),
                     bad.message
                 )

@@ -50,6 +50,25 @@ async fn later_record_with_a_field_whose_column_was_dropped_supersedes_a_dead_le
     assert_eq!(table_contents(&pipeline).await, "1=2 2=1 3=2");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn dead_letter_of_an_earlier_topic_does_not_hide_the_record_at_its_offset() {
+    let records = [good_record(8, 1), record_with_extra(9, 1)];
+    let pipeline = pipeline_with_records::<Schema>(COLUMNS, UPSERT, records).await;
+    alter(&pipeline, "ADD extra bigint").await;
+    assert_eq!(replay(&pipeline, "", 0).await.split(", ").next(), Some("1 replayed"));
+    alter(&pipeline, "DROP extra").await;
+
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+    pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
+    pipeline.kafka.produce(&pipeline.topic, [record_with_extra(1, 5), good_record(1, 6)]).await;
+    pipeline.cli("reset @ --to earliest --reason recreated").await.assert_success();
+    pipeline.run_until_end().await;
+    alter(&pipeline, "ADD extra bigint").await;
+
+    assert_eq!(replay(&pipeline, "", 4).await, "0 replayed, 0 superseded");
+    assert_eq!(table_contents(&pipeline).await, "1=6 8=1 9=1");
+}
+
 /// Replays a dead letter for the first key of each pair, after a later record with the second one. Returns the
 /// summary of the replay, and the values of the rows. Pair 3 has the value 30 in its dead letter, and then 31.
 async fn replay_with_text_keys(key_type: &str, pairs: &[(&str, &str)]) -> (String, String) {

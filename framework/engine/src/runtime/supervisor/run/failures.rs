@@ -177,6 +177,7 @@ impl<S: Store> Supervisor<S> {
         let (cause, reason) = match halt.state {
             HaltCategory::Paused => (None, String::new()),
             HaltCategory::Refused => {
+                self.live.refused_claim.notify_one();
                 let lead = halt.after_refusal(&self.settings.name, &place.topic);
                 (Some(StallCause::Claim), format!("{REFUSED}{}. {lead}", halt.reason))
             }

@@ -70,6 +70,17 @@ impl<S: Store> Supervisor<S> {
         self.session_end.get_or_insert(SessionEnd::ClientLost);
     }
 
+    /// Ends this session, so that the next Kafka client leaves the refused topics to other processes.
+    pub(super) fn give_up_refused_topics(&mut self) {
+        if self.stopping.is_some() || self.session_end.is_some() {
+            return;
+        }
+
+        self.step(PartitionEvent::ClientLost);
+        self.joined = false;
+        self.session_end = Some(SessionEnd::TopicRefused);
+    }
+
     /// Ends this session, so that the sink fills its emptied target again.
     fn start_over(&mut self) {
         if self.stopping.is_some() || self.session_end.is_some() {

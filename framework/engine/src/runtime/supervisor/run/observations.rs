@@ -60,6 +60,7 @@ impl<S: Store> Supervisor<S> {
             }
             BackgroundTaskResult::Oversized(found) => self.found_oversized(found),
             BackgroundTaskResult::NewTopics(arrived) => self.arrived(arrived),
+            BackgroundTaskResult::RefusedTopic => self.give_up_refused_topics(),
             BackgroundTaskResult::Reached(Some(rows)) => self.reached(&rows),
             BackgroundTaskResult::Reached(None) => self.reading_ends = false,
             BackgroundTaskResult::Group(findings) => {
