@@ -25,15 +25,20 @@ async fn run<P: TestDatabase>(pipeline: &TestPipeline<P>, option: &str, is_named
 
 async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::create("envelope_merge", 1).await;
-    let json = if P::KIND == "postgres" { "jsonb" } else { "json" };
+    let (json, options) = match P::KIND {
+        "postgres" => ("jsonb", ""),
+        "mysql" => ("longtext", "\ntable.columns.extra = { as = 'json-text' }"),
+        _ => ("json", ""),
+    };
     pipeline.schema.execute(&format!("CREATE TABLE o (id int PRIMARY KEY, status text, extra {json})")).await;
 
     let payloads = [json!({ "id": 1, "status": "new" }), json!({ "id": 1, "status": "paid", "coupon": "X" })];
     let records = payloads.map(|payload| Record::to(0).key("1").value(envelope(&payload)));
     pipeline.kafka.produce(&pipeline.topic, records).await;
 
-    pipeline.sink_lines =
-        "table = { table = 'o', mode = 'upsert', delete = 'none', key = ['id'], unknown_fields = 'merge:extra' }".to_owned();
+    pipeline.sink_lines = format!(
+        "table.table = 'o'\ntable.mode = 'upsert'\ntable.delete = 'none'\ntable.unknown_fields = 'merge:extra'{options}"
+    );
     run(&pipeline, "unwrap_value", false).await;
 
     assert_eq!(pipeline.schema.count("o").await, 1);

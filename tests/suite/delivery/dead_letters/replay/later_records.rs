@@ -65,7 +65,7 @@ async fn dead_letter_of_an_earlier_topic_does_not_hide_the_record_at_its_offset(
     pipeline.run_until_end().await;
     alter(&pipeline, "ADD extra bigint").await;
 
-    assert_eq!(replay(&pipeline, "", 4).await, "0 replayed, 0 superseded");
+    assert_eq!(replay(&pipeline, "", 1).await, "0 replayed, 0 superseded");
     assert_eq!(table_contents(&pipeline).await, "1=6 8=1 9=1");
 }
 
