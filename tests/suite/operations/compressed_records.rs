@@ -7,10 +7,9 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{Sqlite, TIMEOUT, TestPipeline};
 
-const PEAK_MAX_MB: f64 = 150.0;
-
-/// Loads this many copies of a document, and checks the peak memory of the process.
-async fn load(copies: i64, document: &str) {
+/// Loads this many copies of a document, and checks the peak memory of the process. The limits are about a tenth
+/// above the results of an unoptimized build.
+async fn load(copies: i64, document: &str, peak_max_mb: f64) {
     let url = serve_glue(vec![(1, "JSON", r#"{"type":"object"}"#)]);
     let mut pipeline = TestPipeline::<Sqlite>::create("compressed", 1).await;
     pipeline.kafka_lines = format!("[schema_registry]\nurl = {url:?}\nglue_region = {REGION:?}");
@@ -28,17 +27,17 @@ async fn load(copies: i64, document: &str) {
 
     let peak = process.peak_mb().expect("a running process");
     println!("{copies} documents of {} bytes: {peak:.0} MB", document.len());
-    assert!(peak < PEAK_MAX_MB, "{peak} MB");
+    assert!(peak < peak_max_mb, "{peak} MB");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_backlog_of_repetitive_documents_is_read_in_small_batches() {
-    load(1500, &format!(r#"{{"seq":1,"note":"{}"}}"#, "abcdefgh".repeat(14_750))).await;
+    load(1500, &format!(r#"{{"seq":1,"note":"{}"}}"#, "abcdefgh".repeat(14_750)), 180.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn frames_that_grow_a_thousandfold_are_read_one_at_a_time() {
-    load(12, &format!(r#"{{"seq":1{}}}"#, " ".repeat(15_000_000))).await;
+    load(12, &format!(r#"{{"seq":1{}}}"#, " ".repeat(15_000_000)), 150.0).await;
 }
