@@ -142,7 +142,7 @@ macro_rules! own_driver {
                         Some(("ignore", sql)) => drop(db.execute(sql).await),
                         Some(("cancel", _)) => cancel(db.begin()).await,
                         Some(("fail", _)) => bail!(reject("refused")),
-                        _ => drop(db.execute(&*step).await?),
+                        _ => _ = db.execute(&*step).await?,
                     }
                 }
                 Ok(())
@@ -177,7 +177,7 @@ async fn a_cancelled_begin_affects_only_its_own_record() {
         for step in steps {
             match step.split_once(": ") {
                 Some(_) => cancel(sqlx::Connection::begin(&mut **tx)).await,
-                None => drop(sqlx::raw_sql(sqlx::AssertSqlSafe(step)).execute(&mut **tx).await?),
+                None => _ = sqlx::raw_sql(sqlx::AssertSqlSafe(step)).execute(&mut **tx).await?,
             }
         }
         Ok(())
