@@ -142,7 +142,7 @@ fn begin_failed(error: sqlx::Error) -> Failure {
 #[async_trait]
 impl TransactionProbe for Tx {
     /// A failed statement may have committed the transaction first, as DDL does. With known statements, that
-    /// is left to [`guard`](fn@guard), which ends the sink.
+    /// is left to the guard, which ends the sink.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
 
