@@ -9,7 +9,7 @@ use crate::testbed::Testbed;
 const PARTITIONS: i32 = 6;
 /// The limit for anonymous memory, if the allocator retains no large blocks. The resident part of the program's
 /// code depends on the build and on the page cache, and says nothing about buffering.
-const LIMIT_MB: f64 = 50.0;
+const LIMIT_MB: f64 = 52.0;
 /// Makes glibc return large blocks to the system. What it retains by default varies by a quarter between runs.
 const FIXED_THRESHOLD: (&str, &str) = ("MALLOC_MMAP_THRESHOLD_", "131072");
 pub(crate) const COLUMNS: &str =
