@@ -125,10 +125,11 @@ async fn an_ended_transaction_is_found_without_error_codes<A: Adapter>() {
     }
 }
 
-/// Polls a future once, and then drops it.
-async fn cancel(work: impl Future) {
+/// Polls a future once, and then drops it. Returns false if it has completed nevertheless, which happens when
+/// the server replies while this thread is preempted.
+async fn cancel(work: impl Future) -> bool {
     let mut work = std::pin::pin!(work);
-    std::future::poll_fn(|context| Poll::Ready(work.as_mut().poll(context).is_ready())).await;
+    std::future::poll_fn(|context| Poll::Ready(work.as_mut().poll(context).is_pending())).await
 }
 
 macro_rules! own_driver {
@@ -140,7 +141,7 @@ macro_rules! own_driver {
                 for step in steps {
                     match step.split_once(": ") {
                         Some(("ignore", sql)) => drop(db.execute(sql).await),
-                        Some(("cancel", _)) => cancel(db.begin()).await,
+                        Some(("cancel", _)) => while !cancel(db.begin()).await {},
                         Some(("fail", _)) => bail!(reject("refused")),
                         _ => _ = db.execute(&*step).await?,
                     }
@@ -167,7 +168,6 @@ macro_rules! own_driver {
 own_driver!(postgres, SqlxPostgres, PgConnection);
 own_driver!(mysql, SqlxMysql, SqlExecutor);
 
-/// With one thread, the reply to the SAVEPOINT cannot arrive before the cancellation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_cancelled_begin_affects_only_its_own_record() {
     async fn on_adapter(
@@ -176,7 +176,7 @@ async fn a_cancelled_begin_affects_only_its_own_record() {
     ) -> anyhow::Result<()> {
         for step in steps {
             match step.split_once(": ") {
-                Some(_) => cancel(sqlx::Connection::begin(&mut **tx)).await,
+                Some(_) => while !cancel(sqlx::Connection::begin(&mut **tx)).await {},
                 None => _ = sqlx::raw_sql(sqlx::AssertSqlSafe(step)).execute(&mut **tx).await?,
             }
         }
