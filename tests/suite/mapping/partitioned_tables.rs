@@ -62,17 +62,23 @@ impl LargeTable {
         self.last_unused + 1..=self.last_unused + count
     }
 
-    /// Opens a sink and writes one batch while the oldest partition is locked. Returns the number of bad records.
-    async fn write_beside_maintenance(&self, mappings: &str, batch: &[Message]) -> usize {
-        let maintenance = self.table.lock_oldest_partition(&self.url).await;
-
+    /// Opens a sink and writes one batch. Returns the number of bad records.
+    async fn write(&self, mappings: &str, batch: &[Message]) -> usize {
         let topics = ["t".to_owned()].into();
         let settings = Settings { url: &self.url, is_pooled: false, mappings, topics, partitions: 1 };
         let mut writer = Writer::connect(&settings).await.expect(mappings);
+
         let parts = writer.write(batch).await.expect(mappings).concat();
+        parts.iter().flat_map(Part::bad_records).count()
+    }
+
+    /// Does the same while the oldest partition is locked.
+    async fn write_beside_maintenance(&self, mappings: &str, batch: &[Message]) -> usize {
+        let maintenance = self.table.lock_oldest_partition(&self.url).await;
+        let bad_records = self.write(mappings, batch).await;
 
         maintenance.release().await;
-        parts.iter().flat_map(Part::bad_records).count()
+        bad_records
     }
 
     /// Writes records for existing rows in descending order, and checks how many rows the server has read.
@@ -124,6 +130,36 @@ async fn keyed_statements_read_few_rows_and_lock_only_their_partitions() {
     assert_eq!(table.count("amount = 7777").await, (2 * 630 * 4).to_string());
     assert_eq!(table.count("updated_at IS NOT NULL").await, (630 * 4).to_string());
     assert_eq!(table.count("true").await, (table.table.rows() + 20_000 - 2 * 630).to_string());
+}
+
+#[tokio::test]
+async fn many_single_rows_use_prepared_statements_unless_a_partition_is_locked() {
+    const UPDATE: &str = "table = { mode = 'update', delete = 'none' }";
+    // Only a statement that is run with EXECUTE has numbered parameters.
+    const TRIGGER: &str = "
+        CREATE FUNCTION note_planning() RETURNS trigger LANGUAGE plpgsql AS $$ DECLARE context text; BEGIN
+            GET DIAGNOSTICS context = PG_CONTEXT;
+            NEW.note = CASE WHEN split_part(context, chr(10), 2) LIKE '%$1%' THEN 'replanned' ELSE 'prepared' END;
+            RETURN NEW;
+        END $$;
+        CREATE TRIGGER note_planning BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note_planning()";
+
+    let mut table = LargeTable::create().await;
+    table.session.execute(TRIGGER).await.unwrap();
+
+    for (count, is_locked, expected) in
+        [(30, false, "replanned"), (1200, false, "prepared"), (1200, true, "replanned")]
+    {
+        let ids = table.take_ids(count);
+        let batch = Vec::from_iter(ids.clone().map(|id| message(id, PARTIAL)));
+        let bad_records = match is_locked {
+            true => table.write_beside_maintenance(UPDATE, &batch).await,
+            false => table.write(UPDATE, &batch).await,
+        };
+
+        let written = format!("id BETWEEN {} AND {} AND note = '{expected}'", ids.start(), ids.end());
+        assert_eq!((bad_records, table.count(&written).await), (0, count.to_string()), "{expected}");
+    }
 }
 
 #[tokio::test]

@@ -73,4 +73,11 @@ impl Block {
         let omits = |statement: &&StepStatement| statement.inputs.iter().any(|input| input.is_optional);
         self.statements.iter().filter(omits).map(|statement| &statement.table)
     }
+
+    /// Returns the table of each step that finds its row in a partitioned table.
+    fn partitioned_lookups(&self) -> Vec<&Table> {
+        let statements = self.steps.iter().map(|step| &self.statements[step.statement]);
+        let lookups = statements.filter(|statement| statement.attempts[0].finds_partition);
+        lookups.map(|statement| &*statement.table).collect()
+    }
 }

@@ -10,12 +10,13 @@ use std::ops::Range;
 use super::values::{OMITTED, Storage};
 use super::{Block, Input, StepStatement};
 use crate::catalog::Table;
+use crate::statement::replanning;
 use crate::statement::single_row::{self, RowCommands};
 
 const VARIABLES: &str = "#variable_conflict use_column
 DECLARE oncesink_values refcursor := 'oncesink_values'; oncesink_arrays refcursor := 'oncesink_arrays';
 oncesink_report refcursor := 'oncesink_report'; oncesink_missing int[] := '{}'; oncesink_array record;
-oncesink_program int[]; oncesink_at int := 1; oncesink_end int; oncesink_rows bigint;";
+oncesink_program int[]; oncesink_at int := 1; oncesink_end int;";
 
 const SEARCH_VARIABLES: &str = "oncesink_start int; oncesink_failures int[];
 oncesink_failed int[] := '{}'; oncesink_errors text[] := '{}'; oncesink_raised text[] := '{}';";
@@ -59,6 +60,7 @@ pub(super) struct BlockText {
 impl BlockText {
     pub(super) fn new(block: &Block, is_search: bool) -> Self {
         let mut text = Self { body: VARIABLES.to_owned(), is_search, statements: Vec::new() };
+        text.line(replanning::VARIABLES);
         if is_search {
             text.line(SEARCH_VARIABLES);
         }
@@ -69,6 +71,7 @@ impl BlockText {
         }
         text.line(&format!("BEGIN FETCH oncesink_values INTO oncesink_program{pools};"));
         text.line("CLOSE oncesink_values; oncesink_end := cardinality(oncesink_program);");
+        text.line(&replanning::choice(&block.partitioned_lookups()));
 
         if is_search {
             text.line(SEARCH_BEGINNING);
@@ -146,13 +149,11 @@ impl BlockText {
 
     fn commands(&mut self, statement: &StepStatement, commands: &RowCommands) {
         let StepStatement { table, inputs, .. } = statement;
-        let RowCommands { first, locks_row, is_replanned, if_found, if_missing } = commands;
+        let RowCommands { first, locks_row, finds_partition, if_found, if_missing } = commands;
         let lock = if *locks_row { table.row_lock() } else { "" };
         let first = format!("{first}{lock}");
-        let mut sql = if *is_replanned {
-            // EXECUTE does not set FOUND.
-            let execute = single_row::replanned(&first);
-            format!("{execute}; GET DIAGNOSTICS oncesink_rows = ROW_COUNT; FOUND := oncesink_rows > 0;")
+        let mut sql = if *finds_partition {
+            format!("{};", replanning::command(&first))
         } else {
             // A custom statement may end with a comment.
             format!("{first}\n;")

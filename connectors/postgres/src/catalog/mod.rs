@@ -116,8 +116,8 @@ pub struct Table {
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: oncesink_sql::internal::Partitioning,
-    /// Whether the table is partitioned by hash at every level.
-    pub(crate) has_only_hash_partitions: bool,
+    /// The number of partitions at all levels when the table was read. It is only an estimate.
+    pub(crate) partition_count: usize,
     /// For a partitioned table, the columns with which an index begins that is not unique.
     pub(crate) indexed_columns: Vec<String>,
     /// For each column in the catalog, the quoted name of its collation, unless that is the default of its type.

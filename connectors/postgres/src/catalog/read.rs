@@ -71,10 +71,10 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
-/// The partition columns of a table and of its partitions, and whether all are hashed. An expression has no
+/// The partition columns of a table and of its partitions, and the number of partitions. An expression has no
 /// name.
 const PARTITION_COLUMNS: &str = "
-    SELECT DISTINCT a.attname::text, bool_and(p.partstrat = 'h') OVER ()
+    SELECT DISTINCT a.attname::text, cardinality(@partitions)
       FROM pg_catalog.pg_partitioned_table p
      CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
       LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
@@ -213,8 +213,8 @@ pub(crate) async fn read(
     if relation.try_get::<String, _>("kind")? == "p" {
         let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
         let columns = sqlx::query_as(&query).persistent(!tx.is_pooled()).bind(table.oid);
-        let columns: Vec<(Option<String>, bool)> = columns.fetch_all(tx.sql()).await?;
-        table.has_only_hash_partitions = columns.iter().all(|(_, is_hashed)| *is_hashed);
+        let columns: Vec<(Option<String>, i32)> = columns.fetch_all(tx.sql()).await?;
+        table.partition_count = columns.first().map_or(0, |(_, count)| *count as usize);
         table.partitioning.forbids_unique_index = columns.iter().any(|(name, _)| name.is_none());
         table.partitioning.columns = columns.into_iter().filter_map(|(name, _)| name).collect();
 

@@ -11,6 +11,7 @@ mod expression;
 mod insert;
 mod lookup;
 mod partitioned;
+pub(crate) mod replanning;
 pub(crate) mod single_row;
 
 pub(crate) use array::{RowSource, append_cell};

@@ -3,11 +3,10 @@
 //! Invariant: rows with different columns share a statement only if it has the same effect for each of them
 //! as a statement that names just its own columns.
 
-use oncesink_sql::internal::dialect::POSTGRES;
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
-use super::{by_key, insert, lookup};
+use super::{by_key, insert, lookup, replanning};
 use crate::catalog::Table;
 use crate::quote;
 use crate::sink::{Step, TableChanges};
@@ -23,27 +22,6 @@ pub(crate) fn value(table: &Table, column: usize) -> String {
 /// Returns the variable that says whether the row has an optional column.
 pub(crate) fn is_present(column: usize) -> String {
     format!("\"oncesink has {column}\"")
-}
-
-/// Returns a command that plans a statement for the current values of its variables, and runs it.
-///
-/// The server would otherwise build one plan for all values, and lock every partition of the table for that.
-pub(crate) fn replanned(statement: &str) -> String {
-    let mut variables = Vec::new();
-    let mut text = String::new();
-    for token in POSTGRES.tokens(statement) {
-        if ["\"oncesink value ", "\"oncesink has "].iter().any(|prefix| token.text.starts_with(prefix)) {
-            variables.push(token.text);
-            text += &format!("${}", variables.len());
-        } else {
-            text += token.text;
-        }
-    }
-
-    if let Some(query) = text.strip_prefix("PERFORM") {
-        text = format!("SELECT{query}");
-    }
-    format!("EXECUTE '{}' USING {}", text.replace('\'', "''"), variables.join(", "))
 }
 
 /// What the rows of a target must have in common to share a statement.
@@ -94,8 +72,8 @@ pub(crate) struct RowCommands {
     pub(crate) first: String,
     /// Whether the first command is a lookup that locks its row. `insert-ignore` lacks the privilege for that.
     pub(crate) locks_row: bool,
-    /// Whether the first command is a lookup that must be [`replanned`].
-    pub(crate) is_replanned: bool,
+    /// Whether the first command finds its row in a partitioned table, and so needs [`replanning`].
+    pub(crate) finds_partition: bool,
     /// The command that follows if the first one has found a row.
     pub(crate) if_found: Option<String>,
     /// The command that follows if it has not.
@@ -136,7 +114,8 @@ impl RowStatements<'_> {
             // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
             (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.sql())),
             (Operation::Delete, _) => {
-                only(self.by_key(format!("DELETE {}{}", self.own_row(), self.unless_older())))
+                let delete = format!("DELETE {}{}", self.own_row(), self.unless_older());
+                RowCommands { finds_partition: self.finds_partition(), ..only(delete) }
             }
             (Operation::Lock, _) => self.look_up(None, None),
             (Operation::Find | Operation::Update, _) => self.look_up(self.update(), report),
@@ -164,18 +143,16 @@ impl RowStatements<'_> {
     fn look_up(&self, if_found: Option<String>, if_missing: Option<String>) -> RowCommands {
         let first = format!("PERFORM 1 {}", self.own_row());
         let locks_row = self.step.work.mode.folds();
-        RowCommands { first, locks_row, is_replanned: self.is_replanned(), if_found, if_missing }
+        RowCommands { first, locks_row, finds_partition: self.finds_partition(), if_found, if_missing }
     }
 
-    /// Records spread over all hash partitions, so replanning would cost time there and spare no lock.
-    fn is_replanned(&self) -> bool {
-        let work = self.step.work;
-        work.table.finds_partition_of(&work.key) && !work.table.has_only_hash_partitions
+    fn finds_partition(&self) -> bool {
+        self.step.work.table.finds_partition_of(&self.step.work.key)
     }
 
     /// Returns the command for a statement that finds the stored row.
     fn by_key(&self, statement: String) -> String {
-        if self.is_replanned() { replanned(&statement) } else { statement }
+        if self.finds_partition() { replanning::command(&statement) } else { statement }
     }
 
     fn update(&self) -> Option<String> {
@@ -268,7 +245,7 @@ impl RowStatements<'_> {
 }
 
 fn only(command: String) -> RowCommands {
-    RowCommands { first: command, locks_row: false, is_replanned: false, if_found: None, if_missing: None }
+    RowCommands { first: command, locks_row: false, finds_partition: false, if_found: None, if_missing: None }
 }
 
 /// Returns the default of a column, unless it is NULL like the variable of an omitted column. It is cast to
