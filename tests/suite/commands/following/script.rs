@@ -63,15 +63,15 @@ impl<D: TestDatabase> Session<D> {
 
     async fn perform(&mut self, step: &str) {
         let step = self.expand(step);
-        let (verb, argument) = split_word(&step);
+        let (keyword, argument) = split_word(&step);
         println!("{step}");
 
-        if verb != "record" && !self.unsent.is_empty() {
+        if keyword != "record" && !self.unsent.is_empty() {
             self.kafka.produce(&self.name, std::mem::take(&mut self.unsent)).await;
         }
 
         let name = self.name.clone();
-        match verb {
+        match keyword {
             "record" => self.unsent.push(self.record(argument)),
             "avro" => self.register(argument).await,
             "committed" => {
