@@ -163,6 +163,25 @@ async fn many_single_rows_use_prepared_statements_unless_a_partition_is_locked()
 }
 
 #[tokio::test]
+async fn looking_for_locked_partitions_leaves_no_lock() {
+    let locks = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 't2'::regclass";
+    let setup = format!(
+        "CREATE TABLE t (ext int PRIMARY KEY, name text NOT NULL, n int, locks int) PARTITION BY RANGE (ext);
+         CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (1) TO (1000);
+         CREATE TABLE t2 PARTITION OF t FOR VALUES FROM (1000) TO (2000);
+         INSERT INTO t SELECT ext, 'a' FROM generate_series(1, 50) AS ext;
+         ALTER ROLE @role SET plan_cache_mode = force_custom_plan;
+         {}",
+        row_trigger("BEFORE UPDATE", &format!("NEW.locks = ({locks});"))
+    );
+    let mut fixture = Fixture::on_postgres(&setup, UPSERT).await;
+
+    fixture.write((1..=50).map(|ext| (ext, r#""n":1"#))).await;
+
+    assert_eq!(fixture.query("SELECT DISTINCT locks FROM t").await, "0");
+}
+
+#[tokio::test]
 async fn bad_records_are_found_while_an_old_partition_is_locked() {
     let mut table = LargeTable::create().await;
 

@@ -25,10 +25,10 @@ pub(crate) fn choice(rows: &[&Table]) -> String {
         return String::new();
     }
 
-    // These are the locks that the plans will need. If they cannot be had, EXECUTE writes the same rows.
+    // The RAISE releases the locks again, because the statements may need fewer or weaker ones.
     let lock = |table: &&Table| format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE NOWAIT; ", table.sql());
     let locks = String::from_iter(tables.values().filter(|table| table.may_lock).map(lock));
-    format!("BEGIN {locks}oncesink_replans := false; EXCEPTION WHEN OTHERS THEN END;")
+    format!("BEGIN {locks}oncesink_replans := false; RAISE SQLSTATE 'OSINK'; EXCEPTION WHEN OTHERS THEN END;")
 }
 
 /// Returns a command that runs a statement in the way that the block has chosen, and sets FOUND.
