@@ -53,7 +53,7 @@ async fn repeated_kills_neither_lose_nor_duplicate_dead_letters() {
     pipeline.schema
         .execute(
             "CREATE FUNCTION slow_down() RETURNS trigger LANGUAGE plpgsql AS
-                 'BEGIN PERFORM pg_sleep(0.02); RETURN NULL; END';
+                 'BEGIN PERFORM pg_sleep(0.2); RETURN NULL; END';
              CREATE TRIGGER slow_down AFTER INSERT ON oncesink_dead_letters FOR EACH STATEMENT EXECUTE FUNCTION slow_down()",
         )
         .await;
