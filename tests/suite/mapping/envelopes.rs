@@ -42,7 +42,11 @@ async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>(
     run(&pipeline, "unwrap_value", false).await;
 
     assert_eq!(pipeline.schema.count("o").await, 1);
-    let coupon = if P::KIND == "postgres" { "extra ->> 'coupon'" } else { "extra ->> '$.coupon'" };
+    let coupon = match P::KIND {
+        "postgres" => "extra ->> 'coupon'",
+        "mysql" => "JSON_VALUE(extra, '$.coupon')",
+        _ => "extra ->> '$.coupon'",
+    };
     assert_eq!(pipeline.schema.count(&format!("o WHERE status = 'paid' AND {coupon} = 'X'")).await, 1);
 }
 
