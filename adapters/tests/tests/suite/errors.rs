@@ -47,10 +47,14 @@ async fn an_error_without_a_code_makes_its_record_wait<A: Adapter>() {
     fixture.send(1, &[&apply(1), &format!("ignore: {DUPLICATE}")]).await;
     let consumer = fixture.consumer().await.dead_letters();
 
+    // The server's message may quote the record, so no problem of either partition may contain it.
+    let server_message = if A::IS_MYSQL { "Duplicate entry" } else { "duplicate key value" };
+
     let steps = async {
-        let problems = wait_for_problem(&consumer.health(), "reported no code").await;
-        assert!(!problems.to_lowercase().contains("duplicate"), "{problems}");
-        wait_for_problem(&consumer.health(), if A::IS_MYSQL { "not returned" } else { "continued" }).await;
+        for expected in ["reported no code", if A::IS_MYSQL { "not returned" } else { "continued" }] {
+            let problems = wait_for_problem(&consumer.health(), expected).await;
+            assert!(!problems.contains(server_message), "{problems}");
+        }
         assert!(fixture.applied().await.is_empty());
 
         fixture.send(0, &[&apply(2)]).await;
