@@ -300,8 +300,11 @@ async fn check_and_status_name_a_prepared_mysql_transaction_only_for_its_partiti
                 database.name()
             );
             eventually_within(TIMEOUT, || query(&server, &uncommitted), |rows| !rows.is_empty()).await;
+        }
 
-            let status = pipeline.expect_success(table, "status").await;
+        // The server ends an idle transaction after ten seconds, so both commands run at once.
+        let [own, adapter] = HANDLER_TABLES.map(|table| pipeline.expect_success(table, "status"));
+        for status in <[String; 2]>::from(tokio::join!(own, adapter)) {
             assert!(!status.contains(NAME) && !status.contains("no process"), "{status}");
         }
 

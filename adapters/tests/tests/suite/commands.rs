@@ -101,6 +101,7 @@ async fn duplicates_are_dropped_and_events_are_published_once<A: Adapter>() {
     in_time(consumer.run_to_end()).await.unwrap();
 
     assert_eq!(fixture.applied().await, [0, 2]);
+    fixture.kafka.wait_decided(&events).await;
     let published = fixture.kafka.read_committed(&events).await;
     assert_eq!(Vec::from_iter(published.iter().map(|event| event.key_text())), [TEXT, "last"]);
     assert_eq!(published[0].value_text(), serde_json::to_string(TEXT).unwrap());

@@ -105,7 +105,8 @@ async fn a_hidden_deadlock_is_retried<A: Adapter>() {
 
         let consumer = fixture.consumer().await.dead_letters();
         let deadlock = async {
-            wait_for_statement(&fixture, "DO GET_LOCK").await;
+            // Each transaction also begins by taking another named lock, so the name must match too.
+            wait_for_statement(&fixture, &pass_gate).await;
             let open_gate = async {
                 wait_for_statement(&fixture, CREDIT_0).await;
                 gate.close().await.unwrap();
@@ -124,9 +125,10 @@ async fn a_hidden_deadlock_is_retried<A: Adapter>() {
     }
 }
 
-async fn wait_for_statement<A: Adapter>(fixture: &Fixture<A>, beginning: &str) {
+async fn wait_for_statement<A: Adapter>(fixture: &Fixture<A>, statement: &str) {
+    let literal = statement.replace('\'', "''");
     let query = format!(
-        "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE '{beginning}%'"
+        "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE '{literal}%'"
     );
     eventually_within(TIMEOUT, || fixture.database.integers(&query), |count| count[0] > 0).await;
 }

@@ -92,6 +92,7 @@ async fn survives_kills_and_a_freeze(example: &str, is_mysql: bool) {
     let outbox = || database.integers("SELECT count(*) FROM oncesink_outbox");
     eventually_within(TIMEOUT, outbox, |count| count[0] == 0).await;
     assert_eq!(paid().await, ROUNDS * PAYMENTS_PER_ROUND);
+    kafka.wait_decided("balances").await;
     assert_eq!(kafka.read_committed("balances").await.len() as i64, ROUNDS * PAYMENTS_PER_ROUND + 4);
     assert_eq!(database.integers("SELECT count(*) FROM oncesink_dead_letters").await, [ROUNDS]);
 

@@ -142,13 +142,10 @@ async fn a_pool_of_another_kind_of_database_is_refused<A: Adapter>() {
     assert!(refusal.contains("pool is for MySql"), "{refusal}");
 }
 
-/// Returns a driver whose only connection has run this statement.
-async fn driver_after<A: Adapter>(fixture: &Fixture<A>, setting: &str) -> A {
-    let (driver, application) = A::connect(&fixture.url, 1).await;
-    let mut tx = application.begin().await.unwrap();
-    A::execute(&mut tx, setting).await.unwrap();
-    A::release(tx).await.unwrap();
-    driver
+/// Returns a driver for Postgres whose connections all have this setting, including any that replace others.
+async fn driver_with<A: Adapter>(fixture: &Fixture<A>, setting: &str, value: &str) -> A {
+    // The URL ends with the parameter `options`.
+    A::connect(&format!("{}%20-c%20{setting}%3D{value}", fixture.url), 1).await.0
 }
 
 on!(a_privilege_that_only_the_pool_lacks_is_reported: sqlx_postgres, uncoded_postgres);
@@ -156,7 +153,7 @@ async fn a_privilege_that_only_the_pool_lacks_is_reported<A: Adapter>() {
     let fixture = Fixture::<A>::new(1).await;
     in_time(fixture.consumer().await.run_to_end()).await.unwrap();
     fixture.send_numbers(0, 0..1).await;
-    let driver = driver_after(&fixture, "SET ROLE pg_monitor").await;
+    let driver = driver_with(&fixture, "role", "pg_monitor").await;
     let consumer = fixture.consumer_with(driver).option("into_rows", "accept");
 
     let reported = async { drop(wait_for_problem(&consumer.health(), "permission denied").await) };
@@ -166,7 +163,7 @@ async fn a_privilege_that_only_the_pool_lacks_is_reported<A: Adapter>() {
 on!(emit_finds_the_outbox_outside_the_search_path_of_the_pool: sqlx_postgres, sea_orm_postgres);
 async fn emit_finds_the_outbox_outside_the_search_path_of_the_pool<A: Adapter>() {
     let fixture = Fixture::<A>::new(1).await;
-    let driver = driver_after(&fixture, "SET search_path = elsewhere").await;
+    let driver = driver_with(&fixture, "search_path", "elsewhere").await;
     let mut test = fixture.consumer_with(driver).relay("events").test().await.unwrap();
 
     test.send(&fixture.topic, r#"["emit: found"]"#).await.unwrap();
