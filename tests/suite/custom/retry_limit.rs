@@ -1,6 +1,6 @@
 //! A handler can limit how long its record is retried, and an outage does not use up that time.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
@@ -16,11 +16,20 @@ use crate::harness::TIMEOUT;
 const LIMIT: Duration = Duration::from_secs(3);
 
 /// It even takes an error of the database for a missing account.
-async fn pay(db: &mut PgConnection, payment: Payment, calls: &Calls) -> anyhow::Result<()> {
+async fn pay_within(
+    limit: Duration,
+    db: &mut PgConnection,
+    payment: Payment,
+    calls: &Calls,
+) -> anyhow::Result<()> {
     calls.fetch_add(1, Ordering::Relaxed);
     let account = db.number(&format!("SELECT id FROM accounts WHERE id = {}", payment.account)).await;
-    ensure!(account.is_ok(), retry_for(LIMIT, "no_account"));
+    ensure!(account.is_ok(), retry_for(limit, "no_account"));
     Ok(db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?)
+}
+
+async fn pay(db: &mut PgConnection, payment: Payment, calls: &Calls) -> anyhow::Result<()> {
+    pay_within(LIMIT, db, payment, calls).await
 }
 
 async fn pay_all(db: &mut PgConnection, payments: Vec<Payment>, calls: &Calls) -> anyhow::Result<()> {
@@ -50,6 +59,14 @@ async fn a_record_is_bad_once_it_has_waited_for_its_limit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_wait_starts_anew_after_an_outage() {
+    static HAS_HAD_OUTAGE: AtomicBool = AtomicBool::new(false);
+
+    /// The limit must not run out while the test is still preparing the outage.
+    async fn pay_patiently(db: &mut PgConnection, payment: Payment, calls: &Calls) -> anyhow::Result<()> {
+        let limit = if HAS_HAD_OUTAGE.load(Ordering::SeqCst) { LIMIT } else { TIMEOUT };
+        pay_within(limit, db, payment, calls).await
+    }
+
     let mut bank: Bank = Bank::new(1, 0).await;
     let proxy = Proxy::start(&bank.pipeline.url);
     bank.pipeline.url = proxy.url().to_owned();
@@ -63,11 +80,12 @@ async fn the_wait_starts_anew_after_an_outage() {
         eventually_within(TIMEOUT, || async { outage.elapsed() }, |lasted| *lasted > LIMIT).await;
 
         let calls_before = bank.calls();
+        HAS_HAD_OUTAGE.store(true, Ordering::SeqCst);
         proxy.pass();
         reaches(&bank, 0, 1, "", "").await;
         assert!(outage.elapsed() >= 2 * LIMIT && bank.calls() > calls_before + 1);
     };
-    bank.consumer().on(&bank.topic, pay).run_until(steps).await.unwrap();
+    bank.consumer().on(&bank.topic, pay_patiently).run_until(steps).await.unwrap();
 
     assert_eq!(bank.dead_letters().await, ["0 rejected:no_account"]);
 }
