@@ -7,6 +7,7 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{eventually, eventually_within};
 use rdkafka::consumer::{BaseConsumer, Consumer};
+use tokio::task::block_in_place;
 
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
@@ -117,6 +118,33 @@ async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() 
     pipeline.produce(3).await;
     eventually_within(TIMEOUT, || pipeline.schema.count("orders_v2"), |rows| *rows == 6).await;
     eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_halted_process_does_not_take_a_rebalance_for_a_group_without_readers() {
+    let mut pipeline = TestPipeline::new("rollout_rebalance", 2).await;
+    pipeline.kafka_lines = "session.timeout.ms = 120000".to_owned();
+    pipeline.produce(1).await;
+    let old = pipeline.run();
+    pipeline.wait_for_all_rows().await;
+
+    // The rebalance for a second member lasts as long as the first one does not answer.
+    old.freeze();
+    let _second = pipeline.run();
+    let client: BaseConsumer = pipeline.kafka.client_config().create().unwrap();
+    let is_rebalancing = async || {
+        let list = block_in_place(|| client.fetch_group_list(Some(&pipeline.topic), TIMEOUT)).ok()?;
+        list.groups().iter().any(|group| group.state() == "PreparingRebalance").then_some(())
+    };
+    eventually(TIMEOUT, is_rebalancing).await;
+
+    pipeline.schema.execute(&format!("CREATE TABLE orders_v2 (LIKE \"{}\")", pipeline.topic)).await;
+    pipeline.sink_lines = "table.table = 'orders_v2'".to_owned();
+    let new = pipeline.run();
+    wait_until_halted(&new, "sink differs").await;
+
+    let (_, metrics) = Http::of(&new).await.get("/metrics").await;
+    assert!(!metrics.contains("state=\"refused\"} 1"), "{metrics}");
 }
 
 async fn a_renamed_sink_halts_until_its_reset<P: TestDatabase>() {

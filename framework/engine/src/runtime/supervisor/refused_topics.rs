@@ -165,7 +165,7 @@ impl<S: Store> RefusedTopicWatcher<S> {
         }
     }
 
-    /// Returns the partitions that the members of the consumer group hold, or `None` if Kafka does not answer.
+    /// Returns the partitions that the members of the consumer group hold, or `None` if that is not known.
     async fn held_partitions(&self) -> Option<HashSet<TopicPartition>> {
         let StartupCheckReport { monitor, identity, .. } = &*self.checked;
         let read = async {
@@ -176,8 +176,11 @@ impl<S: Store> RefusedTopicWatcher<S> {
             }
 
             // If the brokers answer but do not describe the group, the refusal is the best reason to show.
-            let members = monitor.group_members(&identity.group).await.into_iter();
-            Some(members.flat_map(|group| group.members).flat_map(|member| member.partitions).collect())
+            let Ok(group) = monitor.group_members(&identity.group).await else { return Some(HashSet::new()) };
+
+            // During a rebalance, Kafka lists the members of a classic group without their partitions.
+            let held = group.members.into_iter().flat_map(|member| member.partitions);
+            (!group.is_rebalancing).then(|| held.collect())
         };
         tokio::time::timeout(READ_MAX, read).await.ok()?
     }
