@@ -79,7 +79,7 @@ impl<'c> DdlCheck<'c> {
         says.extend(self.failures);
         let sink = self.sink.name.clone();
         let sql = format!(
-            "-- Sink {sink}. Without a schema, types are inferred from the examined values.\n{}",
+            "-- Sink {sink}. A type that no schema declares is inferred from the examined values.\n{}",
             statements.concat()
         );
         Some((CheckFinding::warning("ddl", &sink, says.join("; ")), NeededDdl { sink, sql }))

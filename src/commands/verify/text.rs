@@ -75,6 +75,9 @@ fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
     let MismatchCounts { missing, extra, different, unverified, .. } = counts;
     let text = match verdict {
         VerifyOutcome::Equal => "equal".to_owned(),
+        VerifyOutcome::Incomplete if unverified > 0 => {
+            "incomplete: some rows may be wrong, although no difference is proven".to_owned()
+        }
         VerifyOutcome::Incomplete => {
             "incomplete: no difference found, but not everything was compared".to_owned()
         }
