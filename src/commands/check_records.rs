@@ -106,7 +106,7 @@ pub(super) async fn mapping(
         if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };
     let has_warnings = !takeover.is_empty()
         || !previewed.account.misread.is_empty()
-        || !previewed.account.closed_envelopes.is_empty();
+        || !previewed.account.envelope_warnings.is_empty();
     let records = match sampled {
         0 => {
             let text = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();

@@ -81,6 +81,26 @@ async fn an_archive_keeps_its_envelopes_until_an_option_says_otherwise() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_possible_archive_warns_if_it_unwraps_its_envelopes() {
+    for mapping in ["unknown_fields = 'column:doc'", "unknown_fields = 'ignore', columns.doc = 'value'"] {
+        let mut pipeline = TestPipeline::<Sqlite>::create("envelope_doubt", 1).await;
+        pipeline.schema.execute("CREATE TABLE archive (status TEXT, doc JSON)").await;
+        let value = envelope(&json!({ "status": "paid", "n": 5 }));
+
+        for (option, warns) in
+            [("", true), (", unwrap_value = true", false), (", unwrap_value = false", false)]
+        {
+            pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value.clone())]).await;
+            pipeline.sink_lines = format!("table = {{ table = 'archive', {mapping}{option} }}");
+            run(&pipeline, "unwrap_value", warns).await;
+        }
+
+        let rows = "SELECT concat_ws(' ', status, doc ->> '$.payload.n') FROM archive ORDER BY rowid";
+        assert_eq!(pipeline.schema.texts(rows).await, ["paid", "paid", "5"], "{mapping}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn ignoring_unknown_fields_does_not_hide_a_field_named_payload() {
     let mut pipeline = TestPipeline::<Sqlite>::create("envelope_ignore", 1).await;
     pipeline.schema.execute("CREATE TABLE events (kind TEXT, payload TEXT)").await;

@@ -33,9 +33,9 @@ pub struct Account {
     pub has_ambiguous_columns: bool,
     /// The columns whose sampled values are probably misread, each with a warning that gives the fix.
     pub misread: Vec<(String, String)>,
-    /// Named warnings about Kafka Connect envelopes that are not unwrapped. A single record proves them.
+    /// Named warnings about whether Kafka Connect envelopes are unwrapped. A single record proves them.
     #[doc(hidden)]
-    pub closed_envelopes: Vec<(String, String)>,
+    pub envelope_warnings: Vec<(String, String)>,
     /// Warnings that apply only if the sink continues the tables of another program.
     pub takeover_warnings: Vec<String>,
 }
@@ -79,7 +79,7 @@ impl Account {
             })
             .collect();
         remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
-        remarks.extend(self.misread.iter().chain(&self.closed_envelopes).cloned());
+        remarks.extend(self.misread.iter().chain(&self.envelope_warnings).cloned());
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
             remarks.push((

@@ -131,7 +131,7 @@ impl<T: Table> TopicMappings<T> {
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.misread.extend(super::incomplete::warnings(topic, records));
-        account.closed_envelopes = super::envelopes::warnings(topic, records);
+        account.envelope_warnings = super::envelopes::warnings(topic, records);
         if !records.is_empty() {
             account.unmet = unmatched_mappings(topic, &seen, are_change_events);
         }

@@ -1,5 +1,6 @@
 //! Warns about Kafka Connect envelopes that stay closed although no option says so. Adding an unrelated option
-//! to such a mapping would unwrap them, and so change its rows.
+//! to such a mapping would unwrap them, and so change its rows. It also warns if a mapping that may be an archive
+//! unwraps them.
 
 use oncesink_engine::Record;
 
@@ -11,6 +12,9 @@ use crate::table::column::Table;
 const VALUES: &str = "the values have a Kafka Connect envelope, and the mapping reads that envelope instead of the \
                       fields of its payload. To write those fields, set unwrap_value = true. To keep these rows, set \
                       unwrap_value = false, so that other options cannot change them";
+const UNWRAPPED_VALUES: &str = "the values have a Kafka Connect envelope, and the mapping unwraps it, because its \
+                                payload has a field for a column. If the table is meant to store whole envelopes, \
+                                set unwrap_value = false. Otherwise, set unwrap_value = true";
 const KEYS: &str = "the keys have a Kafka Connect envelope, and the mapping reads that envelope instead of its \
                     payload. To read the payload, convert any keys that the table already has, and set unwrap_key = \
                     true. To keep the envelopes, set unwrap_key = false, so that other options cannot change the keys";
@@ -25,9 +29,13 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
 
     // No option changes a value that is only stored as bytes.
     if let Some(archive) = topic.implied_archive().filter(|_| topic.text_decoder().is_none()) {
-        let mut values = records.iter().filter_map(Record::value);
-        if values.any(|value| is_envelope(value) && !archive.unwraps(value, &mut decoder)) {
+        let envelopes = records.iter().filter_map(Record::value).filter(|value| is_envelope(value));
+        let are_unwrapped = Vec::from_iter(envelopes.map(|value| archive.unwraps(value, &mut decoder)));
+
+        if are_unwrapped.contains(&false) {
             warnings.push(("unwrap_value".to_owned(), VALUES.to_owned()));
+        } else if !are_unwrapped.is_empty() && archive.is_plausible() {
+            warnings.push(("unwrap_value".to_owned(), UNWRAPPED_VALUES.to_owned()));
         }
     }
 

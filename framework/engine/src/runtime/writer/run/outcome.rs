@@ -184,8 +184,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return;
             }
             if records.len() < RECORDS_MIN {
-                let Account { left_out, closed_envelopes, .. } = account;
-                account = Account { left_out, closed_envelopes, ..Account::default() };
+                let Account { left_out, envelope_warnings, .. } = account;
+                account = Account { left_out, envelope_warnings, ..Account::default() };
             }
             account.left_out.retain(|field| self.settings.bad_record_log.is_new_field(topic, field));
             for (name, text) in account.remarks() {
