@@ -122,15 +122,19 @@ async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_halted_process_does_not_take_a_rebalance_for_a_group_without_readers() {
-    let mut pipeline = TestPipeline::new("rollout_rebalance", 2).await;
+    let mut pipeline = TestPipeline::new("rollout_rebalance", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 120000".to_owned();
     pipeline.produce(1).await;
     let old = pipeline.run();
     pipeline.wait_for_all_rows().await;
 
-    // The rebalance for a second member lasts as long as the first one does not answer.
-    old.freeze();
-    let _second = pipeline.run();
+    // When the owner leaves, the rebalance lasts as long as the standby does not answer.
+    let standby = pipeline.run();
+    wait_until_started(&standby).await;
+    standby.freeze();
+    old.terminate();
+    assert_eq!(old.wait_exit(TIMEOUT).await, 0);
+
     let client: BaseConsumer = pipeline.kafka.client_config().create().unwrap();
     let is_rebalancing = async || {
         let list = block_in_place(|| client.fetch_group_list(Some(&pipeline.topic), TIMEOUT)).ok()?;
