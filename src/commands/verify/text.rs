@@ -76,7 +76,7 @@ fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
     let text = match verdict {
         VerifyOutcome::Equal => "equal".to_owned(),
         VerifyOutcome::Incomplete if unverified > 0 => {
-            "incomplete: some rows may be wrong, although no difference is proven".to_owned()
+            "incomplete: no difference is proven, but not every row could be verified".to_owned()
         }
         VerifyOutcome::Incomplete => {
             "incomplete: no difference found, but not everything was compared".to_owned()

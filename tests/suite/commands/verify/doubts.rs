@@ -21,7 +21,7 @@ async fn one_expired_record_explains_one_row() {
     pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
     let (code, text) = command(&pipeline, "verify --allow-unverified --values").await;
     assert!(code == 0 && text.contains("cause: retention\n             found:    id = 0, n = 0"), "{text}");
-    assert!(text.contains("some rows may be wrong") && !text.contains("no difference found"), "{text}");
+    assert!(text.contains("not every row could be") && !text.contains("no difference found"), "{text}");
     pipeline.schema.execute("INSERT INTO t SELECT * FROM t").await;
     verify(&pipeline, "exit 1, extra 100, unverified 1, retention").await;
     // Any one of the copies may be the row of the expired record.
