@@ -101,6 +101,24 @@ async fn a_possible_archive_warns_if_it_unwraps_its_envelopes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_upsert_may_be_an_archive_unless_it_requires_a_field_of_the_payload() {
+    for (constraint, warns) in [("", true), ("NOT NULL", false)] {
+        let mut pipeline = TestPipeline::<Sqlite>::create("envelope_latest", 1).await;
+        let columns = format!("k TEXT PRIMARY KEY, status TEXT {constraint}, doc JSON");
+        pipeline.schema.execute(&format!("CREATE TABLE latest ({columns})")).await;
+        let record = Record::to(0).key("a").value(envelope(&json!({ "status": "paid", "n": 5 })));
+        pipeline.kafka.produce(&pipeline.topic, [record]).await;
+
+        pipeline.sink_lines = "table = { table = 'latest', mode = 'upsert', delete = 'none', key = ['k'], \
+                               columns.k = 'key', unknown_fields = 'column:doc' }"
+            .to_owned();
+        run(&pipeline, "unwrap_value", warns).await;
+
+        assert_eq!(pipeline.schema.texts("SELECT status FROM latest").await, ["paid"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn ignoring_unknown_fields_does_not_hide_a_field_named_payload() {
     let mut pipeline = TestPipeline::<Sqlite>::create("envelope_ignore", 1).await;
     pipeline.schema.execute("CREATE TABLE events (kind TEXT, payload TEXT)").await;
@@ -108,7 +126,7 @@ async fn ignoring_unknown_fields_does_not_hide_a_field_named_payload() {
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value)]).await;
 
     pipeline.sink_lines = "table = { table = 'events', unknown_fields = 'ignore' }".to_owned();
-    run(&pipeline, "unwrap_value", false).await;
+    run(&pipeline, "unwrap_value", true).await;
 
     assert_eq!(pipeline.schema.texts("SELECT kind || ' ' || payload FROM events").await, ["paid text"]);
 }

@@ -32,10 +32,10 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         let envelopes = records.iter().filter_map(Record::value).filter(|value| is_envelope(value));
         let are_unwrapped = Vec::from_iter(envelopes.map(|value| archive.unwraps(value, &mut decoder)));
 
-        if are_unwrapped.contains(&false) {
-            warnings.push(("unwrap_value".to_owned(), VALUES.to_owned()));
-        } else if !are_unwrapped.is_empty() && archive.is_plausible() {
+        if are_unwrapped.contains(&true) && archive.is_plausible() {
             warnings.push(("unwrap_value".to_owned(), UNWRAPPED_VALUES.to_owned()));
+        } else if are_unwrapped.contains(&false) {
+            warnings.push(("unwrap_value".to_owned(), VALUES.to_owned()));
         }
     }
 

@@ -60,15 +60,12 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-fn only_inserts<T: Table>(mapping: &Mapping<T>) -> bool {
-    matches!(mapping.mode, Mode::Insert | Mode::InsertIgnore)
-}
-
 /// Returns the slots of the columns that are meant for a record's fields. An archive of envelopes often has its
 /// own id, time or status, whose names can also occur in a payload.
 fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
     let primary_key = mapping.table.primary_key();
     let with_default = &mapping.table.behaviour().columns_with_default;
+    let only_inserts = matches!(mapping.mode, Mode::Insert | Mode::InsertIgnore);
     let mut slots = Vec::new();
 
     for (index, column) in mapping.table.columns().iter().enumerate() {
@@ -77,7 +74,7 @@ fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
         };
         let may_be_own = primary_key.contains(&column.name)
             || mapping.converters[index].is_time()
-            || (only_inserts(mapping) && with_default.contains(&index));
+            || (only_inserts && with_default.contains(&index));
         if column.required || !may_be_own {
             slots.push(*slot);
         }
@@ -107,8 +104,15 @@ impl<T: Table> ImpliedArchive<'_, T> {
     /// Returns whether the mapping may be meant as an archive even if a payload fills one of its columns. That
     /// column could be the archive's own, and only have the name of a field.
     pub(crate) fn is_plausible(&self) -> bool {
-        let stores_whole_value = self.mapping.has(&ColumnSource::Value(Vec::new()));
-        self.members.is_empty() && (stores_whole_value || only_inserts(self.mapping))
+        let mut columns = self.mapping.table.columns().iter().zip(&self.mapping.sources);
+        let requires_payload = columns.any(|(column, source)| match source {
+            Some(ColumnSource::Field(slot) | ColumnSource::Below(slot, _)) => {
+                column.required && self.data.contains(slot)
+            }
+            _ => false,
+        });
+
+        !requires_payload && !self.mapping.section.merges_into_rows()
     }
 
     /// Returns whether a payload fills a column that its envelope cannot, and all those that the envelope does.
