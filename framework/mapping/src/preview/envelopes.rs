@@ -1,6 +1,6 @@
 //! Warns about Kafka Connect envelopes that stay closed although no option says so. Adding an unrelated option
-//! to such a mapping would unwrap them, and so change its rows. It also warns if a mapping that may be an archive
-//! unwraps them.
+//! to such a mapping would unwrap them, and so change its rows. It also warns if a mapping that may be an
+//! archive unwraps them.
 
 use oncesink_engine::Record;
 

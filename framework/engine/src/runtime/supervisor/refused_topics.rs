@@ -178,7 +178,7 @@ impl<S: Store> RefusedTopicWatcher<S> {
             // If the brokers answer but do not describe the group, the refusal is the best reason to show.
             let Ok(group) = monitor.group_members(&identity.group).await else { return Some(HashSet::new()) };
 
-            // A rebalance is about to assign the partitions. Until then, brokers before Kafka 4 list none at all.
+            // A rebalance is about to assign the partitions. Until then, older brokers list none at all.
             let held = group.members.into_iter().flat_map(|member| member.partitions);
             (!group.is_rebalancing).then(|| held.collect())
         };
