@@ -7,3 +7,4 @@ pub mod at_70e146e;
 pub mod at_a2aa064e;
 pub mod at_e4f16d8a;
 pub mod at_fdbba103;
+pub mod at_ff885f3d;

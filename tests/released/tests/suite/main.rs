@@ -6,6 +6,7 @@ mod command;
 mod events;
 mod handlers;
 mod monitor;
+mod moving;
 mod offline;
 mod operations;
 mod place;
