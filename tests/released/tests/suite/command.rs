@@ -48,6 +48,9 @@ async fn options(verb: &str, found: &mut BTreeSet<String>) {
     let (mut section, mut option) = (String::new(), String::new());
     for line in lines.iter().map(|line| line.text.as_str()) {
         let word = line.split_whitespace().next().unwrap_or_default();
+        // Some commands list their flags under several headings.
+        let has_flags = !["Commands:", "Arguments:", "Examples:"].contains(&section.as_str());
+
         if line.is_empty() {
             continue;
         } else if !line.starts_with(' ') {
@@ -61,10 +64,10 @@ async fn options(verb: &str, found: &mut BTreeSet<String>) {
         } else if section == "Arguments:" && word.starts_with(['[', '<']) {
             // One that must be given may be left out later.
             found.insert(format!("{verb} {}", word.replace(['[', '<', ']', '>'], "")).trim().to_owned());
-        } else if section == "Options:" && line.trim_start().starts_with("- ") {
+        } else if has_flags && line.trim_start().starts_with("- ") {
             let value = line.trim_start_matches([' ', '-']).split(':').next().unwrap_or_default();
             found.insert(format!("{verb} {option}: {value}"));
-        } else if section == "Options:" && word.starts_with('-') {
+        } else if has_flags && word.starts_with('-') {
             let words = line.split_whitespace().take_while(|word| word.starts_with(['-', '<']));
             option = words.filter(|word| !word.ends_with(',')).collect::<Vec<_>>().join(" ");
             found.insert(format!("{verb} {option}").trim().to_owned());
@@ -72,10 +75,28 @@ async fn options(verb: &str, found: &mut BTreeSet<String>) {
     }
 }
 
+/// The released flags that the help hides, each with a command line that uses it.
+const HIDDEN_FLAGS: [(&str, &str); 5] = [
+    ("config --resolved", "config --resolved"),
+    ("dead-letters discard --why", "dead-letters discard --why known"),
+    ("dead-letters discard --why <TEXT>", "dead-letters discard --why known"),
+    ("dead-letters list --reason <CODE>", "dead-letters list --reason invalid_json"),
+    ("dead-letters replay --reason <CODE>", "dead-letters replay --reason invalid_json"),
+];
+
 #[tokio::test(flavor = "multi_thread")]
 async fn verbs_and_options_stay() {
     let mut found = BTreeSet::new();
     options("", &mut found).await;
+
+    for (flag, line) in HIDDEN_FLAGS {
+        // An unknown flag is an error even if `--help` follows it.
+        let (code, lines) =
+            Launch::new(program("ledger")).args(line.split(' ')).arg("--help").run(PATIENCE).await;
+        assert_eq!(code, 0, "{line}: {lines:?}");
+        found.insert(flag.to_owned());
+    }
+
     compare("options", &found);
 }
 
