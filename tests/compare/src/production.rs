@@ -17,6 +17,7 @@ use crate::outcome::{Check, Outcome};
 /// The partitioned table. It is large, so it is kept out of the compared schema.
 const TABLE: &str = "data.events";
 const APPLICATION_CONNECTIONS: u64 = 8;
+const ROWS_READ_NOISE: u64 = 50_000;
 const DEADLINE: Duration = Duration::from_secs(120);
 
 /// The section `[production]` of `deployment.toml`.
@@ -57,7 +58,7 @@ impl Production {
     }
 }
 
-pub(crate) fn partitioned_table(deployment: &Deployment) -> Option<PartitionedTable> {
+fn partitioned_table(deployment: &Deployment) -> Option<PartitionedTable> {
     let partitions = deployment.settings.production.as_ref()?.table_partitions?.get();
     Some(PartitionedTable { partitions, ..PartitionedTable::new(TABLE) })
 }
@@ -180,14 +181,13 @@ impl Meter {
                 wait_for_sessions(database, |sessions| sessions == 0).await;
                 let statistics = TableStatistics::read(&mut database.session, TABLE).await;
 
-                outcome.add_cost("rows read", statistics.rows_read, 50_000);
+                outcome.add_cost("rows read", statistics.rows_read, ROWS_READ_NOISE);
                 outcome.add_cost("locks", *peak_locks, 100);
             }
             Self::Mysql { rows_read_before, lock_waits_before } => {
                 let [rows_read, lock_waits] = mysql_counters(database).await;
 
-                // The tolerance allows for the application's reads, and for a lookup of each record's row.
-                outcome.add_cost("rows read", rows_read - rows_read_before, 200_000);
+                outcome.add_cost("rows read", rows_read - rows_read_before, ROWS_READ_NOISE);
                 outcome.add_cost("lock waits", lock_waits - lock_waits_before, 1000);
             }
         }

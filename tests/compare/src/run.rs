@@ -109,8 +109,8 @@ impl Run<'_> {
         }
 
         self.produce(Phase::Backlog).await;
-        // With many copies or partitions, `check` can take longer than the run and shows nothing new.
-        if self.deployment.copies() == 1 && production::partitioned_table(self.deployment).is_none() {
+        // With many copies, `check` would take longer than the run and show nothing new.
+        if self.deployment.copies() == 1 {
             self.finish("check", &command(binary, &as_sink).arg("check").start()).await;
         }
         Ok(())
