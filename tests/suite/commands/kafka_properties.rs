@@ -15,6 +15,17 @@ async fn sink_works_with_a_large_memory_limit_and_a_long_session_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn sink_works_with_the_properties_that_checklists_demand() {
+    let mut pipeline = TestPipeline::new("checklist", 1).await;
+    pipeline.kafka_lines = "enable.auto.commit = false\nisolation.level = \"read_committed\"".into();
+
+    pipeline.produce(5).await;
+    assert!(pipeline.cli("config").await.assert_success().contains("read_committed"));
+    pipeline.run_until_end().await;
+    pipeline.wait_for_all_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn oauthbearer_without_a_token_source_is_a_configuration_error() {
     let mut pipeline = TestPipeline::new("no_token", 1).await;
     pipeline.kafka_lines = "security.protocol = \"SASL_SSL\"\nsasl.mechanism = \"OAUTHBEARER\"".into();

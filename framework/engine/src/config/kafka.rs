@@ -110,7 +110,7 @@ const FORCED: [(&str, &str); 15] = [
         "every start position comes from the database, and an automatic reset would lose or duplicate rows; \
          use the sink's options start and on_expired instead",
     ),
-    ("isolation.level", "records of aborted transactions must not become rows: it is always read_committed"),
+    ("isolation.level", "records of aborted transactions must not become rows"),
     (
         "enable.partition.eof",
         "it is always on, because the sink needs the end-of-partition event to advance past offsets that \
@@ -141,11 +141,20 @@ const FORCED: [(&str, &str); 15] = [
     ("queued.max.messages.kbytes", "the sink's option memory limits how much is prefetched"),
 ];
 
+/// The forced properties that checklists tell users to set, each with the spellings of the sink's own value. As
+/// in librdkafka, their case does not matter.
+const RESTATED: [(&str, &[&str]); 3] = [
+    ("enable.auto.commit", &["false", "f", "0"]),
+    ("auto.commit.enable", &["false", "f", "0"]),
+    ("isolation.level", &["read_committed"]),
+];
+
 pub(crate) fn read(
     mut section: SectionReader<'_>,
     known: &dyn KafkaPropertyValidator,
 ) -> Option<KafkaSection> {
-    let given = given_properties(&mut section);
+    let mut given = given_properties(&mut section);
+    given.retain(|name, (_, node)| !restates_forced_value(name, &node.value));
 
     let names = known.known();
     let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).chain(login::KEYS).collect();
@@ -213,6 +222,22 @@ fn given_properties(section: &mut SectionReader<'_>) -> BTreeMap<String, (String
     given
 }
 
+/// Returns the values with which a forced property is accepted.
+fn accepted_values(name: &str) -> &'static [&'static str] {
+    RESTATED.iter().find(|(restated, _)| *restated == name).map_or(&[], |(_, values)| values)
+}
+
+/// Returns whether a property only says what the sink does anyway.
+fn restates_forced_value(name: &str, value: &Value) -> bool {
+    let is_accepted = |text: &str| accepted_values(name).iter().any(|value| value.eq_ignore_ascii_case(text));
+    match value {
+        Value::Text(text) => is_accepted(text.expose()),
+        Value::Boolean(boolean) => is_accepted(&boolean.to_string()),
+        Value::Integer(number) => is_accepted(&number.to_string()),
+        _ => false,
+    }
+}
+
 /// Sets the default session timeout if the protocol has one, and reports the timeouts that do not fit.
 fn apply_session_timeout(
     section: &mut SectionReader<'_>,
@@ -275,7 +300,8 @@ fn property(
     known: &dyn KafkaPropertyValidator,
 ) -> Result<Secret, String> {
     if let Some((_, reason)) = FORCED.iter().find(|(forced, _)| *forced == name) {
-        return Err(format!("kafka: {written:?} cannot be set: {reason}"));
+        let exception = accepted_values(name).first().map(|value| format!(". Only {value} is accepted"));
+        return Err(format!("kafka: {written:?} cannot be set: {reason}{}", exception.unwrap_or_default()));
     }
 
     let value = match &node.value {

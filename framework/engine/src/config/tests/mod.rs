@@ -244,6 +244,28 @@ fn librdkafka_validates_names_values_and_aliases() {
 }
 
 #[test]
+fn a_forced_kafka_property_is_accepted_only_with_the_value_that_the_sink_uses() {
+    let expected = load(&kafka(""), &[]).unwrap().kafka;
+    for lines in [
+        "enable.auto.commit = false\nisolation.level = \"read_committed\"",
+        "\"enable.auto.commit\" = \"False\"\n\"isolation.level\" = \"READ_COMMITTED\"",
+        "auto.commit.enable = 0",
+    ] {
+        assert_eq!(load(&kafka(lines), &[]).unwrap().kafka, expected, "{lines}");
+    }
+
+    for (variable, accepted, refused) in [
+        ("ONCESINK_KAFKA__ENABLE__AUTO__COMMIT", "false", "true"),
+        ("ONCESINK_KAFKA__ISOLATION__LEVEL", "read_committed", "read_uncommitted"),
+    ] {
+        assert_eq!(load(&kafka(""), &[(variable, accepted)]).unwrap().kafka, expected);
+
+        let error = load(&kafka(""), &[(variable, refused)]).unwrap_err().to_string();
+        assert!(error.contains(&format!("Only {accepted} is accepted")), "{error}");
+    }
+}
+
+#[test]
 fn schema_registry_section_is_redacted_and_validated() {
     let with = |lines: &str| format!("{SIMPLE}\n[schema_registry]\n{lines}");
     let variables = [("ONCESINK_SCHEMA_REGISTRY__TOKEN", "4711")];
