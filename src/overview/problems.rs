@@ -49,7 +49,7 @@ pub(super) fn of_sink(
     match (stalls, cluster) {
         (Some(stalls), _) => problems.extend(of_stalls(stalls, &problems)),
         // A process reports these topics among its stalls.
-        (None, Some(cluster)) => problems.extend(of_missing_topics(sink, cluster)),
+        (None, Some(cluster)) => problems.extend(of_missing_topics(sink, stored, cluster)),
         (None, None) => {}
     }
     if problems.is_empty() && sink.flow.trend == LagTrend::NotCatchingUp {
@@ -208,10 +208,18 @@ fn of_unknown_lag(sink: &SinkStatus, cluster: &ClusterView) -> Vec<StatusProblem
 }
 
 /// Returns the configured topics that have neither partitions nor stored offsets.
-fn of_missing_topics(sink: &SinkStatus, cluster: &ClusterView) -> Vec<StatusProblem> {
-    let shown: BTreeSet<&str> = sink.partitions.iter().map(|partition| partition.topic.as_str()).collect();
+fn of_missing_topics(
+    sink: &SinkStatus,
+    stored: &StoredGroupState,
+    cluster: &ClusterView,
+) -> Vec<StatusProblem> {
+    let mut diagnosed: BTreeSet<&str> =
+        sink.partitions.iter().map(|partition| partition.topic.as_str()).collect();
+    // The page hides the stored offsets of a topic that the sink is not expected to read any more.
+    diagnosed.extend(stored.rows.iter().flatten().map(|row| &*row.place.topic));
+
     let topics = cluster.subscriptions.get(&sink.group).into_iter().flatten();
-    let problems = topics.filter(|topic| !shown.contains(&***topic)).map(|topic| {
+    let problems = topics.filter(|topic| !diagnosed.contains(&***topic)).map(|topic| {
         let reason = match cluster.topics.get(topic) {
             Some(TopicState::Error(reason)) => reason.as_str(),
             _ => "it does not exist",

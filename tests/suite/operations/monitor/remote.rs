@@ -99,3 +99,28 @@ async fn a_pause_and_the_lag_are_shown_before_the_first_run() {
     assert_eq!(found["flow"]["lag_records"], 3);
     assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink resume");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_topic_that_the_sink_need_not_read_any_more_is_no_problem() {
+    let mut pipeline = TestPipeline::new("remote_retired", 1).await;
+    let topic = pipeline.topic.clone();
+    let [deleted, removed] = ["deleted", "removed"].map(|suffix| format!("{topic}_{suffix}"));
+    for other in [&deleted, &removed] {
+        pipeline.kafka.create_topic(other, 1, &[]).await;
+    }
+    pipeline.sink_lines = format!("table.table = '{topic}'");
+    pipeline.more_topics = format!(", '^{topic}_.*'");
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("kafka_offsets").await, 3);
+
+    pipeline.kafka.delete_topic(&deleted).await;
+    pipeline.more_topics = format!(", '^{topic}_del.*'");
+    let _sink = pipeline.run();
+    let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0", "--interval", "1"]);
+    let monitor = monitor.env("RUST_LOG", "info").start();
+    let http = Http::of(&monitor).await;
+
+    let found = status(&http, |status| status["summary"] == "Everything is flowing").await;
+    assert_eq!(found["problems"], json!([]));
+    remote(&http.url(), &["--check"]).await.assert_success();
+}
