@@ -374,7 +374,8 @@ async fn find_renamed_target(
             command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         Some(format!(
             "the offset of {} belongs to {there:?}, but this configuration has {here:?}. A second sink \
-             needs its own consumer group. If you renamed the sink or its table, run: {reset}",
+             needs its own consumer group. If you renamed the sink or its table, run this with the new \
+             configuration: {reset}",
             row.place
         ))
     })
