@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink::config::SinkSection;
+use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::DdlPlan;
 use oncesink::{Part, Record};
 use serde::Serialize;
@@ -68,7 +68,11 @@ impl<'c> DdlCheck<'c> {
 
     /// Returns a warning and the SQL, if any is needed. The other checks decide whether the sink can run.
     pub(super) fn finish(self) -> Option<(CheckFinding, NeededDdl)> {
-        let statements = Some(self.plan.statements()).filter(|statements| !statements.is_empty())?;
+        let statements = self.plan.statements(self.sink.on_bad_record == OnBadRecord::DeadLetter);
+        if statements.is_empty() {
+            return None;
+        }
+
         let has_sql = statements.iter().flat_map(|text| text.lines()).any(|line| !line.starts_with("--"));
         let action =
             if has_sql { "review the SQL below, and run it in the database" } else { "see the advice below" };

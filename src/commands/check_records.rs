@@ -14,14 +14,21 @@ use super::{CommandContext, cluster};
 use crate::exit::CliError;
 use crate::output::counted;
 
+const NO_FIELD: &str = "the mapping uses no field of the sampled values. Unless it is meant to store only keys and \
+                        metadata, compare the names of its columns with those of the fields";
+
 pub(super) async fn read_sample(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     with_newest: bool,
 ) -> Result<Option<TopicSample>, CliError> {
-    TopicSample::read(context, &cluster::monitor(&context.config.kafka)?, sink, topic, SAMPLED, with_newest)
-        .await
+    let monitor = cluster::monitor(&context.config.kafka)?;
+    let mut sample = TopicSample::read(context, &monitor, sink, topic, SAMPLED, with_newest).await?;
+    if let Some(sample) = &mut sample {
+        sample.read_operator_decisions(context, sink, topic).await;
+    }
+    Ok(sample)
 }
 
 /// Checks that the next records have the id that `dedupe` names. This works for every connector.
@@ -47,7 +54,8 @@ pub(super) async fn event_ids(
              id identifies a single event"
         );
     }
-    let finding = CheckFinding::new("dedupe", topic, if good == 0 && all > 0 { Err(text) } else { Ok(text) });
+    let is_wrong = good == 0 && bad.iter().any(|bad| !sample.is_in_dead_letter_range(bad));
+    let finding = CheckFinding::new("dedupe", topic, if is_wrong { Err(text) } else { Ok(text) });
     Some(finding.warning_if(good < all || unlike > 0))
 }
 
@@ -116,7 +124,12 @@ pub(super) async fn mapping(
     };
 
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
-    let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
+    let mut remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
+    let uses_no_field =
+        bad.is_empty() && known == 0 && fields > 0 && !previewed.account.places.iter().any(reads_value);
+    if uses_no_field {
+        remarks.push(NO_FIELD.to_owned());
+    }
     let text = match bad.first() {
         None => {
             let usage = describe_fields(context, sink, &previewed.account, known, fields);
@@ -137,11 +150,19 @@ pub(super) async fn mapping(
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
     let writes_nothing = previewed.becomes.iter().flatten().all(Vec::is_empty);
     let takes_none = writes_nothing && !previewed.account.unmet.is_empty();
-    let has_wrong_option = takes_none || previewed.account.places.iter().any(FieldPathMatch::is_missing);
-    let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, bad));
-    let cannot_write = stops.is_some() || bad.len() == sampled || (will_stop && writes_nothing);
+    // A filter that selects rare records often matches none of a sample, which must not block a working sink.
+    let has_wrong_filter = takes_none && !sample.has_stored_offsets();
+    let has_wrong_option =
+        has_wrong_filter || previewed.account.places.iter().any(FieldPathMatch::is_missing);
+    let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, sample, bad));
+    let rejects_all = bad.len() == sampled && !bad.iter().all(|bad| sample.is_in_dead_letter_range(bad));
+    let cannot_write = stops.is_some() || rejects_all || (will_stop && writes_nothing);
     let is_wrong = cannot_write || has_wrong_option;
-    let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
+    let is_doubtful = takes_none
+        || uses_no_field
+        || !bad.is_empty()
+        || at_the_end.is_some()
+        || !after_statements.is_empty();
 
     let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
     let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
@@ -155,6 +176,11 @@ pub(super) async fn mapping(
         CheckFinding::new("mapping", subject, if is_wrong { Err(text) } else { Ok(text) })
             .warning_if(is_doubtful || has_warnings),
     )
+}
+
+/// Returns whether a column takes its data from the sampled values by this path, which may lead outside the row.
+fn reads_value(path: &FieldPathMatch) -> bool {
+    path.found > 0 && !path.column.is_empty() && path.path.starts_with("value")
 }
 
 /// Describes how many of the sampled fields are used, and which of the configured field paths were found.
@@ -210,7 +236,7 @@ async fn describe_stop(
         .zip(outcomes)
         .filter(|(record, outcome)| !is_skipped(outcome) && decided.insert(record.partition()))
         .filter_map(|(_, outcome)| outcome.as_ref().err())
-        .find(|bad| stops_partition(sink, bad) && sample.has_certain_start(&bad.place))?;
+        .find(|bad| stops_partition(sink, sample, bad) && sample.has_certain_start(&bad.place))?;
 
     let BadRecord { place, offset, .. } = bad;
     let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
@@ -255,8 +281,9 @@ async fn find_rare_paths(
     Some(())
 }
 
-fn stops_partition(sink: &SinkSection, bad: &BadRecord) -> bool {
+fn stops_partition(sink: &SinkSection, sample: &TopicSample, bad: &BadRecord) -> bool {
     match sink.on_bad_record {
+        _ if sample.is_in_dead_letter_range(bad) => false,
         OnBadRecord::Stop => true,
         OnBadRecord::DeadLetter => false,
         OnBadRecord::Skip => bad.code() == BadRecord::UNKNOWN_SCHEMA && sink.schemas.may_be_hidden(),

@@ -2,13 +2,15 @@
 //!
 //! This module must not join a consumer group, write anything, or log a record value.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
+use oncesink::internal::store::controls::EventFilter;
+use oncesink::internal::store::events::EventKind;
 use oncesink::position::StartPolicy;
-use oncesink::{Part, Record, SinkError, TopicPartition};
+use oncesink::{BadRecord, Part, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
 
 use super::{CommandContext, cluster, duplicates, operator_name};
@@ -18,6 +20,9 @@ use crate::registry::{SampledRecords, TopicPreview};
 
 /// The fewest offsets that are read before the end of a partition. Transaction markers take up some of them.
 const TAIL_MIN: usize = 20;
+
+/// The number of the latest skips that are looked for in a sample.
+const SKIPS_MAX: usize = 1000;
 
 /// Approximate limits for the waiting records of one topic that are read in addition to a sample.
 const BACKLOG_RECORDS_MAX: usize = 10_000;
@@ -32,6 +37,12 @@ pub(crate) struct TopicSample {
     gaps: Vec<(TopicPartition, PartitionBounds)>,
     /// The partitions whose next record is certain: they have a stored offset, or start at their beginning.
     positioned: BTreeSet<TopicPartition>,
+    /// The stored offsets of the topic.
+    stored: BTreeMap<TopicPartition, i64>,
+    /// The partitions and offsets of the records that are left out, because an operator has skipped them.
+    skipped: BTreeSet<(i32, i64)>,
+    /// The offsets before which `resume --dead-letter` has bad records saved.
+    dead_letter_ends: HashMap<TopicPartition, i64>,
 }
 
 impl TopicSample {
@@ -90,7 +101,44 @@ impl TopicSample {
             stored.is_empty() && sink.start_group.is_none() && matches!(sink.start, StartPolicy::Earliest);
         let places = logs.into_iter().map(|(place, _)| place);
         let positioned = places.filter(|place| starts_at_beginning || stored.contains_key(place)).collect();
-        Ok(Some(Self { next, newest, gaps, positioned }))
+        Ok(Some(Self { next, newest, gaps, positioned, stored, ..Self::default() }))
+    }
+
+    /// Reads what `skip` and `resume --dead-letter` have decided about the records. If the events cannot be read,
+    /// the records are judged by the configuration alone.
+    pub(crate) async fn read_operator_decisions(
+        &mut self,
+        context: &CommandContext,
+        sink: &SinkSection,
+        topic: &str,
+    ) {
+        if !self.has_stored_offsets() {
+            return;
+        }
+        let Ok(store) = context.store(sink) else { return };
+        let Some(controls) = store.controls() else { return };
+        self.dead_letter_ends = controls.dead_letter_ranges().await.unwrap_or_default();
+
+        let mut filter = EventFilter::of_group(Some(&sink.group));
+        filter.places.push((topic.to_owned(), None));
+        filter.kinds.push(EventKind::Skipped.name().to_owned());
+        for event in controls.events(&filter, SKIPS_MAX).await.unwrap_or_default() {
+            let Some((partition, offset)) = event.partition.zip(event.old_offset) else { continue };
+            // After a reset, the sink may read the record again.
+            if self.stored.get(&TopicPartition::new(topic, partition)).is_some_and(|next| offset < *next) {
+                self.skipped.insert((partition, offset));
+            }
+        }
+    }
+
+    /// Returns whether the sink has ever run on this topic.
+    pub(crate) fn has_stored_offsets(&self) -> bool {
+        !self.stored.is_empty()
+    }
+
+    /// Returns whether `resume --dead-letter` applies to a bad record.
+    pub(crate) fn is_in_dead_letter_range(&self, bad: &BadRecord) -> bool {
+        self.dead_letter_ends.get(&bad.place).is_some_and(|end| bad.offset < *end)
     }
 
     /// Returns the waiting records of the sample, or the newest ones if none are waiting.
@@ -139,7 +187,12 @@ impl TopicSample {
 
     /// Returns up to `limit` of the newest records that are not among the next ones.
     pub(crate) fn newest(&self, limit: usize) -> Vec<Record<'_>> {
-        alternate(self.newest.iter().map(|part| Vec::from_iter(part.records()).into_iter().rev()), limit)
+        let backwards = self.newest.iter().map(|part| {
+            let mut records: Vec<Record<'_>> = part.records().collect();
+            records.retain(|record| !self.skipped.contains(&(record.partition(), record.offset())));
+            records.into_iter().rev()
+        });
+        alternate(backwards, limit)
     }
 
     /// Returns whether a partition is certain to continue with its records in [`Self::records`].

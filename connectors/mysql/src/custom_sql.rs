@@ -5,7 +5,7 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::{ColumnType, Table, committing_procedures};
 use crate::store::Tx;
 use crate::value::{WireType, any};
 
@@ -19,8 +19,11 @@ pub(crate) fn text(statement: &Statement) -> String {
 
 /// Has the server validate a custom statement.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-    tx.sql().describe(&text(&statement)).await?;
-    let mut table = Table { name: NAME.to_owned(), ..Table::default() };
+    let sql = text(&statement);
+    tx.sql().describe(&sql).await?;
+
+    let objects = committing_procedures(tx, &sql).await?;
+    let mut table = Table { name: NAME.to_owned(), objects, ..Table::default() };
     for parameter in &statement.parameters {
         let kind = match parameter.class {
             Class::Date => ColumnType::Date,

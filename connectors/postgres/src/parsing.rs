@@ -7,9 +7,12 @@
 use oncesink_engine::{Class, DataError, Failure, Reason, SinkError};
 use oncesink_sql::plan::Table as _;
 
-use crate::catalog::Table;
+use crate::catalog::{ScalarType, Table};
 use crate::sink::Run;
 use crate::statement::{RowSource, WriteStatement};
+
+/// The SQLSTATE invalid_text_representation.
+const INVALID_TEXT: &str = "22P02";
 
 pub(crate) fn has_parsed_values(run: &Run<'_>) -> bool {
     run.columns.iter().any(|column| run.step.work.table.cast(*column).is_some())
@@ -55,6 +58,28 @@ pub(crate) fn failed(table: &Table, column: usize, error: sqlx::Error) -> Failur
     let data = DataError { reason: Reason::ServerData, table: Some(name), column: Some(column.name.clone()) };
     let value = format!("the value for {place} as {}", column.type_name);
     Failure { data: Some(Box::new(data)), ..unparsable(&failure, &value) }
+}
+
+/// Names the enum columns of a table if the server has rejected some text. Its own message cannot be shown,
+/// because it quotes the value.
+pub(crate) fn suggest_new_label(table: &Table, failure: &mut Failure) {
+    if failure.sql_state.as_deref() != Some(INVALID_TEXT) {
+        return;
+    }
+
+    let reported = failure.data.as_ref().and_then(|data| data.column.as_ref());
+    let mut remedies = Vec::new();
+    for (index, column) in table.columns.iter().enumerate() {
+        let is_enum = table.column_type(index).is_some_and(|of| of.kind == ScalarType::Label);
+        if is_enum && reported.is_none_or(|name| *name == column.name) {
+            let type_name = column.type_name.trim_end_matches("[]");
+            remedies.push(format!("{}, run: ALTER TYPE {type_name} ADD VALUE '<label>'", column.name));
+        }
+    }
+    if !remedies.is_empty() {
+        failure.message +=
+            &format!(". If the record has a new label for the enum column {}", remedies.join("; for "));
+    }
 }
 
 pub(crate) fn may_come_from_parsing(failure: &Failure) -> bool {

@@ -186,6 +186,7 @@ pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkErro
                 failure.class = Class::StaleCatalog;
             }
             failure.message.extend(advice);
+            parsing::suggest_new_label(table, &mut failure);
             SinkError::Failed(failure)
         }
         bad => bad,

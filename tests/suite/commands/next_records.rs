@@ -87,3 +87,89 @@ async fn check_fails_if_only_skipped_records_precede_a_bad_one() {
     pipeline.run_until_end().await;
     assert_eq!(pipeline.count().await, 60);
 }
+
+/// Runs `check`, expects it to pass, and returns its line about the mapping.
+async fn mapping_line(pipeline: &TestPipeline) -> String {
+    let checked = run(pipeline, "check").await.assert_success();
+    checked.lines().find(|line| line.starts_with("mapping")).expect(&checked).to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_filter_without_a_match_fails_the_check_only_before_the_first_run() {
+    let mut pipeline = TestPipeline::new("next_filter", 1).await;
+    pipeline.sink_lines = "table = [{ when = { 'value.note' = 'refund' } }, { mode = 'skip' }]".to_owned();
+    pipeline.produce(30).await;
+    run(&pipeline, "check").await.assert_failure(3, "when: no sampled record matches");
+
+    pipeline.run_until_end().await;
+    for waiting in [0, 30] {
+        pipeline.produce(waiting).await;
+        let line = mapping_line(&pipeline).await;
+        assert!(line.contains(" WARN ") && line.contains("when: no sampled record matches"), "{line}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_accepts_the_bad_records_that_resume_turns_into_dead_letters() {
+    let mut pipeline = TestPipeline::new("next_range", 1).await;
+    pipeline.produce(1).await;
+    pipeline.kafka.produce(&pipeline.topic, (0..25).map(|_| bad())).await;
+    assert_eq!(run(&pipeline, "run --until-end").await.code, 4);
+    run(&pipeline, "check").await.assert_failure(3, "cannot continue");
+
+    run(&pipeline, "resume ledger --dead-letter").await.assert_success();
+    assert!(mapping_line(&pipeline).await.contains(" WARN "));
+    pipeline.run_until_end().await;
+    assert!(mapping_line(&pipeline).await.contains(" WARN "));
+
+    pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
+    run(&pipeline, "check").await.assert_failure(3, "cannot continue");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_leaves_out_a_skipped_record_until_a_reset_brings_it_back() {
+    let mut pipeline = TestPipeline::new("next_after_skip", 1).await;
+    pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
+    assert_eq!(run(&pipeline, "run --until-end").await.code, 4);
+    run(&pipeline, "skip ledger %/0 --expect 0 --reason stray").await.assert_success();
+
+    for more in [0, 3] {
+        pipeline.produce(more).await;
+        pipeline.run_until_end().await;
+        let line = mapping_line(&pipeline).await;
+        assert!(line.contains(" ok "), "{line}");
+    }
+
+    pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
+    run(&pipeline, "reset ledger % --to earliest --reason again").await.assert_success();
+    run(&pipeline, "check").await.assert_failure(3, "cannot continue");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_suggests_dead_letters_only_if_they_are_not_set() {
+    const ADVICE: &str = "use on_bad_record";
+    let mut pipeline = TestPipeline::new("next_letters", 1).await;
+    pipeline.produce(3).await;
+    pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
+    assert!(run(&pipeline, "check").await.assert_success().contains(ADVICE));
+
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    let checked = run(&pipeline, "check").await.assert_success();
+    assert!(!checked.contains(ADVICE) && checked.contains("saves such records as dead letters"), "{checked}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_warns_if_a_mapping_uses_no_field() {
+    let mut pipeline = TestPipeline::new("next_no_field", 1).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"price":1,"comment":"x"}"#)]).await;
+
+    pipeline.sink_lines = "table.unknown_fields = 'ignore'".to_owned();
+    let line = mapping_line(&pipeline).await;
+    assert!(line.contains(" WARN ") && line.contains("uses no field"), "{line}");
+
+    for column in ["amount = 'value.price'", "note = { from = 'value', as = 'json-text' }"] {
+        pipeline.sink_lines = format!("table.unknown_fields = 'ignore'\ntable.columns.{column}");
+        let line = mapping_line(&pipeline).await;
+        assert!(line.contains(" ok "), "{line}");
+    }
+}

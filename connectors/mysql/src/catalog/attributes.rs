@@ -23,7 +23,19 @@ pub(super) fn of(table: &Table, column: usize) -> ColumnAttributes {
     let is_large = type_name.ends_with("text") || type_name.ends_with("blob");
 
     attributes.needs_length = !is_large && (is_indexed || others.contains(&"DEFAULT"));
-    attributes.collation = collation(table, column).map(str::to_owned);
+    if let Some(ColumnType::Text(text)) = table.kind(column)
+        && let Some(present) = &text.collation
+    {
+        let name = &table.columns[column].name;
+        let is_unique =
+            table.unique.iter().any(|index| index.columns.iter().flatten().any(|other| other == name));
+        let has_equivalent =
+            present.charset == "utf8mb4" || present.name == format!("{}_bin", present.charset);
+
+        attributes.changes_keys = is_unique && !has_equivalent;
+        let collation = if attributes.changes_keys { "utf8mb4_bin" } else { closest_collation(present) };
+        attributes.collation = Some(collation.to_owned());
+    }
     attributes.others =
         Some(others.iter().flat_map(|word| [if word.starts_with('(') { "" } else { " " }, word]).collect());
     attributes
@@ -43,14 +55,12 @@ fn after_type<'w>(mut words: &'w [&'w str]) -> &'w [&'w str] {
     }
 }
 
-/// Returns the collation of utf8mb4 in which the values of a text column compare as before.
-fn collation(table: &Table, column: usize) -> Option<&str> {
-    let ColumnType::Text(text) = table.kind(column)? else { return None };
-    let Collation { name, charset, .. } = text.collation.as_ref()?;
-    Some(match charset.as_str() {
+/// Returns the collation of utf8mb4 that is most like this one.
+fn closest_collation(Collation { name, charset, .. }: &Collation) -> &str {
+    match charset.as_str() {
         "utf8mb4" => name,
         _ if name.ends_with("_unicode_ci") => "utf8mb4_unicode_ci",
         _ if name.ends_with("_ci") => "utf8mb4_general_ci",
         _ => "utf8mb4_bin",
-    })
+    }
 }

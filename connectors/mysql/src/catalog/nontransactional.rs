@@ -12,16 +12,10 @@ use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind};
 use oncesink_sql::plan;
 use sqlx::Row;
 
-use super::stored_code::create_statement;
+use super::stored_code::procedure;
 use super::{CatalogTrigger, Table};
 use crate::quote;
 use crate::store::Tx;
-
-/// Finds a procedure if our account may see its code.
-const PROCEDURE: &str = "
-    SELECT 1
-      FROM information_schema.ROUTINES
-     WHERE ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ? AND ROUTINE_TYPE = 'PROCEDURE' AND ROUTINE_DEFINITION <> ''";
 
 const ENGINE: &str = "
     SELECT t.ENGINE
@@ -68,10 +62,10 @@ impl SqlOperation {
 
 /// A statement in a trigger or procedure, reduced to its operation and its target.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct TriggerAction {
-    operation: SqlOperation,
-    schema: Option<String>,
-    name: String,
+pub(super) struct TriggerAction {
+    pub(super) operation: SqlOperation,
+    pub(super) schema: Option<String>,
+    pub(super) name: String,
 }
 
 /// Follows the triggers that these operations fire from table to table, and fails if one writes to a
@@ -140,11 +134,7 @@ async fn bodies(
     name: &str,
 ) -> Result<Vec<(Option<String>, String)>, sqlx::Error> {
     if operation == SqlOperation::Call {
-        let visible = sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await?;
-        if visible.is_empty() {
-            return Ok(Vec::new());
-        }
-        let statement = create_statement(tx, "PROCEDURE", schema, name).await?;
+        let statement = procedure(tx, schema, name).await?;
         return Ok(Vec::from_iter(statement.map(|statement| (None, statement))));
     }
 
@@ -161,7 +151,7 @@ async fn bodies(
 const BETWEEN: [&str; 7] = ["INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
 
 /// Returns the writes and calls in a body. For a multi-table statement, only the first table counts.
-fn actions(body: &str) -> Vec<TriggerAction> {
+pub(super) fn actions(body: &str) -> Vec<TriggerAction> {
     let tokens = tokens(body);
     let plain =
         |at: usize| tokens.get(at).filter(|token| token.kind == SqlTokenKind::Word).map(|token| token.text);
@@ -187,7 +177,7 @@ fn actions(body: &str) -> Vec<TriggerAction> {
 }
 
 /// Splits a body into tokens, and drops comments, whitespace and single-quoted strings.
-fn tokens(body: &str) -> Vec<SqlToken<'_>> {
+pub(super) fn tokens(body: &str) -> Vec<SqlToken<'_>> {
     let (mut tokens, mut rest) = (Vec::new(), body);
     while let Some(token) = MYSQL.first_token(rest) {
         if !token.is_space_or_comment() && !token.text.starts_with('\'') {

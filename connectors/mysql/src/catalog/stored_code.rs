@@ -10,6 +10,21 @@ use crate::error_numbers::{ER_SP_DOES_NOT_EXIST, ER_TRG_DOES_NOT_EXIST};
 use crate::quote;
 use crate::store::Tx;
 
+/// Finds a procedure if our account may see its code.
+const PROCEDURE: &str = "
+    SELECT 1
+      FROM information_schema.ROUTINES
+     WHERE ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ? AND ROUTINE_TYPE = 'PROCEDURE' AND ROUTINE_DEFINITION <> ''";
+
+/// Returns the CREATE statement of a procedure, or `None` if it does not exist or our account cannot see it.
+pub(super) async fn procedure(tx: &mut Tx, schema: &str, name: &str) -> Result<Option<String>, sqlx::Error> {
+    let visible = sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await?;
+    if visible.is_empty() {
+        return Ok(None);
+    }
+    create_statement(tx, "PROCEDURE", schema, name).await
+}
+
 /// Returns the CREATE statement of a `TRIGGER` or `PROCEDURE` whose code the catalog shows to our account.
 /// Returns `None` if it has been dropped in the meantime.
 pub(super) async fn create_statement(

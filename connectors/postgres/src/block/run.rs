@@ -86,11 +86,12 @@ impl StepStatement {
     /// Describes an error if it makes its record bad. Only a record that is alone shows which of its values the
     /// server cannot parse.
     fn rejection(&self, error: &CaughtError) -> Option<Failure> {
-        let failure = error.rejection()?;
+        let mut failure = error.rejection()?;
         let is_parsed = self.inputs.iter().any(|input| self.table.cast(input.column).is_some());
         if is_parsed && parsing::may_come_from_parsing(&failure) {
             return None;
         }
+        parsing::suggest_new_label(&self.table, &mut failure);
         Some(failure.context(&format!("{} {}", self.operation.keywords(), self.table.display())))
     }
 }

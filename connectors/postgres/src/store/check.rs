@@ -20,6 +20,18 @@ const SESSION: &str = "
            CASE WHEN s.ssl THEN s.version WHEN inet_client_addr() IS NULL THEN 'local socket' ELSE 'not encrypted' END
     FROM (SELECT bool_or(ssl) AS ssl, max(version) AS version FROM pg_stat_ssl WHERE pid = pg_backend_pid()) AS s";
 
+/// A query for those of some tables in which row-level security hides every row from the current role. The role 0
+/// is PUBLIC.
+const WITHOUT_POLICY: &str = "
+    SELECT c.relname::text
+      FROM pg_catalog.pg_class AS c
+      JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+     WHERE n.nspname = $1 AND c.relname = ANY ($2::text[]) AND c.relrowsecurity AND row_security_active(c.oid)
+       AND NOT EXISTS (SELECT FROM pg_catalog.pg_policy AS p, UNNEST(p.polroles) AS r (oid)
+                        WHERE p.polrelid = c.oid AND p.polpermissive
+                          AND CASE WHEN r.oid = 0 THEN true ELSE pg_has_role(r.oid, 'USAGE') END)
+     ORDER BY 1";
+
 /// Returns the GRANT statements that give a role the privileges of a sink on oncesink's tables.
 pub(super) fn grants(names: &OwnTableNames, role: &str) -> String {
     let role = quote(role);
@@ -69,7 +81,8 @@ impl Postgres {
             !lacking(control.sql(), &names.schema, bookkeeping::VERSIONS, &["SELECT"]).await?.is_empty();
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
         let table = offsets::present(&mut control).await?;
-        match table.problem(&found.offsets, &applied) {
+        let hidden = hidden_rows_problem(control.sql(), &names, &found).await?;
+        match hidden.or_else(|| table.problem(&found.offsets, &applied)) {
             Some(problem) => found.problems.push(problem),
             None if unreadable => {
                 // The versions are unknown, but the GRANTs must also cover a table that a migration has added.
@@ -84,6 +97,37 @@ impl Postgres {
         control.rollback().await?.close().await;
         Ok((found, table.absence(&applied)))
     }
+}
+
+/// Returns the problem if row-level security hides the offsets or the versions, which then seem to be missing. A
+/// sink can run without the other tables for a long time, so they alone are no reason to refuse it.
+async fn hidden_rows_problem(
+    connection: &mut PgConnection,
+    names: &OwnTableNames,
+    found: &StoreCheckReport,
+) -> Result<Option<String>, Failure> {
+    let tables: Vec<&str> = bookkeeping::granted(&names.table).map(|(table, _)| table).collect();
+    let hidden: Vec<(String,)> =
+        unnamed::query_as(WITHOUT_POLICY).bind(&names.schema).bind(tables).fetch_all(connection).await?;
+    if !hidden.iter().any(|(table,)| *table == names.table || table == bookkeeping::VERSIONS) {
+        return Ok(None);
+    }
+
+    let role = found.role.as_deref().unwrap_or_default();
+    let policy = |(table,): &(String,)| {
+        let table = DIALECT.qualified(&names.schema, table);
+        format!(
+            "CREATE POLICY {} ON {table} TO {} USING (true);",
+            quote(&format!("oncesink_{role}")),
+            quote(role)
+        )
+    };
+    let policies: Vec<String> = hidden.iter().map(policy).collect();
+    Ok(Some(format!(
+        "row-level security hides the rows of the internal tables from role {role}. Give the role BYPASSRLS, or \
+         run: {}",
+        policies.join(" ")
+    )))
 }
 
 async fn check_tables(

@@ -12,7 +12,10 @@ use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
 impl ColumnConverter {
     /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
     pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
-        let value = self.without_padding(value, arena);
+        let value = match self.unpadded_text(value, arena) {
+            Some(text) => json::parse_value(arena.keep(&json::string(&text))),
+            None => value,
+        };
         let convert =
             |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
         let text = match (value::text(arena.json(value)), self.form.reading) {
@@ -56,12 +59,13 @@ impl ColumnConverter {
         }
     }
 
-    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`.
+    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`. Returns `None`
+    /// if there are no such spaces.
     #[inline]
-    fn without_padding<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+    pub(crate) fn unpadded_text<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Option<String> {
         let raw = arena.json(value);
         if !raw.starts_with("\" ") && !raw.ends_with(" \"") {
-            return value;
+            return None;
         }
 
         let has_type =
@@ -70,9 +74,9 @@ impl ColumnConverter {
             |text: &str| self.time_format.as_ref().is_some_and(|format| format.to_iso(text).is_ok());
         match value::text(raw) {
             Ok(text) if has_type && !self.imitates_connect() && !is_in_pattern(&text) => {
-                json::parse_value(arena.keep(&json::string(text.trim_matches(' '))))
+                Some(text.trim_matches(' ').to_owned())
             }
-            _ => value,
+            _ => None,
         }
     }
 }

@@ -31,8 +31,11 @@ const ADVICE_START: &str = ". To ";
 
 const NULL_MARKER: &str =
     "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\"";
+const OTHER_MARKER: &str = "write NULL, send the one marker that the option null names, without quotes";
 const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
+/// Stands for [`DEAD_LETTERS`] in the message of a bad record, which is shown under every policy.
+const KEEP_TYPE: &str = "keep the type of the column, correct such records or do without them";
 
 /// Shortens the message of a bad record for a report that prints the advice separately.
 pub fn without_advice(message: &str) -> &str {
@@ -68,13 +71,15 @@ impl ColumnAdvice {
         let clause = |change: TypeChange| {
             format!("{}: {}", change.purpose, change.statement.unwrap_or_else(|instruction| instruction))
         };
-        let clauses =
-            self.widening.map(clause).into_iter().chain(self.options).chain(self.conversion.map(clause));
+        let options = self.options.into_iter();
+        let options =
+            options.map(|option| if option == DEAD_LETTERS { KEEP_TYPE.to_owned() } else { option });
+        let clauses = self.widening.map(clause).into_iter().chain(options).chain(self.conversion.map(clause));
         format!("{ADVICE_START}{}", Vec::from_iter(clauses).join("; or, to "))
     }
 
     /// Returns the advice as a part of a SQL script.
-    pub(super) fn script(&self, column: &str) -> String {
+    pub(super) fn script(&self, column: &str, saves_dead_letters: bool) -> String {
         let mut script = String::new();
         if let Some(TypeChange { purpose, statement, .. }) = &self.widening {
             script += &comment(&format!("To {purpose}:"));
@@ -86,7 +91,10 @@ impl ColumnAdvice {
         if !self.options.is_empty() {
             script +=
                 &comment(&format!("Some values do not fit {column}, and no wider type keeps its values."));
-            script.extend(self.options.iter().map(|option| comment(&format!("To {option}."))));
+            script.extend(self.options.iter().map(|option| match option.as_str() {
+                DEAD_LETTERS if saves_dead_letters => comment("The sink saves such records as dead letters."),
+                option => comment(&format!("To {option}.")),
+            }));
         }
 
         // The conversion was chosen for the present type, which a widening replaces.
@@ -155,6 +163,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         let may_be_marker = matches!(mapping.section.text, Some(TextFormat::Csv(_)))
             && !has_digits
             && (converter.is_number() || converter.is_time() || converter.class == Class::Boolean);
+        let has_marker = matches!(&mapping.section.text, Some(TextFormat::Csv(csv)) if csv.null.is_some());
         let is_timestamp = value::wall(raw, 6, &form).is_ok();
         let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
         let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
@@ -165,6 +174,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         };
 
         let option = match (converter.class, reason) {
+            _ if may_be_marker && has_marker => Some(OTHER_MARKER.to_owned()),
             _ if may_be_marker => Some(NULL_MARKER.to_owned()),
             (_, Reason::Inexact) if converter.can_round() && !converter.rounds => {
                 set("round the number", "round = true")

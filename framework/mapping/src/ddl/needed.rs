@@ -43,8 +43,9 @@ pub trait DdlPlan: Send + Sync {
         are_waiting: bool,
     ) -> Result<Box<dyn DdlPlan>, String>;
 
-    /// Returns the statements, each with its comments and its semicolon.
-    fn statements(&self) -> Vec<String>;
+    /// Returns the statements, each with its comments and its semicolon. The comments do not suggest dead
+    /// letters to a sink that already saves them.
+    fn statements(&self, saves_dead_letters: bool) -> Vec<String>;
 
     /// Begins a survey of each column in which a topic's mappings collect unknown fields. `promoted` has the
     /// fields that are to get their own columns.
@@ -157,8 +158,8 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
         Ok(surveys.map(|survey| Box::new(survey) as Box<dyn FieldSurvey>).collect())
     }
 
-    fn statements(&self) -> Vec<String> {
-        let advice = self.advice.iter().map(|(column, advice)| advice.script(column));
+    fn statements(&self, saves_dead_letters: bool) -> Vec<String> {
+        let advice = self.advice.iter().map(|(column, advice)| advice.script(column, saves_dead_letters));
         self.additions.iter().cloned().chain(advice).collect()
     }
 }
@@ -291,6 +292,11 @@ impl<T: Table> PlannedTables<T> {
                 }
                 let unmapped = row.unmapped_in_row();
                 if needs_columns && !unmapped.is_empty() {
+                    // Columns for the fields around a wrapped row would leave its own columns empty.
+                    if step.wrapped_row().is_some() {
+                        return Ok(());
+                    }
+
                     let mut object = String::new();
                     projection::write_object(unmapped, &mut object);
                     rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });

@@ -100,8 +100,10 @@ pub struct ColumnChange<'c> {
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct ColumnAttributes {
-    /// The collation with which the values compare as before.
+    /// The collation with which the values compare as before, unless `changes_keys` is set.
     pub collation: Option<String>,
+    /// Whether the user must confirm that collation, because it changes which keys of a unique index are equal.
+    pub changes_keys: bool,
     /// The SQL of NOT NULL, the default and other attributes, each after a space, if they are known.
     pub others: Option<String>,
     /// Whether an index or a default rules out the types for text and bytes that have no length.

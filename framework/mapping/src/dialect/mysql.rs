@@ -98,7 +98,15 @@ fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     };
     let others = change.attributes.others.as_deref().unwrap_or(null);
 
-    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{others}"))
+    let statement = format!("ALTER TABLE {table} MODIFY COLUMN {column} {definition}{others}");
+    if change.attributes.changes_keys {
+        return Err(format!(
+            "choose a collation of utf8mb4 for this unique column. None compares exactly like its present one, and \
+             some treat different emoji or accented letters as one key. This one also keeps upper and lower case \
+             apart: {statement}"
+        ));
+    }
+    Ok(statement)
 }
 
 /// MySQL's usual collations treat `a`, `A` and `a ` as the same key. The collation that does not has another

@@ -10,19 +10,25 @@ use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
 use crate::decode::json;
+use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::value::Value;
 
 /// Describes fields that have no column, and suggests a fix if the cause can be recognized.
 pub(crate) fn without_column<T: Table>(
     left: &UnmappedFields<'_>,
-    mapping: &Mapping<T>,
+    step: &RowStep<'_, '_, T>,
     cells: &[Option<Value<'_>>],
 ) -> String {
+    let mapping = step.mapping;
     let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
     if mapping.is_statement() && !is_change_event(left) {
-        return format!("{what} {has} no parameter in sql (unknown_fields = \"ignore\" drops such fields)");
+        let advice = match step.wrapped_row() {
+            Some(row) => row.advice(),
+            None => "unknown_fields = \"ignore\" drops such fields".to_owned(),
+        };
+        return format!("{what} {has} no parameter in sql ({advice})");
     }
     let message = format!("{what} {has} no column in {}", mapping.table.display());
     if is_change_event(left) {
@@ -30,6 +36,9 @@ pub(crate) fn without_column<T: Table>(
     }
     if let Some(column) = left.iter().find_map(|(name, rest)| flattened_column(name, rest, mapping, cells)) {
         return message + &flatten_advice(column);
+    }
+    if let Some(row) = step.wrapped_row() {
+        return format!("{message} ({})", row.advice());
     }
     let explanation = alike(&places, mapping);
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {

@@ -5,6 +5,7 @@
 
 pub(crate) mod collected;
 mod declared_fields;
+mod duplicates;
 pub(crate) mod flatten;
 mod flattened;
 mod key_fields;
@@ -24,3 +25,4 @@ mod time_zone;
 mod triggers;
 mod unkeyed;
 mod value_options;
+pub(crate) mod wrapped;

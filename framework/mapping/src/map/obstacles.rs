@@ -31,6 +31,11 @@ impl<T: Table> Mapping<T> {
                 "the type of column {column} is in a schema that the role may not use, so a record with a value \
                  for it blocks its partition. Run: {fix}"
             ))),
+            TableObject::CommittingProcedure { name, statement } => Some(warning(format!(
+                "procedure {name} contains {statement}, which ends the sink's transaction. If that statement runs, \
+                 the partition stops, and its rows may need a repair. Remove it, or call a copy of the procedure \
+                 without it"
+            ))),
             TableObject::WastedSequence { column, fix }
                 if self.has_natural_key(column) =>
             {

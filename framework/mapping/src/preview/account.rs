@@ -21,6 +21,7 @@ use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::paths;
 use crate::map::source::ColumnSource;
+use crate::map::wrapped::WrappedRow;
 use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
@@ -47,6 +48,8 @@ struct SamplesByPathRoot<'r> {
     changes: SampledChanges,
     hides_snapshots: bool,
     lost_cascades: Option<(String, String)>,
+    /// The first row that seems to be in a field which `unknown_fields` ignores.
+    ignored_row: Option<WrappedRow>,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -96,6 +99,7 @@ impl<T: Table> TopicMappings<T> {
                 misread.push(mapping.hidden_snapshot_warning());
             }
             misread.extend(seen.lost_cascades.clone());
+            misread.extend(seen.ignored_row_warning(mapping));
             let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.places());
             misread.extend(delete_paths.filter_map(|path| seen.absent_delete_path_warning(path)));
             let sampled_rows = seen.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
@@ -159,6 +163,7 @@ fn note_known_fields<'b, T: Table>(
 
     for (name, _) in fields(row.raw)? {
         let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
+            || mapping.stores_whole_row(true)
             || mapping.slot_for(&name).is_some()
             || mapping.flattens(&name)
             || step.is_taken(&name);
@@ -172,6 +177,11 @@ impl<'r> SamplesByPathRoot<'r> {
         let input = step.input;
         self.hides_snapshots |= step.hides_snapshots();
         self.lost_cascades = self.lost_cascades.take().or_else(|| lost_cascades(step));
+        let ignores_fields =
+            step.action == RowAction::Write && step.mapping.unknown == UnknownFieldPolicy::Ignore;
+        if ignores_fields && self.ignored_row.is_none() && self.rows.len() < RECORDS_FOR_FIELDS {
+            self.ignored_row = step.wrapped_row();
+        }
         self.rows.extend(
             step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),
         );
@@ -186,6 +196,23 @@ impl<'r> SamplesByPathRoot<'r> {
         self.headers.push(PathRoot::Headers(
             input.record.headers().iter().map(|(name, _)| name.into_owned()).collect(),
         ));
+    }
+
+    /// Returns a named warning if columns stay empty in the whole sample, because their fields are nested.
+    fn ignored_row_warning<T: Table>(&self, mapping: &Mapping<T>) -> Option<(String, String)> {
+        let wrapped = self.ignored_row.as_ref()?;
+        let is_at_top =
+            |field: &String| self.rows.iter().any(|row| row.at(std::slice::from_ref(field)).is_some());
+        if wrapped.inner.values().any(is_at_top) {
+            return None;
+        }
+
+        let table = mapping.table.display();
+        let text = format!(
+            "some columns of {table} stay empty, because unknown_fields ignores their data ({})",
+            wrapped.advice()
+        );
+        Some((format!("rows of {table}"), text))
     }
 
     /// Returns a named warning if no sampled value has this field path of `delete_when`.

@@ -18,6 +18,10 @@ const UNWRAPPED_VALUES: &str = "the values have a Kafka Connect envelope, and th
 const KEYS: &str = "the keys have a Kafka Connect envelope, and the mapping reads that envelope instead of its \
                     payload. To read the payload, convert any keys that the table already has, and set unwrap_key = \
                     true. To keep the envelopes, set unwrap_key = false, so that other options cannot change the keys";
+const VALUE_PATHS: &str = "the values have a Kafka Connect envelope, and a field path in columns reads from it. Set \
+                           unwrap_value = false, so that other options cannot change what that path finds";
+const KEY_PATHS: &str = "the keys have a Kafka Connect envelope, and a field path in columns reads from it. Set \
+                         unwrap_key = false, so that other options cannot change what that path finds";
 
 /// Returns a named warning for the values, and one for the keys, if such an envelope is among these records.
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<(String, String)> {
@@ -35,12 +39,14 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         if are_unwrapped.contains(&true) && archive.is_plausible() {
             warnings.push(("unwrap_value".to_owned(), UNWRAPPED_VALUES.to_owned()));
         } else if are_unwrapped.contains(&false) {
-            warnings.push(("unwrap_value".to_owned(), VALUES.to_owned()));
+            let text = if topic.has_path_into_envelope(false) { VALUE_PATHS } else { VALUES };
+            warnings.push(("unwrap_value".to_owned(), text.to_owned()));
         }
     }
 
     if topic.implies_wrapped_keys() && records.iter().filter_map(Record::key).any(is_envelope) {
-        warnings.push(("unwrap_key".to_owned(), KEYS.to_owned()));
+        let text = if topic.has_path_into_envelope(true) { KEY_PATHS } else { KEYS };
+        warnings.push(("unwrap_key".to_owned(), text.to_owned()));
     }
     warnings
 }

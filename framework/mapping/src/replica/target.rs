@@ -133,6 +133,7 @@ fn describe<T: Table>(
         TableObject::WastedSequence { .. }
         | TableObject::UnusableSequence { .. }
         | TableObject::MissingPolicy { .. }
+        | TableObject::CommittingProcedure { .. }
         | TableObject::UnusableType { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(
             "triggers fire even with replica = true, and this account cannot see whether there are any. Run: {fix}"

@@ -4,7 +4,10 @@
 //! mapping appears to store the envelope itself. That implied choice must not change for a mapping that has
 //! written correct rows, so it is reported with a warning instead of being simplified.
 
+use oncesink_engine::internal::path::Path;
+
 use super::topic::{TableRoute, TopicRoutes};
+use crate::config::FieldPath;
 use crate::decode::document::{Document, DocumentDecoder};
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::source::ColumnSource;
@@ -36,6 +39,19 @@ impl<T: Table> TopicRoutes<T> {
         self.plain_mapping().is_some_and(|mapping| {
             mapping.section.unwraps_key.is_none()
                 && MEMBERS.into_iter().any(|name| mapping.key_projection.reads(name))
+        })
+    }
+
+    /// Returns whether a field path names a member of the envelope around the key, or else around the value.
+    /// Unwrapping that envelope would leave the path without a value.
+    pub(crate) fn has_path_into_envelope(&self, of_key: bool) -> bool {
+        let mut paths = self.mappings().flat_map(|mapping| &mapping.places).flat_map(|(_, paths)| paths);
+        paths.any(|path| match (path, of_key) {
+            (FieldPath::Record(Path::Key(names)), true)
+            | (FieldPath::Record(Path::Value(names)) | FieldPath::Row(names), false) => {
+                names.first().is_some_and(|name| MEMBERS.contains(&name.as_str()))
+            }
+            _ => false,
         })
     }
 

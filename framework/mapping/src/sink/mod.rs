@@ -136,6 +136,9 @@ impl<D: Database, C> TableSink<D, C> {
         if let Err(SinkError::Bad(bad)) = &mut written {
             self.mappings.explain_missing_rows(batch, bad);
         }
+        if let Err(error) = &mut written {
+            self.mappings.explain_duplicates(batch, error);
+        }
         leading_zeros::warn(&self.mappings, batch);
         written.inspect(|_| self.mappings.warn_about_repeated_snapshots(batch))
     }

@@ -24,6 +24,8 @@ pub enum TableObject {
     MissingPolicy { command: SqlCommand, role: String, fix: String },
     /// The role may not use the schema of a column's type, which our statements name.
     UnusableType { column: String, fix: String },
+    /// A procedure that a custom statement calls has this statement, which ends the transaction.
+    CommittingProcedure { name: String, statement: &'static str },
     /// The account may not list the table's triggers.
     HiddenTriggers { fix: String },
     /// An enforced unique index or exclusion constraint. Rows conflict only if they agree in `columns`.

@@ -43,6 +43,8 @@ cases! {
         init_with_spaces_in_csv on Postgres,
         init_with_tombstones on Mysql,
         counts_of_kafka_streams on Postgres,
+        wrapped_row on Postgres,
+        csv_marker_after_a_space on Postgres,
     ]
     slow: [
         missing_internal_tables on Postgres,
@@ -73,5 +75,21 @@ cases! {
         protobuf_without_schema_file on Postgres,
         protobuf_with_length_prefix on Postgres,
         binary_key_that_is_not_utf8 on Postgres,
+        row_security_on_the_internal_tables on Postgres,
+        key_with_fewer_fields_than_the_primary_key on Postgres,
+        scalar_key_for_two_key_columns on Postgres,
+        procedure_that_commits on Mysql,
+        csv_marker_that_is_a_number on Postgres,
+        path_into_connect_envelope on Postgres,
+        path_into_connect_envelope_of_the_key on Postgres,
+        wrapped_row_in_an_ignored_field on Postgres,
+        wrapped_rows_with_a_column_for_the_envelope on Postgres,
+        wrapped_row_for_custom_sql on Postgres,
+        new_object_that_shares_a_name_with_a_column on Postgres,
+        emoji_in_a_key_of_three_byte_characters on Mysql,
+        emoji_in_a_unique_latin1_column on Mysql,
+        new_enum_label on Postgres,
+        duplicate_in_insert_mode on Postgres,
+        duplicate_of_a_stored_row_in_insert_mode on Mysql,
     ]
 }

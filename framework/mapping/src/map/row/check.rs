@@ -7,7 +7,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::RowBuilder;
 use crate::batch::encode::append_key;
-use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::messages;
 use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
@@ -26,7 +26,11 @@ impl<'b> RowBuilder<'b> {
         }
         for column in &mapping.key {
             if let cell @ (None | Some(Value::Null)) = &self.cells[*column] {
-                return Err(Box::new(missing_key_error(mapping, record, *column, cell.is_some())));
+                let mut bad = missing_key_error(mapping, record, *column, cell.is_some());
+                if cell.is_none() && record.key().is_some() {
+                    bad.message += &self.key_advice(mapping, Some(*column));
+                }
+                return Err(Box::new(bad));
             }
         }
         if writes || mapping.section.delete_when.is_some() {
@@ -55,8 +59,35 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
+    /// Returns how key columns can be filled from the value instead of the record's key. The advice is empty
+    /// if the value has no field for the `missing` column, or for any of them.
+    #[cold]
+    pub(super) fn key_advice<T: Table>(&self, mapping: &Mapping<T>, missing: Option<usize>) -> String {
+        let is_from_key =
+            |column: usize| matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. }));
+        let mut in_value = mapping.key_fields_in_value.clone();
+        in_value.retain(|(column, slot)| is_from_key(*column) && self.fields.values[*slot].is_some());
+        if !in_value.iter().any(|(column, _)| missing.is_none_or(|missing| missing == *column)) {
+            return String::new();
+        }
+
+        let section = &mapping.section;
+        let fields: Vec<&str> = in_value.iter().map(|(_, slot)| mapping.slots[*slot].as_str()).collect();
+        let mut options = Vec::new();
+        if in_value.len() == mapping.key.iter().filter(|column| is_from_key(**column)).count() {
+            options.push("key_from = \"value\"".to_owned());
+        } else {
+            let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
+            options.extend(fields.iter().map(|name| format!("columns.{name} = \"{root}.{name}\"")));
+        }
+        if mapping.tombstones == TombstonePolicy::Delete && !section.is_debezium {
+            options.push("delete = \"none\", because a tombstone has no value".to_owned());
+        }
+        format!(" (the value has {}: set {})", fields.join(", "), options.join(" and "))
+    }
+
     fn check_unmapped<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
-        match self.unknown_fields_error(step.mapping, step.input.record) {
+        match self.unknown_fields_error(step) {
             Some(bad) => Err(Box::new(bad)),
             None if step.mapping.unknown == UnknownFieldPolicy::Ignore => self.check_ignored(step),
             None => Ok(()),
@@ -64,7 +95,8 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the error for fields without a column, unless the configuration allows them.
-    fn unknown_fields_error<T: Table>(&self, mapping: &Mapping<T>, record: &Record<'_>) -> Option<BadRecord> {
+    fn unknown_fields_error<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Option<BadRecord> {
+        let mapping = step.mapping;
         let unmapped = &self.fields.unmapped;
         let is_error = match mapping.unknown {
             UnknownFieldPolicy::Error => !unmapped.is_empty(),
@@ -79,9 +111,9 @@ impl<'b> RowBuilder<'b> {
         };
         is_error.then(|| {
             mapping.unknown_field_error(
-                record,
+                step.input.record,
                 unmapped,
-                messages::without_column(unmapped, mapping, &self.cells),
+                messages::without_column(unmapped, step, &self.cells),
             )
         })
     }
@@ -191,7 +223,7 @@ impl<'b> RowBuilder<'b> {
         let invalid =
             (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad));
         let mut messages = vec![std::mem::take(&mut found.message)];
-        for other in self.unknown_fields_error(mapping, record).into_iter().chain(missing).chain(invalid) {
+        for other in self.unknown_fields_error(step).into_iter().chain(missing).chain(invalid) {
             if messages.len() == MESSAGES_MAX {
                 messages.push("and more".to_owned());
                 break;
@@ -216,6 +248,8 @@ fn missing_key_error<T: Table>(
         (Reason::NullInKey, "a key cannot be null")
     } else if record.key().is_none() && mapping.reads_key {
         (Reason::NoKey, "the record has no key (key_from = \"value\" takes it from the value)")
+    } else if matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. })) {
+        (Reason::NoKey, "the record's key has no field for it")
     } else {
         (Reason::NoKey, "the record has no value for it")
     };

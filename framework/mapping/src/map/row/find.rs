@@ -6,11 +6,14 @@ use super::RowBuilder;
 use crate::convert::ConversionContext;
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TIMESTAMP;
+use crate::decode::arena::RecordArena;
+use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::object::FieldValue;
+use crate::decode::text::TextFormat;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
@@ -33,7 +36,10 @@ impl<'b> RowBuilder<'b> {
     ) -> Option<Value<'b>> {
         let (field, converter) = (self.fields.values[slot].as_ref()?, &mapping.converters[column]);
         if mapping.section.text.is_some() && self.schema.is_none() {
-            return Some(converter.convert_csv(field.value, self.arena));
+            let cell = converter.convert_csv(field.value, self.arena);
+            let is_null = is_padded_null_marker(mapping, column, field.value, self.arena)
+                && converter.encode(&*mapping.table, column, &cell, self.arena, &mut Vec::new()).is_err();
+            return Some(if is_null { Value::Null } else { cell });
         }
         // Debezium sends the field `__deleted` as a string.
         if mapping.deleted_field == Some(slot) && converter.class == Class::Boolean {
@@ -181,7 +187,9 @@ impl<'b> RowBuilder<'b> {
 
         Ok(match step.input.key.as_ref().unwrap_or(&RecordKey::None) {
             RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
-                let message = "the key is not a JSON object, but there are several key columns";
+                let advice = self.key_advice(mapping, None);
+                let message =
+                    format!("the key is not a JSON object, but there are several key columns{advice}");
                 return Err(RecordError::new(Reason::NoKey, message));
             }
             RecordKey::Scalar(node) => Some(convert((*node).into())),
@@ -342,4 +350,20 @@ impl<'b> RowBuilder<'b> {
         self.is_partial |= is_left_out;
         field.filter(|_| !is_left_out)
     }
+}
+
+/// Returns whether a CSV value is the marker of the option `null` between spaces that its column ignores, as in
+/// the line `1, NA`. If the column accepts that marker as a value, it must still be stored as one.
+#[inline]
+fn is_padded_null_marker<'b, T: Table>(
+    mapping: &Mapping<T>,
+    column: usize,
+    value: Value<'b>,
+    arena: &'b RecordArena,
+) -> bool {
+    let Some(TextFormat::Csv(CsvFormat { null: Some(marker), .. })) = &mapping.section.text else {
+        return false;
+    };
+    let text = mapping.converters[column].unpadded_text(value, arena);
+    text.is_some_and(|text| text == *marker)
 }

@@ -22,8 +22,9 @@ impl<S: Store> Claimer<S> {
                 continue;
             }
             let reason = "its offset row is missing, and so is the record of its topic, although the topic was \
-                          claimed before. They were deleted, or the target has lost its data. Whatever is still in \
-                          the target is written again by a reset to an earlier position";
+                          claimed before. They were deleted, the target has lost its data, or row-level security \
+                          hides them, which check reports. Whatever is still in the target is written again by a \
+                          reset to an earlier position";
             let halt = PartitionHalt { is_topic_lost: true, ..PartitionHalt::stopped(reason) };
             self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
         }
