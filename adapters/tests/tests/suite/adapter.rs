@@ -32,6 +32,10 @@ pub(crate) trait Adapter: Driver + Sized {
     /// Runs a statement in a nested transaction, which is rolled back if the statement fails.
     async fn run_nested(tx: &mut Self::Transaction, sql: &str) -> anyhow::Result<()>;
 
+    /// Runs statements in a nested transaction, ignores their errors, and commits it. They are separated by
+    /// ` | `, and those with the prefix `nested: ` get another level.
+    async fn run_within_nested(tx: &mut Self::Transaction, steps: &str) -> anyhow::Result<()>;
+
     /// Returns the driver's error for a row that does not exist.
     fn no_row() -> anyhow::Error;
 
@@ -58,6 +62,22 @@ macro_rules! sqlx_adapter {
                 let mut nested = tx.begin().await?;
                 sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut *nested).await?;
                 Ok(nested.commit().await?)
+            }
+
+            async fn run_within_nested(tx: &mut Self::Transaction, steps: &str) -> anyhow::Result<()> {
+                let mut outer = tx.begin().await?;
+                for step in steps.split(" | ") {
+                    let Some(sql) = step.strip_prefix("nested: ") else {
+                        drop(sqlx::raw_sql(AssertSqlSafe(step)).execute(&mut *outer).await);
+                        continue;
+                    };
+                    if let Ok(mut inner) = outer.begin().await
+                        && sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut *inner).await.is_ok()
+                    {
+                        drop(inner.commit().await);
+                    }
+                }
+                Ok(outer.commit().await?)
             }
 
             fn no_row() -> anyhow::Error {
@@ -97,6 +117,17 @@ macro_rules! sea_orm_adapter {
                 tx.transaction(|nested| Box::pin(async move { nested.execute_unprepared(&sql).await }))
                     .await?;
                 Ok(())
+            }
+
+            async fn run_within_nested(tx: &mut DatabaseTransaction, steps: &str) -> anyhow::Result<()> {
+                let mut outer = tx.begin().await?;
+                for step in steps.split(" | ") {
+                    match step.strip_prefix("nested: ") {
+                        Some(sql) => drop(Self::run_nested(&mut outer, sql).await),
+                        None => drop(Self::run(&mut outer, step).await),
+                    }
+                }
+                Ok(outer.commit().await?)
             }
 
             fn no_row() -> anyhow::Error {
@@ -192,6 +223,10 @@ impl<A: Adapter> Adapter for WithoutCodes<A> {
 
     async fn run_nested(tx: &mut A::Transaction, sql: &str) -> anyhow::Result<()> {
         A::run_nested(tx, sql).await.map_err(without_code_in_anyhow::<A>)
+    }
+
+    async fn run_within_nested(tx: &mut A::Transaction, steps: &str) -> anyhow::Result<()> {
+        A::run_within_nested(tx, steps).await.map_err(without_code_in_anyhow::<A>)
     }
 
     fn no_row() -> anyhow::Error {

@@ -115,17 +115,20 @@ impl Pipeline {
         output
     }
 
-    /// Runs both handlers until the steps have ended.
+    /// Runs both handlers until the steps have ended. They have the same target, so the one that starts later
+    /// must accept the other.
     async fn with_handlers(&self, timeout: &str, steps: impl Future<Output = ()>) {
         let (brokers, url) = (self.kafka.bootstrap(), self.database.url());
         let (own_name, adapter_name) = (self.name("own_driver"), self.name("adapter"));
         let own = Consumer::mysql(&own_name, brokers, url)
             .state(Arc::clone(&self.gate))
             .on(&self.topic, on_own_driver)
+            .option("into_rows", "accept")
             .option("timeout", timeout);
         let adapter = Consumer::with_driver(&adapter_name, brokers, url, SqlxMysql::connect(url, 2).await.0)
             .state(Arc::clone(&self.gate))
             .on(&self.topic, on_adapter::<SqlxMysql>)
+            .option("into_rows", "accept")
             .option("timeout", timeout);
 
         let (stop, stopped) = oneshot::channel();

@@ -4,7 +4,7 @@ use oncesink::testing::HandlerOutcome::{Applied, Rejected};
 use oncesink_test_support::eventually_within;
 
 use crate::adapter::{Adapter, on};
-use crate::fixture::{DUPLICATE, Fixture, TIMEOUT, apply, in_time, wait_for_problem};
+use crate::fixture::{CREDIT_0, DUPLICATE, Fixture, TIMEOUT, apply, in_time, wait_for_problem};
 
 on!(errors_of_the_driver_are_classified: all);
 async fn errors_of_the_driver_are_classified<A: Adapter>() {
@@ -78,59 +78,6 @@ async fn a_write_that_cannot_be_rolled_back_is_not_repeated<A: Adapter>() {
     consumer.run_until(reported).await.unwrap();
 
     assert_eq!(fixture.database.integers("SELECT count(*) FROM log").await, [1]);
-}
-
-const CREDIT_0: &str = "UPDATE accounts SET cents = cents + 1 WHERE id = 0";
-const CREDIT_1: &str = "UPDATE accounts SET cents = cents + 1 WHERE id = 1";
-
-on!(a_hidden_deadlock_is_retried: sqlx_mysql, sea_orm_mysql, uncoded_mysql);
-async fn a_hidden_deadlock_is_retried<A: Adapter>() {
-    for (how, continues) in
-        [("ignore", false), ("ignore", true), ("ignore nested", true), ("or reject", false)]
-    {
-        let fixture = Fixture::<A>::new(1).await;
-
-        // The handler locks account 0 and waits at a named lock, which has no short timeout. The other
-        // transaction has changed more rows, so the server chooses the handler as the victim.
-        let mut gate = fixture.session().await;
-        gate.execute(&format!("DO GET_LOCK('{}', 0)", fixture.topic)).await.unwrap();
-        let pass_gate = format!("DO GET_LOCK('{0}', 60), RELEASE_LOCK('{0}')", fixture.topic);
-        let hidden = format!("{how}: {CREDIT_1}");
-        let last = if continues { apply(1) } else { "ignore: DO 1".to_owned() };
-        fixture.send(0, &[&apply(0), CREDIT_0, &pass_gate, &hidden, &last]).await;
-
-        let mut other = fixture.session().await;
-        let rows = Vec::from_iter((100..200).map(|id| format!("({id}, 0)"))).join(", ");
-        other.execute(&format!("BEGIN; INSERT INTO accounts VALUES {rows}; {CREDIT_1}")).await.unwrap();
-
-        let consumer = fixture.consumer().await.dead_letters();
-        let deadlock = async {
-            // Each transaction also begins by taking another named lock, so the name must match too.
-            wait_for_statement(&fixture, &pass_gate).await;
-            let open_gate = async {
-                wait_for_statement(&fixture, CREDIT_0).await;
-                gate.close().await.unwrap();
-            };
-            let (locked, ()) = tokio::join!(other.execute(CREDIT_0), open_gate);
-            locked.unwrap();
-            other.execute("ROLLBACK").await.unwrap();
-        };
-        let (ended, ()) = in_time(async { tokio::join!(consumer.run_to_end(), deadlock) }).await;
-        ended.unwrap();
-
-        assert!(fixture.calls() > 1, "{how}");
-        assert_eq!(fixture.applied().await, if continues { &[0, 1][..] } else { &[0] }, "{how}");
-        assert_eq!(fixture.database.integers("SELECT cents FROM accounts").await, [1, 1], "{how}");
-        assert!(fixture.dead_letters().await.is_empty(), "{how}");
-    }
-}
-
-async fn wait_for_statement<A: Adapter>(fixture: &Fixture<A>, statement: &str) {
-    let literal = statement.replace('\'', "''");
-    let query = format!(
-        "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE '{literal}%'"
-    );
-    eventually_within(TIMEOUT, || fixture.database.integers(&query), |count| count[0] > 0).await;
 }
 
 on!(a_rejection_because_of_a_lock_is_retried: all, uncoded_mysql);

@@ -23,6 +23,7 @@ const TABLES: &str = "CREATE TABLE applied (id bigint);
                       INSERT INTO accounts VALUES (0, 0), (1, 0)";
 
 pub(crate) const DUPLICATE: &str = "INSERT INTO accounts VALUES (0, 0)";
+pub(crate) const CREDIT_0: &str = "UPDATE accounts SET cents = cents + 1 WHERE id = 0";
 
 pub(crate) type Calls = Arc<AtomicUsize>;
 
@@ -39,6 +40,17 @@ pub(crate) async fn run_steps<A: Adapter>(
             Some(("or reject", sql)) => A::run(tx, sql).await.map_err(|_| reject("refused"))?,
             Some(("nested", sql)) => A::run_nested(tx, sql).await?,
             Some(("ignore nested", sql)) => drop(A::run_nested(tx, sql).await),
+            Some(("repeat nested", attempts)) => {
+                let (attempts, sql) = attempts.split_once(": ").unwrap();
+                let mut result = A::run_nested(tx, sql).await;
+                for _ in 1..attempts.parse().unwrap() {
+                    if result.is_err() {
+                        result = A::run_nested(tx, sql).await;
+                    }
+                }
+                result?;
+            }
+            Some(("within nested", steps)) => A::run_within_nested(tx, steps).await?,
             Some(("emit", text)) => A::emit(tx, text).await?,
             Some(("fail", "no row")) => return Err(A::no_row()),
             Some(("fail", "panic")) => panic!("on purpose"),

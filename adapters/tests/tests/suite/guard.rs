@@ -7,6 +7,7 @@ use oncesink::handler::standard::reject;
 use oncesink::handler::{Consumer, HandlerDatabase};
 use oncesink::mysql::SqlExecutor;
 use oncesink::sqlx::{Connection, Executor, PgConnection};
+use oncesink_test_support::kafka::Record;
 
 use self::Outcome::{Applied, DeadLetter, NeedsReset, Stopped};
 use crate::adapter::{Adapter, SqlxMysql, SqlxPostgres, on};
@@ -61,7 +62,8 @@ fn faults(is_mysql: bool, is_own_driver: bool) -> Vec<(&'static [&'static str], 
         (&["CALL commits()"], NeedsReset),
         (&["CALL commits()", "fail: reject"], NeedsReset),
         (&["CALL creates()"], NeedsReset),
-        (&["CALL logs()"], NeedsReset),
+        // Only an adapter's session is read-only after the rollback.
+        (&["CALL logs()"], if is_own_driver { NeedsReset } else { Stopped }),
         (&["CREATE TEMPORARY TABLE brief (id int); DROP TEMPORARY TABLE brief"], Applied),
     ]
 }
@@ -194,6 +196,17 @@ async fn a_cancelled_begin_affects_only_its_own_record() {
     let consumer = consumer.state(Calls::default()).on(&fixture.topic, on_adapter).migrate();
     assert_outcome(&fixture, consumer, &steps, NeedsReset).await;
     assert!(!fixture.applied().await.contains(&2));
+}
+
+on!(a_rollback_is_found_when_a_dead_letter_follows_it: sqlx_mysql, sea_orm_mysql);
+async fn a_rollback_is_found_when_a_dead_letter_follows_it<A: Adapter>() {
+    let fixture = new_fixture::<A>().await;
+    let records = [record(0, &["ROLLBACK"]), Record::to(0).value("not JSON")];
+    fixture.kafka.produce(&fixture.topic, records).await;
+
+    in_time(fixture.consumer().await.dead_letters().run_to_end()).await.unwrap_err();
+
+    assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 stopped"]);
 }
 
 on!(a_later_rejection_does_not_hide_a_rollback: sqlx_postgres);

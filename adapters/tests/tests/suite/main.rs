@@ -3,6 +3,7 @@
 mod adapter;
 mod binary_log;
 mod commands;
+mod deadlocks;
 mod errors;
 mod examples;
 mod faults;

@@ -13,7 +13,7 @@ async fn describe_session<A: Adapter>(application: &A) -> Vec<String> {
     let query = if A::IS_MYSQL {
         "SELECT CAST(CONCAT_WS(' ', CONNECTION_ID(), @@autocommit, @@wait_timeout, @@net_write_timeout,
                 @@innodb_lock_wait_timeout, @@lock_wait_timeout, @@time_zone, @@sql_mode, RELEASE_ALL_LOCKS(),
-                @oncesink_result, @oncesink_start_Com_commit, @oncesink_autocommit) AS CHAR) AS value"
+                @@completion_type, @oncesink_result, @oncesink_start_Com_commit, @oncesink_autocommit) AS CHAR) AS value"
     } else {
         "SELECT concat(pg_backend_pid(), ' ', txid_current_if_assigned(), ' ', name, ' ', setting) AS value
          FROM pg_settings

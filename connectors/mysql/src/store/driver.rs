@@ -3,6 +3,10 @@
 //! We replace the driver's transaction with one that has a [`Guard`]. We do not see the errors of the
 //! handler's statements, so the server's counters must show whether it has rolled back a statement.
 //!
+//! After a deadlock, sqlx fails to begin a nested transaction, and each failure costs it one level. It ends up
+//! sending a real ROLLBACK, and then real BEGINs. Spare levels would cost a round trip each. We make the session
+//! read-only instead, which applies only to the transactions that follow ours.
+//!
 //! Invariants: the session variables that we change are restored before the connection returns to its pool.
 //! Nothing is committed after a lock timeout that the handler may have hidden.
 
@@ -38,6 +42,9 @@ use crate::error_numbers::{
 
 /// Reads the number that a script has left behind.
 const RESULT: &str = "SELECT CAST(@oncesink_result AS CHAR) AS value";
+
+/// The SQLSTATE of a write in a read-only transaction.
+const READ_ONLY_TRANSACTION: &str = "25006";
 
 /// How long transactions have no lock timeout after a handler may have hidden one.
 const WITHOUT_LOCK_TIMEOUT_FOR: Duration = Duration::from_secs(300);
@@ -101,9 +108,11 @@ impl DriverDatabase for Mysql {
 
 impl PoolSession {
     /// Returns the session variables that a transaction may change. Each is saved in a user variable.
-    fn saved_variables(&self) -> [&'static str; 7] {
+    fn saved_variables(&self) -> [&'static str; 9] {
         [
             "autocommit",
+            "completion_type",
+            if self.server.has_old_names { "tx_read_only" } else { "transaction_read_only" },
             "wait_timeout",
             "net_write_timeout",
             "innodb_lock_wait_timeout",
@@ -262,12 +271,14 @@ impl DriverSession for PoolSession {
             self.saved_variables().map(|name| format!("@oncesink_{name} = @@session.{name}")).join(", ");
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
 
-        // The query makes InnoDB join the transaction. Only then are rollbacks to savepoints counted.
+        // The query makes InnoDB join the transaction. Only then are rollbacks to savepoints counted. A chained
+        // transaction would not be read-only.
         let script = format!(
-            "{ROLLBACK}; SET {saved}; SET SESSION autocommit = 0, wait_timeout = {idle}, \
-             net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, lock_wait_timeout = {unlimited}, \
-             {} = 0; {}; DO GET_LOCK('{name}', 0); SET TRANSACTION ISOLATION LEVEL {level}; START TRANSACTION; \
-             DO (SELECT 1 FROM {} WHERE false); {SAVEPOINT}; {}",
+            "{ROLLBACK}; SET {saved}; SET SESSION autocommit = 0, completion_type = NO_CHAIN, \
+             wait_timeout = {idle}, net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, \
+             lock_wait_timeout = {unlimited}, {} = 0; {}; DO GET_LOCK('{name}', 0); \
+             SET TRANSACTION ISOLATION LEVEL {level}; START TRANSACTION; DO (SELECT 1 FROM {} WHERE false); \
+             SET SESSION TRANSACTION READ ONLY; {SAVEPOINT}; {}",
             self.statement_timeout_variable(),
             self.set_time_zone(),
             self.store.names.offsets,
@@ -340,6 +351,9 @@ impl DriverSession for PoolSession {
             let upsert =
                 format!("{}VALUES {rows}{}", dead_letters::insert_into(names), dead_letters::ON_DUPLICATE);
             let stored = db.query(&upsert, &Vec::from_iter(values.iter().map(Option::as_deref))).await;
+            if stored.as_ref().is_err_and(is_read_only) {
+                self.guard.require_transaction(&mut PoolConnection(db)).await?;
+            }
             stored.map_err(|failure| failure.context(&names.shown(bookkeeping::DEAD_LETTERS)))?;
         }
         Ok(())
@@ -428,7 +442,8 @@ impl DriverSession for PoolSession {
         error: Option<&SinkError>,
         took: Duration,
     ) -> Result<(), Failure> {
-        if error.is_some_and(guard::is_retried) {
+        let was_read_only = matches!(error, Some(SinkError::Failed(failure)) if is_read_only(failure));
+        if error.is_some_and(guard::is_retried) && !was_read_only {
             return Ok(());
         }
 
@@ -438,7 +453,7 @@ impl DriverSession for PoolSession {
 
         let may_have_timed_out =
             self.has_lock_timeout && took.as_secs() >= seconds(self.store.timeouts().lock);
-        if error.is_some() || may_have_timed_out {
+        if error.is_some() || may_have_timed_out || !db.is_open() {
             self.guard.require_transaction(&mut PoolConnection(db)).await?;
         }
 
@@ -449,6 +464,11 @@ impl DriverSession for PoolSession {
 
         last_error?.map_or(Ok(()), |failure| Err(custom_sink::rejected_after(&failure)))
     }
+}
+
+/// Returns whether a write was refused as it is once our transaction has ended.
+fn is_read_only(failure: &Failure) -> bool {
+    failure.sql_state.as_deref() == Some(READ_ONLY_TRANSACTION)
 }
 
 /// Runs a query that returns exactly one row.

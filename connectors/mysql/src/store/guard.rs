@@ -46,8 +46,14 @@ pub(super) trait GuardedConnection: Send {
     /// Evaluates a condition.
     async fn holds(&mut self, condition: &str) -> Result<bool, Failure>;
 
-    /// Returns whether each of [`ENDINGS`] has grown since the transaction began.
-    async fn endings(&mut self) -> Result<[bool; 3], Failure>;
+    /// Returns by how much each of [`ENDINGS`] has grown since the transaction began.
+    async fn endings(&mut self) -> Result<[u64; 3], Failure>;
+
+    /// Returns whether the driver may have sent those statements by itself, because it could not begin a
+    /// nested transaction. Call it after [`Self::endings`].
+    async fn may_have_lost_nesting(&mut self) -> Result<bool, Failure> {
+        Ok(false)
+    }
 }
 
 /// The protection of one transaction with custom code.
@@ -125,15 +131,27 @@ impl Guard {
 
     /// Finds out why the savepoint is gone, and returns the failure to report.
     async fn explain_end(&self, db: &mut dyn GuardedConnection) -> Result<Failure, Failure> {
-        let [has_begun, has_committed, has_rolled_back] = db.endings().await?;
+        let [begins, commits, rollbacks] = db.endings().await?;
 
         // DDL and LOCK TABLES commit without one of those statements.
         db.run_script(&format!("{ROLLBACK}; UNLOCK TABLES")).await?;
-        let is_stored = format!("@@autocommit OR {}", self.has_mark.as_deref().unwrap_or("false"));
+        let is_stored =
+            db.holds(&format!("@@autocommit OR {}", self.has_mark.as_deref().unwrap_or("false"))).await?;
 
-        Ok(if has_begun || has_committed || db.holds(&is_stored).await? {
+        // The driver sends one ROLLBACK before its first BEGIN, so all its transactions were read-only. Without
+        // that ROLLBACK, its COMMIT would store the statements that have followed the deadlock.
+        if !is_stored && db.may_have_lost_nesting().await? {
+            if commits > 0 {
+                return Ok(commit_after_deadlock());
+            }
+            if rollbacks > begins {
+                return Ok(rollback_after_deadlock());
+            }
+        }
+
+        Ok(if begins > 0 || commits > 0 || is_stored {
             stray_commit::failure("COMMIT, START TRANSACTION or DDL, perhaps in a procedure")
-        } else if has_rolled_back {
+        } else if rollbacks > 0 {
             custom_sink::failed(
                 "custom code ended the transaction by itself, with ROLLBACK, perhaps in a procedure. Nothing was \
                  stored. Return the error instead, or roll back to a savepoint",
@@ -181,6 +199,23 @@ pub(super) fn is_retried(error: &SinkError) -> bool {
 /// Returns a failure that is retried like a deadlock.
 pub(super) fn conflict(message: &str) -> Failure {
     Failure { message: message.to_owned(), ..classify::classify_error(ER_LOCK_DEADLOCK, "40001", "") }
+}
+
+/// Returns the failure for a transaction that the driver has probably rolled back after a deadlock. It is not a
+/// conflict, because a ROLLBACK in the handler looks the same, and would then hold up all partitions for good.
+fn rollback_after_deadlock() -> Failure {
+    custom_sink::unavailable(
+        "the transaction was rolled back, probably by a deadlock, and the handler has continued with a nested \
+         transaction. Nothing was stored. If this lasts, look for a ROLLBACK in the handler and its procedures",
+    )
+}
+
+/// Returns the failure for a COMMIT that the driver has probably sent for a nested transaction.
+fn commit_after_deadlock() -> Failure {
+    let message = "the handler has continued after a deadlock or a ROLLBACK, and has then committed, probably a \
+                   nested transaction. The driver sends a real COMMIT for that, which may have stored rows without \
+                   their offsets. Return the errors of nested transactions";
+    Failure::fatal(message).with_source(FailureCause::StrayCommit)
 }
 
 /// Returns the failure for a statement that the server has rolled back, in a transaction that is still open.

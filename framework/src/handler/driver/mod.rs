@@ -59,7 +59,7 @@ pub trait Driver: Send + Sync + 'static {
     ) -> Result<Vec<String>, BoxError>;
 
     /// Returns false if the driver knows that its transaction has ended, as sqlx does after a nested `begin`
-    /// was cancelled. On Postgres, that keeps the later calls of a batch from running without a transaction.
+    /// has failed or was cancelled. That keeps the later calls of a batch from running without our transaction.
     fn is_open(tx: &Self::Transaction) -> bool {
         let _ = tx;
         true

@@ -13,9 +13,11 @@ use super::single_row;
 use crate::store::guard::{ENDINGS, GuardedConnection};
 
 const ROLLBACKS: [&str; 2] = ["Handler_rollback", "Handler_savepoint_rollback"];
+/// Counts the attempts to begin a nested transaction.
+const SAVEPOINTS: &str = "Com_savepoint";
 
 fn names() -> impl Iterator<Item = &'static str> {
-    ENDINGS.into_iter().chain(ROLLBACKS)
+    ENDINGS.into_iter().chain(ROLLBACKS).chain([SAVEPOINTS])
 }
 
 /// Returns a statement that saves all counters, for the `start` or the `end` of a transaction.
@@ -64,11 +66,15 @@ impl GuardedConnection for PoolConnection<'_> {
         Ok(single_row(self.0, &format!("SELECT IF({condition}, 1, 0) FROM DUAL"), &[]).await?.int(0)? == 1)
     }
 
-    async fn endings(&mut self) -> Result<[bool; 3], Failure> {
+    async fn endings(&mut self) -> Result<[u64; 3], Failure> {
         self.0.execute(&save("end")).await?;
 
         let grown = ENDINGS.map(|name| format!("@oncesink_end_{name} - @oncesink_start_{name}"));
         let row = single_row(self.0, &format!("SELECT {} FROM DUAL", grown.join(", ")), &[]).await?;
-        Ok([row.int(0)? > 0, row.int(1)? > 0, row.int(2)? > 0])
+        Ok([row.int(0)?, row.int(1)?, row.int(2)?].map(|count| u64::try_from(count).unwrap_or(0)))
+    }
+
+    async fn may_have_lost_nesting(&mut self) -> Result<bool, Failure> {
+        self.holds(&format!("@oncesink_end_{SAVEPOINTS} > @oncesink_start_{SAVEPOINTS}")).await
     }
 }

@@ -63,9 +63,9 @@ impl GuardedConnection for SqlExecutor {
         Ok(!self.connection().fetch_all(&*format!("SELECT 1 FROM DUAL WHERE {condition}")).await?.is_empty())
     }
 
-    async fn endings(&mut self) -> Result<[bool; 3], Failure> {
+    async fn endings(&mut self) -> Result<[u64; 3], Failure> {
         let before = self.at_start.unwrap_or_default().endings;
         let now = Counters::read(&self.connection().fetch_all(&*Counters::query()).await?)?.endings;
-        Ok(std::array::from_fn(|index| now[index] > before[index]))
+        Ok(std::array::from_fn(|index| now[index].saturating_sub(before[index])))
     }
 }
