@@ -53,7 +53,7 @@ pub(super) async fn locked_rows(
     let message = format!(
         "its offset row is locked by a prepared XA transaction that an earlier build of oncesink has left ({}). \
          Ending it carelessly stops replicas, so follow \"A prepared transaction after a crash\" in \
-         docs/operations/upgrading.md",
+         docs/operations/upgrading-older-builds.md",
         names.join(", ")
     );
     Ok(uncommitted.difference(&committed).map(|(row, _)| (row.clone(), message.clone())).collect())
