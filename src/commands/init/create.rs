@@ -69,6 +69,9 @@ pub(crate) trait TableCreator: Send + Sync {
     /// See [`SqlStore::other_time_zone`].
     async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure>;
 
+    /// Returns whether a table has rows. Its name must be quoted, and consist of letters, digits and underscores.
+    async fn has_rows(&self, sink: &SinkSection, table: &str) -> Result<bool, Failure>;
+
     /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
     async fn create(&self, sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError>;
 }
@@ -84,6 +87,14 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
 
     async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure> {
         S::of(sink, &sink.group, &operator_name())?.other_time_zone().await
+    }
+
+    async fn has_rows(&self, sink: &SinkSection, table: &str) -> Result<bool, Failure> {
+        let store = S::of(sink, &sink.group, &operator_name())?;
+        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+        let rows = S::fetch(&mut tx, &format!("SELECT 1 FROM {table} LIMIT 1"), &[]).await;
+        store.rollback(tx).await;
+        Ok(!rows?.is_empty())
     }
 
     /// Runs all scripts in one transaction. If the database commits each DDL statement by itself, an error

@@ -1,26 +1,39 @@
-//! Chooses the consumer group of the generated sink.
+//! Chooses the consumer group of the generated sink, and reports what that group has already read.
 //!
 //! Two databases in one group would each get only some of the partitions, so the name depends on the target.
 //! A database that already has offsets keeps their group, because another name would start it from the beginning.
 
+use oncesink::command_hints::command;
 use oncesink::config::SinkSection;
 use oncesink::internal::config::address::UrlParts;
+use oncesink::store::operator_rules::StatusRow;
 
 use super::target::without_password;
+use super::topics::SampledTopic;
+use crate::exit::CliError;
 use crate::registry::ConnectorRegistry;
 
 const SUFFIX_DIGITS: usize = 8;
 
+/// The offset rows of all consumer groups in the database, or the reason why they could not be read.
+pub(super) type StoredRows = Result<Vec<StatusRow>, String>;
+
+pub(super) async fn read_offsets(registry: &ConnectorRegistry, sink: &SinkSection) -> StoredRows {
+    let connector = registry.connector(sink).map_err(|failed| failed.message)?;
+    let observer = connector.observer(sink).map_err(|failure| failure.to_string())?;
+    Ok(observer.survey(None).await.map_err(|error| error.to_string())?.rows)
+}
+
 /// Returns the group, and a hint if the database may have offsets that could not be read. `has_new_tables` says
 /// that the sink's tables do not exist yet, in which case the offsets table is usually missing too.
-pub(super) async fn choose(
+pub(super) fn choose(
     registry: &ConnectorRegistry,
     sink: &SinkSection,
+    stored: &StoredRows,
     has_new_tables: bool,
 ) -> (String, Option<String>) {
     let scheme = sink.target.url.expose().split(':').next().unwrap_or_default();
     let is_file = registry.table_kinds().any(|kind| kind.is_file(scheme));
-    let stored = stored_name(registry, sink).await;
     // A database file that cannot be read has usually not been created yet.
     let hint = stored.as_ref().err().filter(|_| !is_file && !has_new_tables).map(|error| {
         format!(
@@ -29,7 +42,9 @@ pub(super) async fn choose(
             default_name(sink)
         )
     });
-    (stored.ok().flatten().unwrap_or_else(|| derived_name(sink, is_file)), hint)
+
+    let stored = stored_name(sink, stored.as_deref().unwrap_or_default());
+    (stored.unwrap_or_else(|| derived_name(sink, is_file)), hint)
 }
 
 /// Returns the group that a sink has if its configuration names none.
@@ -59,16 +74,55 @@ fn is_local(hosts: &str) -> bool {
 
 /// Returns the group of an earlier `init`, if the database has offsets under it. That run may have used another
 /// URL for the same database.
-async fn stored_name(registry: &ConnectorRegistry, sink: &SinkSection) -> Result<Option<String>, String> {
-    let connector = registry.connector(sink).map_err(|failed| failed.message)?;
-    let observer = connector.observer(sink).map_err(|failure| failure.to_string())?;
-    let rows = observer.survey(None).await.map_err(|error| error.to_string())?.rows;
+fn stored_name(sink: &SinkSection, rows: &[StatusRow]) -> Option<String> {
     let default = default_name(sink);
     let is_suffix =
         |text: &str| text.len() == SUFFIX_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let generated = rows.into_iter().filter(|row| {
+    let generated = rows.iter().filter(|row| {
         let rest = row.group.strip_prefix(&default);
         rest.is_some_and(|rest| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_suffix))
     });
-    Ok(generated.max_by_key(|row| row.updated_at).map(|row| row.group))
+    generated.max_by_key(|row| row.updated_at).map(|row| row.group.clone())
+}
+
+/// Returns a hint for each topic that the group has already read. Also returns the command that reads them again,
+/// if some of their tables are missing or empty.
+pub(super) async fn describe_progress(
+    registry: &ConnectorRegistry,
+    sink: &SinkSection,
+    group: &str,
+    stored: &StoredRows,
+    topics: &[SampledTopic],
+) -> Result<(Vec<String>, Option<String>), CliError> {
+    let creator = registry.table_creator(sink)?;
+    let dialect = registry.offline(sink)?.dialect();
+    let rows = stored.as_deref().unwrap_or_default();
+
+    let mut hints = Vec::new();
+    let mut unfilled = Vec::new();
+    for SampledTopic { name, proposal, .. } in topics {
+        if !rows.iter().any(|row| row.group == group && row.place.topic == *name && row.offset > 0) {
+            continue;
+        }
+
+        // A table that cannot be read is usually missing. Otherwise, `reset` refuses to duplicate its rows.
+        let table = &proposal.table;
+        let has_rows = creator.has_rows(sink, &dialect.identifier(table)).await.unwrap_or(false);
+        let consequence = if has_rows {
+            format!("The table {table} has rows, and the sink continues after those records")
+        } else {
+            unfilled.push(&**name);
+            format!("The table {table} will lack those records unless you run the reset below")
+        };
+        hints.push(format!(
+            "the database has stored offsets of group {group}, which has already read records of {name}. \
+             {consequence}"
+        ));
+    }
+
+    if unfilled.is_empty() {
+        return Ok((hints, None));
+    }
+    let reset = format!("reset {} {} --to earliest --reason \"...\"", sink.name, unfilled.join(" "));
+    Ok((hints, Some(command(reset))))
 }

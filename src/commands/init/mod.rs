@@ -12,7 +12,7 @@ mod topics;
 
 use std::path::{Path, PathBuf};
 
-use oncesink::command_hints::command;
+use oncesink::command_hints::{self, command};
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
 use oncesink::internal::offline::{self, toml_string};
 use serde_json::json;
@@ -25,6 +25,7 @@ use self::topics::SampledTopic;
 use crate::exit::{CliError, Exit};
 use crate::options::schema;
 use crate::output::ResultPrinter;
+use crate::partition_selector;
 use crate::registry::ConnectorRegistry;
 use crate::terminal::Terminal;
 
@@ -123,11 +124,12 @@ pub(crate) fn run(
         }
         _ => 0,
     };
+    let stored = runtime.block_on(group::read_offsets(registry, sink));
     let (group, group_hint) = match earlier.as_ref().and_then(|earlier| earlier.group(&sink.name)) {
         Some(group) => (group, None),
         None => {
             let is_new = init.create || (existing_tables == 0 && matches!(tables, Some(Ok(_))));
-            runtime.block_on(group::choose(registry, sink, is_new))
+            group::choose(registry, sink, &stored, is_new)
         }
     };
     let config = read(&topics)?;
@@ -167,9 +169,15 @@ pub(crate) fn run(
         files.write(path, &text)?;
         files.write(&sql_path, &sql_file(&topics))?;
     }
+    // In a file of its own, the sink is the only one that a suggested command can mean.
+    if path == config_path {
+        command_hints::name_implied_sinks(partition_selector::implied_sinks(&config), true);
+    }
     let mut created =
         if init.create { runtime.block_on(creator.create(&config.sinks[0], &scripts))? } else { Vec::new() };
     created.extend(added_keys);
+    let (progress_hints, reset) =
+        runtime.block_on(group::describe_progress(registry, &config.sinks[0], &group, &stored, &topics))?;
     files.keep();
     let schema = schema::write_beside(path);
 
@@ -178,8 +186,9 @@ pub(crate) fn run(
     hints.extend(existing.hints.into_iter().filter(|_| !init.create || existing.needs_replica_mode));
     hints.extend(zone_hint);
     hints.extend(group_hint);
-    let next =
-        next_steps(init, &target, (existing_tables.max(existing.count) < topics.len()).then_some(&sql_path));
+    hints.extend(progress_hints);
+    let lacks_tables = existing_tables.max(existing.count) < topics.len();
+    let next = next_steps(init, &target, lacks_tables.then_some(&sql_path), reset);
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
     let summaries: Vec<_> = topics.iter().map(SampledTopic::json).collect();
     let result = json!({ "config": path, "tables": sql_path, "topics": summaries, "left_out": lines, "created": created, "hints": hints, "source_settings": source_settings, "next": next });
@@ -210,15 +219,25 @@ fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
     snake_case.into_iter().chain(pattern).collect()
 }
 
-/// `sql` is the file with the table definitions, unless all tables exist.
-fn next_steps(init: &InitArgs, target: &TargetOption, sql: Option<&Path>) -> Vec<String> {
+/// `sql` is the file with the table definitions, unless all tables exist. `reset` is the command that moves
+/// stored offsets back, if the tables need that.
+fn next_steps(
+    init: &InitArgs,
+    target: &TargetOption,
+    sql: Option<&Path>,
+    reset: Option<String>,
+) -> Vec<String> {
     let mut next = Vec::new();
     if target.given != target.written {
         next.push(format!("export {PASSWORD}=...    # the password is not in the file"));
     }
     if !init.create {
         next.extend(sql.map(|sql| format!("review {} and run it in the database", sql.display())));
-        next.extend([command("migrate"), command("check")]);
+        next.push(command("migrate"));
+    }
+    next.extend(reset);
+    if !init.create {
+        next.push(command("check"));
     }
     next.push(command("run"));
     next

@@ -5,12 +5,15 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
+use super::next_day::{GeneratedPipeline, RUN};
 use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
     unusual_names_and_values_are_preserved,
     #[slow_on(postgres, sqlite)]
     keys_that_differ_by_case_or_trailing_space_stay_distinct,
+    #[slow_on(mysql, postgres)]
+    a_table_behind_stored_offsets_is_filled_by_the_next_steps,
     #[ignore = "slow"]
     fields_beyond_the_column_limit_go_to_other_fields
 );
@@ -111,6 +114,44 @@ async fn fields_beyond_the_column_limit_go_to_other_fields<H: TestDatabase>() {
     let rest =
         database.texts(&format!("SELECT concat(other_fields) FROM {table} WHERE f179 LIKE '%179'")).await;
     assert_eq!(rest.concat().matches("\"f").count(), 2_100 - 180);
+}
+
+async fn a_table_behind_stored_offsets_is_filled_by_the_next_steps<H: TestDatabase>() {
+    let pipeline = GeneratedPipeline::<H>::created(1, &[ONE, ONE]).await;
+    let GeneratedPipeline { database, folder, topic, init } = &pipeline;
+    folder.assert_output(RUN, 0, "").await;
+
+    let drop_table = format!("DROP TABLE {topic}");
+    let cases = [
+        (Some(drop_table.clone()), " --create"),
+        (Some(drop_table), ""),
+        (Some(format!("DELETE FROM {topic}")), ""),
+        (None, ""),
+    ];
+    for (records, (change, flag)) in (3..).zip(cases) {
+        if let Some(change) = &change {
+            database.execute(change).await;
+        }
+        pipeline.produce(&[ONE]).await;
+
+        let line = format!("rm oncesink.toml oncesink.sql && {init}{flag}");
+        let output = folder.assert_output(&line, 0, "has already read records").await;
+        let reset = format!("oncesink reset {topic} --to earliest");
+        assert_eq!(output.contains(&reset), change.is_some(), "{output}");
+
+        for step in
+            output.lines().filter_map(|line| line.strip_prefix("next: ").or(line.strip_prefix("then: ")))
+        {
+            if step.starts_with("review") {
+                database.execute(&folder.read("oncesink.sql")).await;
+            } else if step == "oncesink run" {
+                folder.assert_output(RUN, 0, "").await;
+            } else if step.starts_with("oncesink") {
+                folder.assert_output(step, 0, "").await;
+            }
+        }
+        assert_eq!(database.count(topic).await, records, "{output}");
+    }
 }
 
 /// Returns a mock cluster with these topics, and the `init` command for it.
