@@ -14,7 +14,7 @@ use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::internal::store::halts::{HaltKind, NeededReset};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
-use oncesink::internal::store::{StoredState, waits_at_record};
+use oncesink::internal::store::{StoredState, copies, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
@@ -45,6 +45,8 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) start: Option<i64>,
     /// Whether the partition once had the row that it lacks now.
     pub(crate) is_row_deleted: bool,
+    /// Whether no partition of the topic has a row, as after a move to a copy with another name.
+    pub(crate) is_topic_without_rows: bool,
     /// Whether the stored offset is known to belong to another Kafka cluster.
     pub(crate) is_other_cluster: bool,
     /// The pauses that apply to partitions without a stored offset.
@@ -75,6 +77,7 @@ impl<'f> PartitionFacts<'f> {
             row: None,
             start: None,
             is_row_deleted: false,
+            is_topic_without_rows: false,
             is_other_cluster: false,
             pauses: None,
             wide_pauses: &[],
@@ -286,11 +289,16 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
 
     let pause = facts.pauses.and_then(|pauses| pauses.reason(&PauseScope::Partition(facts.place.clone())));
     if facts.is_row_deleted {
-        let reason = "its row was deleted from the offsets table, but the rows that it wrote are still in \
-                      the target table";
+        let reason = "its row was deleted from the offsets table, or moved to a copy of the topic. The rows \
+                      that it wrote are still in the target table";
         let options = format!("--to OFFSET {REASON}");
         let advice = facts.advice("To continue after them", "reset", facts.place, &options);
         diagnosis.set(PartitionState::Stopped, Some(reason), Some(advice));
+
+        if facts.is_topic_without_rows {
+            let start = copies::start_command(facts.sink.unwrap_or("SINK"), &facts.place.topic);
+            diagnosis.alternatives.push(SuggestedCommand::new("If the topic has only new records", start));
+        }
     } else if facts.row.is_none() && pause.is_some() {
         diagnosis.set(PartitionState::Paused, pause, Some(facts.end_pause(pause)));
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
@@ -464,7 +472,8 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             Some(duration) => {
                 let reason = format!(
                     "records are waiting, but none was committed for {} s. Its process is slow or hangs, \
-                     it writes to another database, or it was killed and its session has not timed out yet",
+                     Kafka throttles it because of a quota, it writes to another database, or it was killed \
+                     and its session has not timed out yet",
                     duration.as_secs()
                 );
                 diagnosis.set(PartitionState::Stalled, Some(&reason), None);

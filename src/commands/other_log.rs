@@ -55,6 +55,10 @@ impl StoredOffsets {
         self.rows.iter().filter(move |row| *row.place.topic == *topic)
     }
 
+    pub(super) fn has_topic(&self, topic: &str) -> bool {
+        self.rows_of(topic).next().is_some()
+    }
+
     pub(super) fn is_foreign(&self, place: &TopicPartition) -> bool {
         self.foreign.contains(place)
     }
@@ -66,7 +70,7 @@ impl StoredOffsets {
     /// Returns the partitions in other clusters whose records a topic may have. These are its own, or else all
     /// that were written to its tables.
     pub(super) fn originals_of(&self, sink: &SinkSection, topic: &TopicIdentity) -> Vec<&StoredIdentity> {
-        let has_rows = self.rows_of(&topic.name).next().is_some();
+        let has_rows = self.has_topic(&topic.name);
         let target = StoredSinkName::without_name(&topic.target, &sink.name);
         self.foreign()
             .filter(|row| if has_rows { row.place.topic == topic.name } else { row.fills(target) })
@@ -89,12 +93,15 @@ pub(super) fn warn_about_originals(sink: &SinkSection, topic: &TopicIdentity, st
     for name in names.into_iter().filter(|name| **name != topic.name && is_mirrored_name(name, &topic.name)) {
         warn(&format!(
             "the offsets of {name} in the other cluster remain, so a process with the old configuration can \
-             still write its records. Stop every such process"
+             still write its records. Stop every such process. Before the sink returns to that cluster, run \
+             reset there with --to copy --old-topic {}",
+            topic.name
         ));
     }
 }
 
-/// Returns the message of `check` if the offsets of one of these topics belong to another cluster.
+/// Returns the message of `check` if the offsets of one of these topics belong to another cluster, or
+/// have been moved to a copy with another name.
 pub(super) async fn describe_other_cluster(
     context: &CommandContext,
     sink: &SinkSection,
@@ -102,22 +109,43 @@ pub(super) async fn describe_other_cluster(
     topics: &[Arc<str>],
 ) -> Option<String> {
     // The check of the database reports why the offsets cannot be read.
-    let stored = context.store(sink).ok()?.group_identities().await.ok()?;
-    let row =
-        stored.iter().find(|row| row.is_of_other_cluster(cluster_id) && topics.contains(&row.place.topic))?;
-    let topic = &row.place.topic;
+    let store = context.store(sink).ok()?;
+    // The counts are read first, so that a first claim in between does not look like missing offsets.
+    let counts = match store.controls() {
+        Some(_) => store.recorded(topics).await.ok()?,
+        None => Vec::new(),
+    };
+    let stored = store.group_identities().await.ok()?;
+
+    let foreign =
+        stored.iter().find(|row| row.is_of_other_cluster(cluster_id) && topics.contains(&row.place.topic));
+    if let Some(row) = foreign {
+        let topic = &row.place.topic;
+        return Some(format!(
+            "topic {topic}: its stored offsets belong to another Kafka cluster ({}, not {cluster_id}). {}",
+            row.cluster_id.as_deref()?,
+            copies::advice(&sink.name, topic)
+        ));
+    }
+
+    let (topic, _) = topics.iter().zip(counts).find(|(topic, count)| {
+        count.is_some_and(|count| count > 0) && stored.iter().all(|row| row.place.topic != **topic)
+    })?;
     Some(format!(
-        "topic {topic}: its stored offsets belong to another Kafka cluster ({}, not {cluster_id}). {}",
-        row.cluster_id.as_deref()?,
-        copies::advice(&sink.name, topic)
+        "topic {topic}: its stored offsets were moved to a copy, or were deleted. {}",
+        copies::advice_without_offsets(&sink.name, topic)
     ))
 }
 
-/// Returns the time up to which `dedupe` may have forgotten the event ids. Without it, no id is known.
-pub(super) fn ids_forgotten_until(sink: &SinkSection) -> i64 {
+/// Returns the time from which `dedupe` recognizes written records in a copy, or `None` if it recognizes none.
+pub(super) fn ids_known_since(sink: &SinkSection, is_renamed: bool) -> Option<i64> {
+    let dedupe = sink.dedupe.as_ref()?;
+    if is_renamed && dedupe.includes_topic() {
+        return None;
+    }
+
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-    let until = sink.dedupe.as_ref().map(|dedupe| now.saturating_sub(dedupe.retention()));
-    until.and_then(|until| i64::try_from(until.as_millis()).ok()).unwrap_or(i64::MAX)
+    i64::try_from(now.saturating_sub(dedupe.retention()).as_millis()).ok()
 }
 
 /// Returns whether the target would be harmed by records of `copy` that were written from one of `originals`.
@@ -166,15 +194,15 @@ impl ResetInCopy<'_> {
         let names = BTreeSet::from_iter(originals.iter().map(|row| &*row.place.topic));
 
         // A reset clears the stored time. Any record that is older than the offset row may then be written.
-        let read = names.iter().flat_map(|name| stored.rows_of(name)).filter(|row| row.offset > 0);
-        let updated_at = read.map(|row| row.updated_at).max();
+        let updated_at = names.iter().flat_map(|name| stored.rows_of(name)).map(|row| row.updated_at).max();
         let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
         let Some(written_until) = written_until.or(updated_at) else { return Ok(()) };
         if !would_duplicate(context, sink, topic, &names).await? {
             return Ok(());
         }
 
-        let newer_from = written_until.min(ids_forgotten_until(sink)).saturating_add(1);
+        let ids_since = ids_known_since(sink, names.iter().any(|name| *name != topic));
+        let newer_from = written_until.saturating_add(1).min(ids_since.unwrap_or(i64::MAX));
         let newer = offsets_since(&context.config.kafka, &sink.group, self.partitions, newer_from).await?;
         let mut again = 0;
         for ((newer, ends), to) in newer.into_iter().zip(self.ends).zip(self.to) {
@@ -184,7 +212,7 @@ impl ResetInCopy<'_> {
         // The offsets that this reset replaces are all that keeps the sink from reading a renamed copy.
         let selected = cluster::topics(monitor, sink).await.map_err(failed)?;
         let waiting_copy = selected.iter().find(|other| {
-            names.contains(topic) && is_mirrored_name(other, topic) && stored.rows_of(other).next().is_none()
+            names.contains(topic) && is_mirrored_name(other, topic) && !stored.has_topic(other)
         });
 
         let (copy, harm) = match waiting_copy {

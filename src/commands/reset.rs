@@ -1,10 +1,12 @@
 //! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
 
+use std::collections::BTreeSet;
+
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink::internal::offsets::undo::ResetOutcome;
 use oncesink::internal::store::StoredSinkName;
-use oncesink::internal::store::copies::{self, is_mirrored_name};
+use oncesink::internal::store::copies;
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -51,6 +53,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     }
     let store = context.store(sink)?;
     let mut deletions = Vec::new();
+    let mut renames = Vec::new();
     if reset.delete_rows {
         let deleter = reset_rows::deleter(context, sink)?;
         let stored = store_result(sink, store.status(&sink.group).await)?;
@@ -64,6 +67,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         let stored = StoredOffsets::read(sink, &*store, &cluster_id).await?;
         if target == ResetPosition::Stored {
             refuse_other_cluster(sink, &resets, &stored)?;
+            renames.extend(resets.iter().flat_map(|planned| rename_lines(sink, &planned.topic, &stored)));
         } else {
             if !reset.write_again {
                 refuse_duplicates(context, sink, &monitor, &resets, target, &stored).await?;
@@ -135,6 +139,8 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             lines.extend(forgotten.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
     }
+    lines.extend(renames);
+
     let mut result = json!({ "sink": sink.name, "reset": rows });
     if reset.delete_rows {
         result["deleted"] = deleted.into();
@@ -351,6 +357,16 @@ fn refuse_other_cluster(
     Err(refusal(sink, &reason))
 }
 
+/// Describes how `--to stored` changes the sink and the table that the offsets of a topic belong to.
+fn rename_lines(sink: &SinkSection, topic: &TopicIdentity, stored: &StoredOffsets) -> BTreeSet<String> {
+    let new = StoredSinkName::without_name(&topic.target, &sink.name);
+    let old = stored.rows_of(&topic.name).filter_map(|row| row.sink.as_deref());
+    old.map(|old| StoredSinkName::without_name(old, &sink.name))
+        .filter(|old| *old != new)
+        .map(|old| with_sink(&sink.name, &topic.name, &format!("{}: from {old} to {new}", topic.name)))
+        .collect()
+}
+
 /// Refuses a reset to another log whose offsets would collide with those of rows or pending dead letters.
 async fn refuse_collisions(
     context: &CommandContext,
@@ -410,43 +426,59 @@ async fn refuse_duplicates(
             in_copy.refuse_copied_records(context, sink, monitor, stored).await?;
         }
 
-        // In a possible copy, the timestamps have already decided for the partitions without an offset.
-        let is_decided = originals.iter().any(|row| is_mirrored_name(&row.place.topic, &planned.topic.name));
-        let again = planned.count_duplicates(&stored.rows, trusts_operator || is_decided);
+        let again = planned.count_duplicates(&stored.rows, trusts_operator);
         let topic = &planned.place.topic;
         if again == 0 || !holds_rows(context, sink, topic).await? {
             continue;
         }
 
         let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
-        let (rows, first) = match sink.target.cluster() {
-            Some(_) => ("records", ""),
-            None => (
-                "rows",
-                "first delete their rows (only those, because older records may have expired from \
-                 the topic), then ",
-            ),
+        let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
+        let advice = if stored.has_topic(topic) {
+            advice_for_rereading(context, sink, topic).await
+        } else if originals.is_empty() {
+            "The topic has no stored offsets. If its records have not been written, add --write-again"
+                .to_owned()
+        } else {
+            let find = format!("reset {} {topic} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
+            format!(
+                "To continue in a mirrored copy, run: {}. If the records are not copies, add --write-again",
+                command_hints::command(find)
+            )
         };
-        let undo = match context.registry.row_deleter(sink) {
-            Some(deleter) if deleter.open(sink, topic).await.is_ok() => {
-                ". To delete these rows and move back in one step, add --delete-rows"
-            }
-            _ => "",
-        };
-        let stored =
-            command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
 
         return Err(CliError::refused(format!(
             "sink {}: resetting {} would write up to {} a second time, and {table} \
-             already contains {rows}; nothing was changed. To continue from the stored offsets, for \
-             example after a rename, run: {stored}. To write the records again, {first}add \
-             --write-again{undo}",
+             already contains {rows}; nothing was changed. {advice}",
             sink.name,
             planned.place,
             counted(again, "record")
         )));
     }
     Ok(())
+}
+
+/// Returns the alternatives to a reset that would move stored offsets back.
+async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topic: &str) -> String {
+    let first = match sink.target.cluster() {
+        Some(_) => "",
+        None => {
+            "first delete their rows (only those, because older records may have expired from the topic), then "
+        }
+    };
+    let undo = match context.registry.row_deleter(sink) {
+        Some(deleter) if deleter.open(sink, topic).await.is_ok() => {
+            ". To delete these rows and move back in one step, add --delete-rows"
+        }
+        _ => "",
+    };
+
+    let keep =
+        command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+    format!(
+        "To continue from the stored offsets, for example after a rename, run: {keep}. To write the records \
+         again, {first}add --write-again{undo}"
+    )
 }
 
 pub(super) async fn holds_rows(

@@ -1,7 +1,7 @@
 //! Shows the warnings of `reset --delete-rows` before it deletes, and asks for a confirmation on a terminal.
 //!
-//! Invariant: a caller that redirects any standard stream, or that passes `--json`, is never asked. It finds all
-//! warnings in the result.
+//! Invariant: a caller that redirects any standard stream, or that passes `--json`, is never asked. Each
+//! warning is printed once: on standard error before a deletion, and in the result of a dry run.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stderr, stdin, stdout};
@@ -56,9 +56,9 @@ impl DeletionPrompt {
         logging::finish();
     }
 
-    /// Returns the line for a warning in the result, unless it is already on the screen.
+    /// Returns the line for a warning in the result, unless it has been written to standard error.
     pub(super) fn result_line(&self, warning: &str) -> Option<String> {
-        (!(self.is_interactive && self.shown().contains(warning))).then(|| warning_line(warning))
+        (!self.shown().contains(warning)).then(|| warning_line(warning))
     }
 
     fn shown(&self) -> MutexGuard<'_, BTreeSet<String>> {

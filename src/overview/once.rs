@@ -93,7 +93,45 @@ async fn observe<'c>(
     if !seen.groups.is_empty() {
         brokers.complete(&context.config.kafka, &mut seen, SnapshotUse::Command).await;
     }
+
+    for stored in seen.groups.iter_mut().filter(|stored| !stored.lacks_controls) {
+        let topics = seen.cluster.as_ref().and_then(|cluster| cluster.subscriptions.get(&stored.group));
+        if let Some(topics) = topics
+            && let Err(failed) = add_matches_without_rows(context, stores, stored, topics).await
+        {
+            tracing::warn!("deleted offset rows cannot be detected: {}", failed.message);
+        }
+    }
     (seen, unread)
+}
+
+/// Adds the partition counts of the topics that a pattern matches, and whose rows were moved or deleted. Their
+/// names are known only after the brokers have answered.
+async fn add_matches_without_rows(
+    context: &CommandContext,
+    stores: &PolledStores,
+    stored: &mut StoredGroupState,
+    topics: &BTreeSet<Arc<str>>,
+) -> Result<(), CliError> {
+    let Some(sink) = &stored.section else { return Ok(()) };
+    let unknown: Vec<_> =
+        topics.iter().filter(|name| !stored.recorded.contains_key(&***name)).cloned().collect();
+    if unknown.is_empty() {
+        return Ok(());
+    }
+
+    // The rows are read last, so that a first claim in between does not look like a deleted row.
+    let store = stores.get(context, sink)?;
+    let counts = store.recorded(&unknown).await.map_err(|failure| sink_error(sink, failure))?;
+    let rows = store_result(sink, store.status(&sink.group).await)?;
+    for (name, count) in unknown.iter().zip(counts) {
+        if let Some(count) = count
+            && rows.iter().all(|row| row.place.topic != *name)
+        {
+            stored.recorded.insert(name.to_string(), count);
+        }
+    }
+    Ok(())
 }
 
 async fn read_store(

@@ -15,6 +15,8 @@ use super::search::{Fingerprint, LogRecord, StoredPosition, Window};
 #[derive(Debug, Default)]
 pub(super) struct Position {
     pub(super) offset: i64,
+    /// Whether records of both logs were compared, or neither log has any.
+    pub(super) is_proven: bool,
     /// The defects that the sink is not going to read.
     pub(super) defects_before: BTreeSet<Defect>,
     /// The defects that would become rows.
@@ -111,7 +113,32 @@ impl<'c> Comparison<'c> {
             None => return Err(Obstacle::TooFar),
         };
         let (before, following) = self.partners.split_at(index);
-        Ok(Position { offset, defects_before: defects(before), defects_after: defects(following) })
+        let mut defects_after = defects(following);
+        defects_after.extend(self.doubt_about_records_from(index));
+
+        let is_proven = self.has_pairs() || (self.is_log_empty(self.old) && self.is_log_empty(self.new));
+        Ok(Position { offset, is_proven, defects_before: defects(before), defects_after })
+    }
+
+    /// Returns whether the log of a window has no record, not even one that is older than the window.
+    fn is_log_empty(&self, window: &Window) -> bool {
+        window.records.is_empty() && (self.since == 0 || window.facts.start >= window.facts.end)
+    }
+
+    /// Returns why the records without a partner, from an index of the copy onwards, may be written already.
+    fn doubt_about_records_from(&self, index: usize) -> Option<Defect> {
+        // The partners of later records may be beyond the original's window.
+        let last = Partner::Record(self.old.records.len().saturating_sub(1));
+        let compared = match self.partners.iter().position(|partner| *partner == last) {
+            Some(last_index) if !self.old.reaches_end() => last_index,
+            _ => self.partners.len(),
+        };
+
+        let mut unknown = (index..compared).filter(|index| self.partners[*index] == Partner::Unknown);
+        if self.stored.is_beginning() && self.old.records.is_empty() {
+            return unknown.next().map(|_| Defect::EmptyOriginal);
+        }
+        unknown.any(|index| self.new.records[index].print.time < self.since).then_some(Defect::Older)
     }
 
     fn has_pairs(&self) -> bool {

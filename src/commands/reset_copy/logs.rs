@@ -34,10 +34,9 @@ pub(super) struct TopicLog<'t> {
     group: &'t str,
     pub(super) places: Vec<TopicPartition>,
     pub(super) ends: Vec<PartitionBounds>,
-    /// Whether the brokers let us read the following settings.
-    has_settings: bool,
-    is_compacted: bool,
-    has_append_times: bool,
+    /// This setting and the next are `None` if the brokers do not let us read them.
+    is_compacted: Option<bool>,
+    pub(super) has_append_times: Option<bool>,
     selected: usize,
     /// The reader for each isolation level, once it has been needed.
     readers: [Option<LogReader>; 2],
@@ -64,9 +63,8 @@ impl<'t> TopicLog<'t> {
             group,
             places,
             ends,
-            has_settings: is_compacted.is_some(),
-            is_compacted: is_compacted == Some(true),
-            has_append_times: has_append_times == Some(true),
+            is_compacted,
+            has_append_times,
             selected: 0,
             readers: [None, None],
             rest: None,
@@ -75,7 +73,7 @@ impl<'t> TopicLog<'t> {
 
     /// Fails unless it is known whether the topic is compacted. A comparison depends on that.
     pub(super) fn require_settings(&self) -> Result<(), CliError> {
-        if self.has_settings {
+        if self.is_compacted.is_some() {
             return Ok(());
         }
         Err(CliError::preflight(format!(
@@ -129,8 +127,8 @@ impl Log for TopicLog<'_> {
         LogFacts {
             start: ends.log_start,
             end: ends.last_stable,
-            is_compacted: self.is_compacted,
-            has_append_times: self.has_append_times,
+            is_compacted: self.is_compacted == Some(true),
+            has_append_times: self.has_append_times == Some(true),
         }
     }
 
@@ -153,7 +151,7 @@ pub(super) fn read_error(obstacle: Obstacle) -> CliError {
 }
 
 /// Returns for some sorted partitions of one topic the offset of the first record at or after a time, or else
-/// the end.
+/// the end. If the brokers set the timestamps, no record is known to be that new.
 pub(in crate::commands) async fn offsets_since(
     kafka: &KafkaSection,
     group: &str,
@@ -167,7 +165,11 @@ pub(in crate::commands) async fn offsets_since(
     let mut offsets = Vec::new();
     for place in places {
         let log = topic.select(place.partition as usize);
-        offsets.push(first_since(log, time, Strategy::Bisect).await.map_err(read_error)?);
+        if log.facts().has_append_times {
+            offsets.push(log.facts().end);
+        } else {
+            offsets.push(first_since(log, time, Strategy::Bisect).await.map_err(read_error)?);
+        }
     }
     Ok(offsets)
 }

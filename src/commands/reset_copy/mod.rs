@@ -17,10 +17,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use oncesink::command_hints;
 use oncesink::config::{Environment, KafkaSection, SinkSection};
 use oncesink::internal::config::read_kafka_section;
-use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, reset_all};
+use oncesink::internal::store::copies::start_command;
+use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, StatusRow, reset_all};
 use serde_json::json;
 
 pub(super) use self::logs::offsets_since;
@@ -28,7 +28,9 @@ use self::logs::{Cluster, TopicLog};
 use self::positions::Positions;
 use self::topics::{Pairing, TopicPair};
 use super::other_log::{self, StoredOffsets, refusal};
-use super::{CommandContext, OffsetMoveJson, moved_line, store_result, with_completed_steps, with_sink};
+use super::{
+    CommandContext, OffsetMoveJson, duplicates, moved_line, store_result, with_completed_steps, with_sink,
+};
 use crate::arguments::ResetArgs;
 use crate::exit::{CliError, Exit};
 use crate::partition_selector;
@@ -43,9 +45,10 @@ enum Method<'m> {
 
 impl Method<'_> {
     /// Describes the positions, for the output and the events.
-    fn summary(&self) -> &'static str {
+    fn summary(&self, is_proven: bool) -> &'static str {
         match self {
-            Self::Records(_) => "proven by comparing the records of both topics",
+            Self::Records(_) if is_proven => "proven by comparing the records of both topics",
+            Self::Records(_) => "unproven, because some partitions have no records that could be compared",
             Self::StoredTimes => "unproven, because they were chosen by the stored times",
             Self::SameOffsets => "unproven, because the operator declared the offsets equal",
         }
@@ -72,14 +75,17 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         None => Method::StoredTimes,
     };
     let stored = StoredOffsets::read(sink, &*store, &cluster.id).await?;
-    let pairing =
-        Pairing { context, sink, cluster: &cluster, stored: &stored, old_topic: reset.old_topic.as_deref() };
+    let selected = super::cluster::topics(&cluster.monitor, sink)
+        .await
+        .map_err(|error| super::cluster::kafka_error(cluster.kafka, &error))?;
+    let pairing = Pairing { context, sink, cluster: &cluster, stored: &stored, reset, selected: &selected };
     let pairs = pairing.pairs(&named).await?;
 
     let mut plans = Vec::new();
     for pair in &pairs {
-        plans.push(plan(&pairing, reset, &method, pair).await?);
+        plans.push(plan(&pairing, &method, pair).await?);
     }
+    let is_proven = plans.iter().all(|(positions, _)| positions.is_proven);
 
     let mut lines = Vec::new();
     let mut rows = Vec::new();
@@ -88,7 +94,8 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         let original = &*pair.original.topic;
         if !reset.dry_run {
             let explanation = reset.reason.as_deref().unwrap_or_default();
-            let reason = format!("{explanation} (positions in a copy of {original}, {})", method.summary());
+            let summary = method.summary(positions.is_proven);
+            let reason = format!("{explanation} (positions in a copy of {original}, {summary})");
             let to = ResetTarget::All { to: &positions.offsets, policy: sink.start };
             let request = ResetRequest { topic: &pair.copy, cluster_id: &cluster.id, to, reason: &reason };
             store_result(sink, controls.move_to_copy(&pair.original, &request).await)
@@ -107,13 +114,19 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             let paused = super::pause::still_paused(context, sink, &moves).await;
             lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
-        warnings.extend(positions.warnings.into_iter().chain(positions.defects));
+        warnings.extend(positions.warnings);
+        if *original != *pair.copy.name && stored.foreign().any(|row| row.place.topic == pair.copy.name) {
+            warnings.push(format!(
+                "the offsets of {original} replace those of the other cluster's own {}, from which the sink has \
+                 read nothing. Its records are written only if you mirror it and add its copy to topics",
+                pair.copy.name
+            ));
+        }
     }
-    warnings.extend(remaining_topics(sink, &stored, &pairs));
+    warnings.extend(remaining_topics(&pairing, &pairs));
 
     lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
-    lines.push(format!("The positions are {}.", method.summary()));
-    let is_proven = matches!(method, Method::Records(_));
+    lines.push(format!("The positions are {}.", method.summary(is_proven)));
     let mut result = json!({ "sink": sink.name, "reset": rows, "proven": is_proven, "warnings": warnings });
     if reset.dry_run {
         result["dry_run"] = true.into();
@@ -157,11 +170,10 @@ fn select_topics<'c>(
 /// Chooses the positions in one copy, and refuses if they would do harm that the operator has not accepted.
 async fn plan(
     pairing: &Pairing<'_>,
-    reset: &ResetArgs,
     method: &Method<'_>,
     pair: &TopicPair,
 ) -> Result<(Positions, Vec<OffsetMove>), CliError> {
-    let Pairing { context, sink, cluster, stored, .. } = *pairing;
+    let Pairing { context, sink, cluster, stored, reset, .. } = *pairing;
     // The move would end this stop, and the sink would write those rows again.
     if let Some(row) = pair.rows.iter().find(|row| super::pause::has_stray_commit(row))
         && !reset.write_again
@@ -177,20 +189,15 @@ async fn plan(
     let mut copy = TopicLog::open(cluster, &sink.group, &pair.copy.name, pair.partitions).await?;
     let positions = match method {
         Method::Records(old_cluster) => {
-            positions::by_records(sink, pair, &mut copy, old_cluster, stored).await?
+            positions::by_records(sink, pair, &mut copy, old_cluster, stored, reset.write_again).await?
         }
-        Method::StoredTimes => positions::by_time(pair, &mut copy).await?,
+        Method::StoredTimes => positions::by_time(sink, pair, &mut copy).await?,
         Method::SameOffsets => positions::unchanged(sink, pair, &mut copy).await?,
     };
     let moves = reset_all(&pair.copy, &positions.offsets, &pair.original.offsets);
 
-    if !reset.write_again && !positions.defects.is_empty() {
-        let reason = format!(
-            "{}. Then let the sink read past those records in the old cluster. To write them anyway, add \
-             --write-again",
-            positions.defects.join(". ")
-        );
-        return Err(refusal(sink, &reason));
+    if !reset.write_again {
+        refuse_moving_back(pairing, pair, &moves)?;
     }
     if !reset.write_again && matches!(method, Method::StoredTimes) {
         refuse_repetition(context, sink, pair).await?;
@@ -208,17 +215,36 @@ async fn plan(
     Ok((positions, moves))
 }
 
+/// Refuses positions that precede the offsets which the sink has reached in the copy itself.
+fn refuse_moving_back(pairing: &Pairing<'_>, pair: &TopicPair, moves: &[OffsetMove]) -> Result<(), CliError> {
+    let Pairing { sink, stored, .. } = *pairing;
+    for row in stored.rows_of(&pair.copy.name) {
+        if stored.is_foreign(&row.place) || duplicates::is_for_earlier_topic(row, &pair.copy.id) {
+            continue;
+        }
+
+        if moves.iter().any(|moved| moved.place == row.place && moved.new < Some(row.offset)) {
+            let reason = format!(
+                "the sink has read {} up to offset {}, which is beyond its position in {}. To write the records \
+                 in between again, add --write-again",
+                row.place, row.offset, pair.original.topic
+            );
+            return Err(refusal(sink, &reason));
+        }
+    }
+    Ok(())
+}
+
 /// Refuses positions that were chosen by time, unless the sink can read a record twice without harm.
 async fn refuse_repetition(
     context: &CommandContext,
     sink: &SinkSection,
     pair: &TopicPair,
 ) -> Result<(), CliError> {
-    let forgotten_until = other_log::ids_forgotten_until(sink);
-    let may_repeat = pair
-        .rows
-        .iter()
-        .any(|row| row.record_timestamp.map_or(row.offset > 0, |time| time <= forgotten_until));
+    let is_remembered =
+        |row: &StatusRow, since| row.record_timestamp.map_or(row.offset == 0, |time| time >= since);
+    let ids_since = other_log::ids_known_since(sink, pair.original.topic != pair.copy.name);
+    let may_repeat = ids_since.is_none_or(|since| !pair.rows.iter().all(|row| is_remembered(row, since)));
     let originals = BTreeSet::from([&*pair.original.topic]);
     if !may_repeat || !other_log::would_duplicate(context, sink, &pair.copy.name, &originals).await? {
         return Ok(());
@@ -234,21 +260,30 @@ async fn refuse_repetition(
 }
 
 /// Returns a warning for each topic that needs another command before the sink can read it.
-fn remaining_topics(sink: &SinkSection, stored: &StoredOffsets, pairs: &[TopicPair]) -> Vec<String> {
+fn remaining_topics(pairing: &Pairing<'_>, pairs: &[TopicPair]) -> Vec<String> {
+    let Pairing { sink, stored, .. } = *pairing;
+    let has_offsets_here = |topic: &Arc<str>| pairs.iter().any(|pair| pair.copy.name == *topic);
+    let is_moved = |topic: &Arc<str>| pairs.iter().any(|pair| pair.original.topic == *topic);
+    let topics: BTreeSet<_> = stored.foreign().map(|row| &row.place.topic).collect();
+
     let mut warnings = Vec::new();
-    for topic in BTreeSet::from_iter(stored.foreign().map(|row| &row.place.topic)) {
-        match pairs.iter().find(|pair| pair.original.topic == *topic) {
-            None => warnings.push(format!("the offsets of {topic} still belong to another Kafka cluster")),
-            Some(pair) if pair.copy.name != *topic && partition_selector::reads(sink, topic) => {
-                let reset =
-                    format!("reset {} {topic} --to earliest --write-again --reason \"...\"", sink.name);
-                warnings.push(format!(
-                    "the sink also selects the name {topic}, which has no offsets after the move. If this \
-                     cluster has such a topic with only new records, run: {}",
-                    command_hints::command(reset)
-                ));
-            }
-            Some(_) => {}
+    for topic in topics.into_iter().filter(|topic| !has_offsets_here(topic)) {
+        if !is_moved(topic) {
+            warnings.push(format!("the offsets of {topic} still belong to another Kafka cluster"));
+        } else if partition_selector::reads(sink, topic) {
+            let advice = match pairing.possible_originals(topic).iter().find(|name| !is_moved(name)) {
+                Some(original) => format!(
+                    "If it has the same records as {original}, run: {}",
+                    pairing.move_command(topic, original)
+                ),
+                None => format!(
+                    "If this cluster has such a topic with only new records, run: {}",
+                    start_command(&sink.name, topic)
+                ),
+            };
+            warnings.push(format!(
+                "the sink also selects the name {topic}, which has no offsets after the move. {advice}"
+            ));
         }
     }
     warnings

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::position::after;
+use oncesink::position::{StartPolicy, after};
 use oncesink::store::operator_rules::StatusRow;
+use oncesink::{TopicPartition, command_hints};
 
 use super::logs::{Cluster, TopicLog, read_error};
 use super::problems::Obstacle;
@@ -24,9 +24,9 @@ use crate::output::counted;
 #[derive(Default)]
 pub(super) struct Positions {
     pub(super) offsets: Vec<i64>,
+    /// Whether each partition had records to compare, or no records in either cluster.
+    pub(super) is_proven: bool,
     pub(super) warnings: Vec<String>,
-    /// The defects of records that the sink is going to read.
-    pub(super) defects: Vec<String>,
 }
 
 /// Messages about partitions. Each is shown once, with all the partitions that it applies to.
@@ -56,42 +56,56 @@ impl Findings {
 }
 
 /// Finds the positions by comparing the records of both clusters. The copy must have been opened before, so
-/// that the original has all of its records.
+/// that the original has all of its records. Refuses defects that the sink would read, unless `write_again` is set.
 pub(super) async fn by_records(
     sink: &SinkSection,
     pair: &TopicPair,
     copy: &mut TopicLog<'_>,
     old_cluster: &Cluster<'_>,
     stored: &StoredOffsets,
+    write_again: bool,
 ) -> Result<Positions, CliError> {
     let mut original = open_original(sink, pair, old_cluster, stored).await?;
     original.require_settings()?;
     copy.require_settings()?;
     let mut positions = require_same_partitions(sink, pair, copy)?;
 
+    positions.is_proven = true;
+
     let mut obstacles = Findings::default();
-    let mut passed = Findings::default();
+    let mut warnings = Findings::default();
     let mut ahead = Findings::default();
     for (partition, row) in pair.rows.iter().enumerate() {
         let stored = StoredPosition { offset: row.offset, time: row.record_timestamp };
         let found = search::find(original.select(partition), copy.select(partition), stored).await;
         let place = &copy.places[partition];
-        match found {
-            Ok(found) => {
-                positions.offsets[partition] = found.offset;
-                found
-                    .defects_before
-                    .difference(&found.defects_after)
-                    .for_each(|defect| passed.add(place, defect));
-                found.defects_after.iter().for_each(|defect| ahead.add(place, defect));
+        let found = match found {
+            Ok(found) => found,
+            Err(obstacle) => {
+                obstacles.add_obstacle(place, obstacle)?;
+                continue;
             }
-            Err(obstacle) => obstacles.add_obstacle(place, obstacle)?,
+        };
+
+        positions.offsets[partition] = found.offset;
+        if !found.is_proven {
+            positions.is_proven = false;
+            warnings.add(place, "the two clusters have no record in common that could be compared");
+        }
+        for defect in found.defects_before.union(&found.defects_after) {
+            warnings.add(place, defect);
+        }
+        for defect in &found.defects_after {
+            ahead.add(place, format!("{defect}. {}", defect.remedy()));
         }
     }
 
     obstacles.refuse_any(sink)?;
-    positions.warnings.extend(passed.lines());
-    positions.defects = ahead.lines();
+    if !write_again && !ahead.0.is_empty() {
+        let reason = format!("{}. To write those records, add --write-again", ahead.lines().join(". "));
+        return Err(refusal(sink, &reason));
+    }
+    positions.warnings.extend(warnings.lines());
     Ok(positions)
 }
 
@@ -158,7 +172,12 @@ fn require_same_partitions(
 
 /// Chooses the first record that is not older than the last written one. No unwritten record can precede it in
 /// a copy that has the last written record, even if the timestamps are not in order.
-pub(super) async fn by_time(pair: &TopicPair, copy: &mut TopicLog<'_>) -> Result<Positions, CliError> {
+pub(super) async fn by_time(
+    sink: &SinkSection,
+    pair: &TopicPair,
+    copy: &mut TopicLog<'_>,
+) -> Result<Positions, CliError> {
+    require_create_times(sink, pair, copy)?;
     let difference = other_partitions(pair);
     let oldest = pair.rows.iter().map(|row| row.record_timestamp).min().flatten();
 
@@ -192,6 +211,33 @@ pub(super) async fn by_time(pair: &TopicPair, copy: &mut TopicLog<'_>) -> Result
     warnings
         .extend(difference.map(|text| format!("{text}, so all partitions begin at the oldest stored time")));
     Ok(Positions { offsets, warnings, ..Positions::default() })
+}
+
+/// Refuses to look for a stored time among timestamps that may come from the clocks of the copy's brokers.
+fn require_create_times(sink: &SinkSection, pair: &TopicPair, copy: &TopicLog<'_>) -> Result<(), CliError> {
+    let Some(oldest) = pair.rows.iter().filter_map(|row| row.record_timestamp).min() else { return Ok(()) };
+    let name = &pair.copy.name;
+    let cause = match copy.has_append_times {
+        Some(false) => return Ok(()),
+        Some(true) => format!("{name} has message.timestamp.type=LogAppendTime"),
+        None => format!("message.timestamp.type of {name} is unknown without the DescribeConfigs permission"),
+    };
+
+    let reset = |to| {
+        command_hints::command(format_args!(
+            "reset {} {name} --to {to} --write-again --reason \"...\"",
+            sink.name
+        ))
+    };
+    let reason = format!(
+        "{cause}, so a position that is chosen by the stored times could skip records. Decide how many records \
+         may be written again. To read the whole copy, run: {}. To read less, choose a time before {}, early \
+         enough to allow for a wrong clock of the producers, and run: {}",
+        reset("earliest"),
+        StartPolicy::Timestamp(oldest),
+        reset("TIME")
+    );
+    Err(refusal(sink, &reason))
 }
 
 /// Keeps the stored offsets, unless the copy contradicts them.

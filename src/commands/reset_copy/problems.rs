@@ -26,7 +26,8 @@ impl fmt::Display for Obstacle {
             Self::Unreadable(message) => message,
             Self::Behind => {
                 "the copy has neither the last written record nor a later one. Wait until the mirror has caught \
-                 up, and run the command again. If the copy's records have expired, wait for a new record"
+                 up, and run the command again. If the copy's records have expired, or the mirror began after \
+                 them, produce a new record to this partition in the old cluster"
             }
             Self::BeyondOriginal => {
                 "the committed records of the original end before the stored offset. Run status with the old \
@@ -83,6 +84,24 @@ impl fmt::Display for Obstacle {
 pub(super) enum Defect {
     Repeated,
     Aborted,
+    /// The records follow the position, but they are older than the compared ones of the original.
+    Older,
+    /// The original has never had a record.
+    EmptyOriginal,
+}
+
+impl Defect {
+    /// Returns what the operator can do so that the sink does not read these records.
+    pub(super) fn remedy(self) -> &'static str {
+        match self {
+            Self::Repeated | Self::Aborted => "Then let the sink read past those records in the old cluster",
+            Self::Older => {
+                "If a mirror has started over, let the sink write a new record of this partition from the old \
+                 cluster, and run the command again"
+            }
+            Self::EmptyOriginal => "If they are copies of another topic, name that one with --old-topic",
+        }
+    }
 }
 
 impl fmt::Display for Defect {
@@ -94,6 +113,10 @@ impl fmt::Display for Defect {
             Self::Aborted => {
                 "the copy contains records of aborted transactions. Set \
                  consumer.isolation.level=read_committed in the mirror"
+            }
+            Self::Older => "the copy has older records after the position, which may be written already",
+            Self::EmptyOriginal => {
+                "the original has no records, so it cannot show whether those of the copy are written already"
             }
         })
     }

@@ -288,6 +288,53 @@ fn repeated_records_are_reported_on_their_side_of_the_position() {
 }
 
 #[test]
+fn a_copy_that_starts_over_is_reported_although_its_repeats_are_older_than_the_compared_records() {
+    for (original_end, copy_end) in [(4000, 4000), (4050, 4010), (9000, 4010)] {
+        let mut original = MemoryLog::of(0..original_end);
+        let mut copy = MemoryLog::of((0..copy_end).chain(0..original_end));
+
+        let found = find(&mut original, &mut copy, 4000, Some(3999)).unwrap();
+        assert_eq!(found.defects_after, BTreeSet::from([Defect::Older]), "{original_end}");
+    }
+}
+
+#[test]
+fn a_backdated_record_of_the_original_is_no_defect_wherever_it_is() {
+    for backdated in 1000..1500 {
+        let mut original = MemoryLog::of((0..2000).map(|time| if time == backdated { 5 } else { time }));
+        let mut copy = original.clone();
+        // The copy lacks the oldest records, so its window extends beyond that of the original.
+        copy.entries.drain(..990);
+        copy.facts.start = 990;
+
+        let found = find(&mut original, &mut copy, 1000, Some(999)).unwrap();
+        assert_eq!((found.offset, found.defects_after), (1000, BTreeSet::new()), "{backdated}");
+    }
+}
+
+#[test]
+fn a_position_is_proven_only_by_common_records_or_by_two_empty_logs() {
+    let empty = MemoryLog::default;
+    let full = || MemoryLog::of(0..10);
+    let expired = || full().expired_before(10);
+
+    for (case, mut original, mut copy, offset, is_proven) in [
+        ("both have the records", full(), full(), 10, true),
+        ("neither has ever had a record", empty(), empty(), 0, true),
+        ("both have expired", expired(), expired(), 10, true),
+        ("only the original has expired", expired(), full(), 10, false),
+        ("the copy has only older records", expired(), MemoryLog::of(0..5), 10, false),
+        ("only the copy has ever had records", empty(), full(), 0, false),
+    ] {
+        let time = (offset > 0).then_some(9);
+        assert_eq!(find(&mut original, &mut copy, offset, time).unwrap().is_proven, is_proven, "{case}");
+    }
+
+    let found = find(&mut empty(), &mut full(), 0, None).unwrap();
+    assert_eq!(found.defects_after, BTreeSet::from([Defect::EmptyOriginal]));
+}
+
+#[test]
 fn the_amount_that_is_read_does_not_depend_on_the_length_of_the_logs() {
     let mut original = MemoryLog::of(0..50_000);
     let mut copy = MemoryLog::of(1000..50_000);

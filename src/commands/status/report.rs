@@ -109,8 +109,11 @@ impl SinkProblem {
     }
 
     fn without_row(sink: &SinkStatus, partition: &PartitionStatus) -> Self {
-        let advice = partition.advice.as_ref().map(|advice| format!(". {advice}")).unwrap_or_default();
-        let reason = partition.state_reason.clone().unwrap_or_default() + &advice;
+        let mut reason = partition.state_reason.clone().unwrap_or_default();
+        for advice in partition.advice.iter().chain(&partition.alternatives) {
+            reason += &format!(". {advice}");
+        }
+
         Self {
             topic: Some(partition.topic.clone()),
             partition: Some(partition.partition),

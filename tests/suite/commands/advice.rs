@@ -230,7 +230,8 @@ async fn suggested_command_continues_after_a_rename_on_sqlite() {
     eventually(TIMEOUT, is_suggested).await;
 
     run_in_shell(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
-    run_in_shell(&config, &commands[0]).await.assert_success();
+    let output = run_in_shell(&config, &commands[0]).await.assert_success();
+    assert!(output.contains("s: orders: from orders to orders_v2"), "{output}");
     eventually_within(
         TIMEOUT,
         || pipeline.schema.file.count("(SELECT DISTINCT seq FROM orders_v2)"),

@@ -13,7 +13,8 @@ use super::operator::{LOCK_TIMEOUT, RecordTimes, lock_topic, reset_within, updat
 use super::statement::verbatim;
 use super::{QueryParameter, Session, SqlStore, SqlTransaction};
 
-/// Gives the offset rows of a topic the name of its copy and resets them, in one transaction.
+/// Gives the offset rows of a topic the name of its copy and resets them, in one transaction. They replace
+/// any rows that this name has.
 pub(super) async fn move_to_copy<S: SqlStore>(
     store: &S,
     original: &OriginalOffsets,
@@ -27,12 +28,15 @@ pub(super) async fn move_to_copy<S: SqlStore>(
     let retired = TopicIdentity { name: original.topic.clone(), ..reset.topic.clone() };
     update_topic_id(store, &mut transaction, &retired).await?;
     let stored = lock_topic(store, &mut transaction, &original.topic).await?;
-    let copy_has_offsets = !lock_topic(store, &mut transaction, copy).await?.is_empty();
-    original.require_unchanged(stored, copy, copy_has_offsets)?;
+    let replaced = lock_topic(store, &mut transaction, copy).await?;
+    original.require_unchanged(stored, copy, replaced)?;
 
     if *original.topic != *copy {
         let (reason, removals) = original.removals(reset);
         write_moves(store, &mut transaction, &EventKind::Reset.with_reason(&reason), &removals).await?;
+
+        let delete = "DELETE FROM @offsets@ WHERE consumer_group = $1 AND topic = $2";
+        transaction.execute(delete, &[store.group().into(), copy.into()]).await?;
         let rename = "UPDATE @offsets@ SET topic = $3 WHERE consumer_group = $1 AND topic = $2";
         transaction.execute(rename, &[store.group().into(), (&*original.topic).into(), copy.into()]).await?;
         clear_completeness(store, &mut transaction, &original.topic).await?;

@@ -59,12 +59,13 @@ pub fn command(words: impl Display) -> String {
 }
 
 /// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same. Among several sinks,
-/// `resume orders` would mean the whole sink and not its topic.
+/// `resume orders` would mean the whole sink and not its topic. So would `reset orders --to copy`.
 fn without_implied_sink(line: &str, implied: &[String], is_only_sink: bool) -> String {
     let mut words: Vec<&str> = line.split(' ').collect();
     if let [command, sink, argument, rest @ ..] = &words[..]
         && implied.iter().any(|name| name == sink)
         && rest.first().is_none_or(|next| next.starts_with("--"))
+        && !rest.starts_with(&["--to", "copy"])
         && argument.split_once('/').map_or(
             (*command == "reset" || (*command == "resume" && is_only_sink)) && argument == sink,
             |(topic, _)| topic == *sink,
@@ -103,6 +104,7 @@ mod tests {
             "resume orders orders",
             "resume web web/1",
             "reset orders orders refunds",
+            "reset orders orders --to copy",
         ] {
             assert_eq!(shortened(line), line);
         }

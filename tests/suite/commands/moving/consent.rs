@@ -72,6 +72,56 @@ async fn a_failover_with_dedupe_needs_no_consent() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
+async fn event_ids_that_contain_the_topic_do_not_protect_a_renamed_copy() {
+    let lines = format!("dedupe = ['topic', 'value.id']\n{INSERTS}");
+    let clusters = TwoClusters::<Schema>::new("old.", &lines).await;
+    clusters.write_half().await;
+
+    clusters.cli(FAILOVER).await.assert_failure(REFUSED, "--write-again");
+    let refusal = clusters.refusal(START_OVER, "a second time").await;
+    clusters.follow(&refusal.replace("OLD_CONFIG", "old.toml"), "--to copy").await.assert_success();
+    clusters.succeed(RUN).await;
+    clusters.assert_rows(40, 40).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_timestamps_of_the_brokers_decide_neither_a_failover_nor_a_reset() {
+    for prefix in ["", "old."] {
+        let mut clusters = TwoClusters::<Sqlite>::new("unused.", INSERTS).await;
+        clusters.copy = format!("{prefix}{}", clusters.topic);
+        clusters.new.create_topic(&clusters.copy, 3, &[("message.timestamp.type", "LogAppendTime")]).await;
+        clusters.write_half().await;
+
+        clusters.cli(START_OVER).await.assert_failure(REFUSED, "up to 34 copied records");
+        let refusal = clusters.refusal(&format!("{FAILOVER} --write-again"), "LogAppendTime").await;
+        clusters.follow(&refusal, "--to earliest").await.assert_success();
+        clusters.succeed(RUN).await;
+        clusters.assert_rows(54, 40).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_topic_that_only_looks_like_a_copy_starts_with_the_printed_command() {
+    for (name, options) in [("backdated", ""), ("shared", "into_rows = 'accept'\n")] {
+        let mut clusters = TwoClusters::<Sqlite>::new("unused.", &format!("{options}{INSERTS}")).await;
+        clusters.old.produce(&clusters.topic, clusters.records(20..40)).await;
+        clusters.succeed(RUN_OLD).await;
+        clusters.copy = name.to_owned();
+        clusters.new.create_topic(name, 3, &[]).await;
+        clusters.new.produce(name, clusters.records(0..20)).await;
+
+        let log = clusters.cli(RUN).await.err;
+        assert!(log.contains("may have copies"), "{log}");
+        clusters.follow(&log, "--to earliest").await.assert_success();
+        clusters.succeed(RUN).await;
+        clusters.assert_rows(40, 40).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_topic_with_only_new_records_is_reset_without_consent() {
     let clusters = TwoClusters::<Sqlite>::new("", INSERTS).await;
     clusters.old.produce(&clusters.topic, clusters.records(0..16)).await;
@@ -195,7 +245,11 @@ async fn offsets_that_have_a_successor_do_not_hold_back_new_topics() {
     clusters.succeed(&format!("--config old.toml reset {topic} --to latest --reason test")).await;
 
     new.produce(copy, [Record::to(0).value(r#"{"id":98}"#)]).await;
-    let output = clusters.cli(START_OVER).await;
+    clusters
+        .cli(START_OVER)
+        .await
+        .assert_failure(REFUSED, "If the records are not copies, add --write-again");
+    let output = clusters.cli(&format!("{START_OVER} --write-again")).await;
     assert!(output.err.contains("Stop every such process"), "{}", output.err);
     output.assert_success();
 

@@ -4,6 +4,7 @@
 mod consent;
 mod mirror_maker;
 mod positions;
+mod returning;
 
 use std::ops::Range;
 use std::time::UNIX_EPOCH;
@@ -95,6 +96,28 @@ impl<P: TestDatabase> TwoClusters<P> {
 
     async fn succeed(&self, line: &str) -> String {
         self.cli(line).await.assert_success()
+    }
+
+    /// Runs the first command in a message that contains `part`.
+    async fn follow(&self, message: &str, part: &str) -> CommandOutput {
+        let command = |rest: &str| {
+            let (words, rest) = rest.split_once(" --reason ")?;
+            let (_, after_reason) = rest.split_once(' ').unwrap_or_default();
+            let config =
+                if after_reason.starts_with("--config old.toml") { " --config old.toml" } else { "" };
+            Some(format!("{words} --reason test{config}"))
+        };
+        let mut commands = message.split("run: oncesink ").skip(1).filter_map(command);
+        let line = commands.find(|line| line.contains(part)).unwrap_or_else(|| panic!("{part}: {message}"));
+        self.cli(&line).await
+    }
+
+    /// Runs a command that must be refused with a message that contains `text`, and returns the message.
+    async fn refusal(&self, line: &str, text: &str) -> String {
+        let output = self.cli(line).await;
+        let message = output.err.clone();
+        output.assert_failure(REFUSED, text);
+        message
     }
 
     async fn assert_rows(&self, rows: i64, distinct: i64) {

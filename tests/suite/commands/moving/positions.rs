@@ -133,7 +133,7 @@ async fn all_topics_move_although_their_last_records_have_expired() {
     old.delete_records(topic, 0, 10).await;
     old.delete_records(&idle, 0, 5).await;
 
-    clusters.succeed(MOVE).await;
+    assert!(clusters.succeed(MOVE).await.contains("The positions are unproven"));
     clusters.cli(RUN_OLD).await.assert_failure(4, "another Kafka cluster");
     clusters.succeed(RUN).await;
     clusters.assert_rows(50, 50).await;

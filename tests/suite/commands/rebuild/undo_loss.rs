@@ -85,8 +85,9 @@ pub(super) async fn assert_undone<P: TestDatabase>(
 ) -> String {
     let ids = || pipeline.schema.texts("SELECT concat(id, '') FROM t ORDER BY id");
     let before = ids().await;
-    let output =
-        run_in(pipeline, &format!("reset % --to {to} --delete-rows --reason test")).await.assert_success();
+    let output = run_in(pipeline, &format!("reset % --to {to} --delete-rows --reason test")).await;
+    let warnings = output.err.clone();
+    let output = output.assert_success() + &warnings;
     assert!(output.contains(&format!("t: deleted {deleted} row")), "{output}");
     assert_eq!(pipeline.schema.count("t").await + deleted, before.len() as i64);
     pipeline.run_until_end().await;
@@ -246,7 +247,7 @@ async fn a_range_near_the_limit_of_retention_gets_a_warning() {
     assert_eq!((warns("9").await, warns("10").await), (true, false));
     pipeline.kafka.delete_records(&pipeline.topic, 0, 12).await;
     assert!(warns("earliest").await);
-    assert!(assert_undone(&pipeline, 12, 8).await.contains("Warning: in 1 partition"));
+    assert_eq!(assert_undone(&pipeline, 12, 8).await.matches("Warning: in 1 partition").count(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

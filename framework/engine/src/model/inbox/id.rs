@@ -47,6 +47,12 @@ impl DedupeOptions {
         self.window
     }
 
+    /// Returns whether the name of the topic is a part of the id.
+    #[doc(hidden)]
+    pub fn includes_topic(&self) -> bool {
+        self.paths.contains(&Path::Topic)
+    }
+
     /// Deduplicates by an id that consists of several parts. Each part is a path as for
     /// [`DedupeOptions::by`], or `topic`.
     ///

@@ -8,6 +8,9 @@ use crate::model::outbox::LEDGER_PREFIX;
 use crate::model::record::TopicPartition;
 use crate::util::command_hints::command;
 
+const CONTINUE_IN_COPY: &str = "To continue in a mirrored copy";
+const ONLY_NEW_RECORDS: &str = "If the topic has only new records";
+
 /// The stored offsets from which the positions in a copy were derived.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -16,41 +19,41 @@ pub struct OriginalOffsets {
     pub topic: Arc<str>,
     /// Each partition number with its stored offset.
     pub offsets: Vec<(i32, i64)>,
+    /// The offsets that are stored under the name of the copy, and that the move replaces.
+    replaced: Vec<(i32, i64)>,
 }
 
 impl OriginalOffsets {
-    /// Describes all partitions of a topic.
-    pub fn new(topic: Arc<str>, mut offsets: Vec<(i32, i64)>) -> Self {
+    /// Describes all partitions of a topic, and the offsets that are stored under the name of its copy.
+    pub fn new(topic: Arc<str>, mut offsets: Vec<(i32, i64)>, mut replaced: Vec<(i32, i64)>) -> Self {
         offsets.sort_unstable();
-        Self { topic, offsets }
+        replaced.sort_unstable();
+        Self { topic, offsets, replaced }
     }
 
     /// Decides whether a move is still valid. The store must prevent changes of the offsets that it passes in.
     ///
     /// # Errors
-    /// Refuses if the original's offsets have changed, or if a copy with another name has offsets of its own.
+    /// Refuses if the offsets of the original, or those under the name of the copy, have changed.
     pub fn require_unchanged(
         &self,
-        mut stored: Vec<(i32, i64)>,
+        stored: Vec<(i32, i64)>,
         copy: &str,
-        copy_has_offsets: bool,
+        replaced: Vec<(i32, i64)>,
     ) -> Result<(), CommandError> {
-        stored.sort_unstable();
-        if stored != self.offsets {
-            return Err(CommandError::Refused(format!(
-                "the stored offsets of {} changed during the search, so a process is still writing its \
-                 records; the topic was not moved. Stop or pause the sink, and run the command again",
-                self.topic
-            )));
-        }
+        let current = Self::new(Arc::clone(&self.topic), stored, replaced);
+        let changed = if current.offsets != self.offsets {
+            &*self.topic
+        } else if current.replaced != self.replaced {
+            copy
+        } else {
+            return Ok(());
+        };
 
-        if copy_has_offsets && *self.topic != *copy {
-            return Err(CommandError::Refused(format!(
-                "{copy} already has stored offsets, so it cannot take over those of {}",
-                self.topic
-            )));
-        }
-        Ok(())
+        Err(CommandError::Refused(format!(
+            "the stored offsets of {changed} changed during the search, so a process is still writing its \
+             records; the topic was not moved. Stop or pause the sink, and run the command again"
+        )))
     }
 
     /// Returns the reason and the offsets of the events that end the history of the original name.
@@ -84,12 +87,31 @@ pub fn remedies(sink: &str, topic: &str) -> Vec<(&'static str, String)> {
         return vec![("To begin a new ledger in this cluster", start_over)];
     }
 
-    let find = command(format_args!("reset {sink} --to copy --from OLD_CONFIG --reason \"...\""));
-    vec![("To continue in a mirrored copy", find), ("If the topic has only new records", start_over)]
+    vec![(CONTINUE_IN_COPY, move_command(sink)), (ONLY_NEW_RECORDS, start_over)]
 }
 
 /// Returns the [`remedies`] as sentences.
 pub fn advice(sink: &str, topic: &str) -> String {
     let sentence = |(purpose, command)| format!("{purpose}, run: {command}");
     Vec::from_iter(remedies(sink, topic).into_iter().map(sentence)).join(". ")
+}
+
+/// Returns the advice for a topic that has no stored offsets, and whose records may already be written.
+pub fn advice_without_offsets(sink: &str, topic: &str) -> String {
+    if topic.starts_with(LEDGER_PREFIX) {
+        return advice(sink, topic);
+    }
+
+    let start = start_command(sink, topic);
+    format!("{CONTINUE_IN_COPY}, run: {}. {ONLY_NEW_RECORDS}, run: {start}", move_command(sink))
+}
+
+/// Returns the command that starts a topic without stored offsets. It needs `--write-again`, because only the
+/// operator knows that the rows in the target came from other records.
+pub fn start_command(sink: &str, topic: &str) -> String {
+    command(format_args!("reset {sink} {topic} --to earliest --write-again --reason \"...\""))
+}
+
+fn move_command(sink: &str) -> String {
+    command(format_args!("reset {sink} --to copy --from OLD_CONFIG --reason \"...\""))
 }

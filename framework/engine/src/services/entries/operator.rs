@@ -99,7 +99,7 @@ impl GroupEntries {
                     topic.partitions = i32::try_from(to.len()).unwrap_or(i32::MAX);
                     let mut entries = change.topic_partitions(&reset.topic.name).await?;
                     if let Some(original) = original {
-                        entries = change.hand_over(original, reset, !entries.is_empty()).await?;
+                        entries = change.hand_over(original, reset, &entries).await?;
                     }
                     let offsets = entries.iter().map(|(place, entry)| (place.partition, entry.offset));
                     operator_rules::reset_all(reset.topic, to, &Vec::from_iter(offsets))
@@ -199,17 +199,21 @@ impl Change {
         &mut self,
         original: &OriginalOffsets,
         reset: &ResetRequest<'_>,
-        copy_has_offsets: bool,
+        replaced: &[(TopicPartition, PartitionEntry)],
     ) -> Result<Vec<(TopicPartition, PartitionEntry)>, CommandError> {
         let key = self.entries.keys.topic(&original.topic);
         let topic: TopicEntry = self.read(&key).await?.unwrap_or_default();
         let mut entries = self.topic_partitions(&original.topic).await?;
         let offsets = entries.iter().map(|(place, entry)| (place.partition, entry.offset)).collect();
-        original.require_unchanged(offsets, &reset.topic.name, copy_has_offsets)?;
+        let copy_offsets = replaced.iter().map(|(place, entry)| (place.partition, entry.offset)).collect();
+        original.require_unchanged(offsets, &reset.topic.name, copy_offsets)?;
         if original.topic == reset.topic.name {
             return Ok(entries);
         }
 
+        for (place, _) in replaced {
+            self.delete(self.entries.keys.partition(place));
+        }
         for (place, entry) in &mut entries {
             self.delete(self.entries.keys.partition(place));
             place.topic = reset.topic.name.clone();

@@ -57,7 +57,7 @@ impl<S: Store> CopyCheck<'_, S> {
                 let reason = format!(
                     "{table} was filled from another Kafka cluster, and topic {topic} may have copies of those \
                      records. {}",
-                    copies::advice(self.sink, topic)
+                    copies::advice_without_offsets(self.sink, topic)
                 );
                 found.insert(Arc::clone(topic), reason);
             }

@@ -66,8 +66,10 @@ pub(crate) struct PartitionHalt {
     /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
     /// differs.
     pub(crate) renamed: bool,
-    /// Whether the row belongs to another Kafka cluster, or may have been moved to one.
+    /// Whether the row belongs to another Kafka cluster.
     pub(crate) is_other_cluster: bool,
+    /// Whether the partition has no row, as after a move to a copy with another name.
+    pub(crate) may_be_moved: bool,
     /// Whether the store has no record of the topic, so that only a reset of the whole topic works.
     pub(crate) is_topic_lost: bool,
 }
@@ -86,6 +88,7 @@ impl PartitionHalt {
             read_to: None,
             renamed: false,
             is_other_cluster: false,
+            may_be_moved: false,
             is_topic_lost: false,
         }
     }
@@ -193,6 +196,8 @@ impl PartitionHalt {
             )
         } else if self.is_other_cluster {
             crate::model::store::copies::advice(sink, topic)
+        } else if self.may_be_moved {
+            crate::model::store::copies::advice_without_offsets(sink, topic)
         } else {
             format!("To start over in this topic, run: {}", reset("earliest"))
         }
@@ -208,7 +213,8 @@ impl PartitionHalt {
         Self {
             // The cluster and topic ids are compared before the sink's name, so they are known to match.
             renamed: refusal.what == Refusal::SINK,
-            is_other_cluster: refusal.what == Refusal::CLUSTER || refusal.may_be_moved(),
+            is_other_cluster: refusal.what == Refusal::CLUSTER,
+            may_be_moved: refusal.may_be_moved(),
             ..Self::refused(refusal.to_string())
         }
     }
