@@ -8,6 +8,7 @@ mod metrics;
 mod pipeline;
 mod quickstart;
 mod reference;
+mod sessions;
 mod troubleshooting;
 
 use oncesink_test_support::documents::Page;
