@@ -2,7 +2,8 @@
 //! addresses in `OLD_KAFKA` and `NEW_KAFKA`. It stops them when the command has ended.
 //!
 //! The old cluster has the topic `orders` with three partitions. Each of its topics is copied with the prefix
-//! `old.`. The variable `MIRROR_PROPERTIES` can have further properties for MirrorMaker, one on each line.
+//! `old.`. If you create `orders` in the new cluster, it is copied back as `new.orders`. The variable
+//! `MIRROR_PROPERTIES` can have further properties for MirrorMaker, one on each line.
 
 use std::process::{Command, ExitCode};
 

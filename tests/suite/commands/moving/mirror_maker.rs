@@ -1,4 +1,5 @@
-//! Follows the manual's planned move with a real MirrorMaker 2, while a producer keeps sending records.
+//! Follows the manual's planned move with a real MirrorMaker 2, while a producer keeps sending records. The sink
+//! moves and returns twice: once before the producer has moved, and once after it.
 
 use std::cell::Cell;
 
@@ -17,9 +18,9 @@ on_both!(
 
 const BURST: i64 = 60;
 
-fn config<P: TestDatabase>(db: &P, kafka: &Kafka, topic: &str) -> String {
+fn config<P: TestDatabase>(db: &P, kafka: &Kafka, topics: &[&str]) -> String {
     format!(
-        "kafka.brokers = '{}'\nhttp.listen = '127.0.0.1:0'\n[sinks.shop]\ntopics = ['{topic}']\n\
+        "kafka.brokers = '{}'\nhttp.listen = '127.0.0.1:0'\n[sinks.shop]\ntopics = {topics:?}\n\
          target = {{ kind = '{}', url = '{}' }}\n[[sinks.shop.table]]\ntable = 'orders'\n\
          [[sinks.shop.table]]\ntable = 'totals'\ncolumns.p = 'partition'\n\
          columns.n = {{ from = 'value.id', add = true }}\n",
@@ -30,19 +31,27 @@ fn config<P: TestDatabase>(db: &P, kafka: &Kafka, topic: &str) -> String {
 }
 
 fn command(from: &str, to: &str) -> Launch {
-    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("old.toml", from).file("oncesink.toml", to)
+    Launch::new(env!("CARGO_BIN_EXE_oncesink"))
+        .file("old.toml", from)
+        .file("new.toml", from)
+        .file("oncesink.toml", to)
 }
 
 fn burst(first: i64) -> impl Iterator<Item = Record> {
     (first..first + BURST).map(|id| Record::to((id % 3) as i32).value(format!("{{\"id\":{id}}}")))
 }
 
-/// Runs the commands of the manual's first example, of which the last one starts the sink.
-async fn follow_manual(from: &str, to: &str, mirror: &MirrorMaker) -> Process {
-    let page = Page::read("docs/operations/moving.md");
-    let example =
-        Page { name: page.name.clone(), text: format!("```console\n{}\n```", page.blocks("console")[0]) };
-    let commands = example.commands();
+/// Returns the commands of the first example under a heading of the manual.
+fn example(heading: &str) -> Vec<Vec<String>> {
+    let Page { name, text } = Page::read("docs/operations/moving.md");
+    let (_, section) = text.split_once(&format!("### {heading}\n")).expect(heading);
+    let section = Page { name, text: section.to_owned() };
+    let text = format!("```console\n{}\n```", section.blocks("console")[0]);
+    Page { text, ..section }.commands()
+}
+
+/// Runs the commands of an example, of which the last one starts the sink.
+async fn follow(commands: &[Vec<String>], from: &str, to: &str, mirror: &MirrorMaker) -> Process {
     let (run, steps) = commands.split_last().unwrap();
     let launch = |words: &[String]| command(from, to).args(words[1..].iter().map(String::as_str));
 
@@ -76,48 +85,75 @@ async fn inserts_and_totals_move_and_return_under_a_steady_stream<P: TestDatabas
     let start = || KafkaCluster::start(KafkaOptions::one().heap_mb(256));
     let (old, new) = tokio::join!(start(), start());
     old.create_topic("orders", 3, &[]).await;
+    new.create_topic("orders", 3, &[]).await;
     let db = P::make("mirror_maker").await;
     db.execute("CREATE TABLE orders (id bigint); CREATE TABLE totals (p integer PRIMARY KEY, n bigint)")
         .await;
 
-    let on_old = config(&db, &old, "orders");
-    let on_new = config(&db, &new, "old.orders");
-    let finish = async |line: &str| {
-        command_output(command(&on_new, &on_old).args(line.split(' ')).run(TIMEOUT).await).assert_success()
+    let on_old = config(&db, &old, &["orders"]);
+    let on_copy = config(&db, &new, &["old.orders"]);
+    let on_new = config(&db, &new, &["old.orders", "orders"]);
+    let back_on_old = config(&db, &old, &["orders", "new.orders"]);
+    let finish = async |config: &str, line: &str| {
+        command_output(command(&on_new, config).args(line.split(' ')).run(TIMEOUT).await).assert_success()
     };
 
     // The oldest records expire before the mirror starts.
-    finish("migrate").await;
+    finish(&on_old, "migrate").await;
     old.produce("orders", burst(0)).await;
-    finish("run --until-end").await;
+    finish(&on_old, "run --until-end").await;
     old.delete_records("orders", 0, BURST / 3).await;
     let mirror = MirrorMaker::start(&old, &new, "");
 
-    let is_done = Cell::new(false);
+    let producer_cluster = Cell::new(Some(&old));
     let stream = async {
         let mut produced = BURST;
-        while !is_done.get() {
-            old.produce("orders", burst(produced)).await;
-            old.produce_aborted("orders", burst(1_000_000_000)).await;
-            old.produce_committed("orders", burst(produced + BURST)).await;
+        while let Some(kafka) = producer_cluster.get() {
+            kafka.produce("orders", burst(produced)).await;
+            kafka.produce_aborted("orders", burst(1_000_000_000)).await;
+            kafka.produce_committed("orders", burst(produced + BURST)).await;
             produced += 2 * BURST;
         }
         produced
     };
     let moves = async {
-        let mut process = command(&on_new, &on_old).arg("run").start();
-        for (from, to) in [(&on_old, &on_new), (&on_new, &on_old)].repeat(2) {
+        let move_sink = example("Moving the sink");
+        let move_producers = example("Moving the producers");
+        let move_back = example("Moving back");
+        let step = async |commands: &[Vec<String>], from: &str, to: &str| {
+            let process = follow(commands, from, to, &mirror).await;
             stop_after_progress(process, &db).await;
-            process = follow_manual(from, to, &mirror).await;
-        }
+        };
+        stop_after_progress(command(&on_new, &on_old).arg("run").start(), &db).await;
+
+        // The producer stays, so the move back does without its first command.
+        step(&move_sink, &on_old, &on_copy).await;
+        step(&move_producers, &on_old, &on_new).await;
+        step(&move_back[1..], &on_new, &on_old).await;
+
+        step(&move_sink, &on_old, &on_copy).await;
+        let process = follow(&move_producers, &on_old, &on_new, &mirror).await;
+        producer_cluster.set(Some(&new));
+        let own_records = "SELECT count(*) FROM kafka_offsets WHERE topic = 'orders' AND last_offset > 0";
+        eventually_within(TIMEOUT, || db.number(own_records), |partitions| *partitions == 3).await;
         stop_after_progress(process, &db).await;
-        is_done.set(true);
+        step(&move_back, &on_new, &back_on_old).await;
+
+        producer_cluster.set(Some(&old));
+        stop_after_progress(command(&on_new, &back_on_old).arg("run").start(), &db).await;
+        producer_cluster.set(None);
     };
     let (produced, ()) = tokio::join!(stream, moves);
 
+    // The last records from the new cluster may still be in the mirror.
+    let process = command(&on_new, &back_on_old).arg("run").start();
+    eventually_within(2 * TIMEOUT, || db.count("orders"), |count| *count >= produced).await;
+    process.terminate();
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+
     old.wait_decided("orders").await;
-    finish("run --until-end").await;
-    finish("verify --allow-unverified").await;
+    finish(&back_on_old, "run --until-end").await;
+    finish(&back_on_old, "verify --allow-unverified").await;
     let mut total = 0;
     for partition in 0..3 {
         total += db.number(&format!("SELECT n FROM totals WHERE p = {partition}")).await;

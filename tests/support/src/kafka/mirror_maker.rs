@@ -11,8 +11,8 @@ use crate::{ports, programs};
 pub struct MirrorMaker(Process);
 
 impl MirrorMaker {
-    /// Starts to copy every topic `NAME` of `old` to `old.NAME` in `new`, without waiting. `overrides` has
-    /// further properties, which take precedence.
+    /// Starts to copy every topic `NAME` of `old` to `old.NAME` in `new`, and `orders` of `new` to
+    /// `new.orders` in `old`, without waiting. `overrides` has further properties, which take precedence.
     pub fn start(old: &Kafka, new: &Kafka, overrides: &str) -> Self {
         let jars = cached_jars("mirror-maker", include_str!("../../mirror-maker/pom.xml"));
         let documented = Page::read("docs/operations/moving.md").blocks("properties").join("\n");
@@ -43,7 +43,7 @@ impl MirrorMaker {
             .file("mirror.properties", &properties)
             .args(SMALL_JVM.iter().copied())
             .args(["-cp", &install::class_path(&jars), "org.apache.kafka.connect.mirror.MirrorMaker"])
-            .args(["mirror.properties", "--clusters", "new"]);
+            .arg("mirror.properties");
         Self(launch.start())
     }
 
