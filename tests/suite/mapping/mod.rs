@@ -20,5 +20,6 @@ mod round_trips;
 mod schema_files;
 mod server_costs;
 mod tables;
+mod timestamp_triggers;
 mod triggers;
 mod unused_fields;

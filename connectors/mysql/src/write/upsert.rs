@@ -187,8 +187,10 @@ impl<'p> Script<'p> {
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
     pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         // A missing row cannot be locked. Writers may share the keys of an unordered step or of totals, and
-        // would often create each other's rows.
-        let expects_other_writers = !step.is_ordered || !step.work.changes.merge().sums.is_empty();
+        // would often create each other's rows. With a timestamp trigger, even complete records can need a
+        // lookup, and writing each new row singly would be much slower than the server's upsert.
+        let prefers_one_insert = step.is_ordered || step.work.table.behaviour.has_row_triggers();
+        let expects_other_writers = !prefers_one_insert || !step.work.changes.merge().sums.is_empty();
 
         for (expected, rows) in self.split_by_forecast(&step.rows) {
             match expected {

@@ -64,10 +64,12 @@ fn add_wasted_sequences(table: &mut Table) {
     }
 }
 
-/// Row triggers observe the order of the rows. One statement can keep that order and spare a sequence only if
-/// it draws the numbers itself.
+/// One statement can spare a sequence without drawing the numbers itself only if no trigger needs to see the
+/// rows in order, or as proposed inserts.
 fn add_unusable_sequences(table: &mut Table) {
-    if !table.behaviour.has_row_triggers() || table.triggers_need_single_rows(true) {
+    let needs_upsert =
+        table.behaviour.triggers_observe_order(&table.columns) || table.behaviour.insert_triggers.is_some();
+    if !needs_upsert || table.triggers_need_single_rows(true) {
         return;
     }
 

@@ -107,13 +107,15 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     })
 }
 
-fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
+/// Returns whether the table could notice in which order these columns of the rows are updated.
+pub(super) fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
     let TableChanges { table, key, .. } = run.step.work;
     let may_change = |column: &usize| {
         !key.contains(column)
             && (stored.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
     };
-    let is_observed = (table.behaviour.has_row_triggers() && !run.step.work.has_harmless_triggers())
+    let is_observed = (table.behaviour.triggers_observe_order(&table.columns)
+        && !run.step.work.has_harmless_triggers())
         || table.behaviour.related_columns.iter().any(may_change);
     let may_repeat_key = !key.iter().all(|column| table.knows_equal_keys(*column));
     is_observed || may_repeat_key

@@ -5,8 +5,9 @@
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
 //! collapsed into another record with the same key.
 //!
-//! A net change has one place in the batch. If triggers can see it, that is the place of its last record, and
-//! otherwise that of its first. Rows are not folded if moving either of them could affect other keys.
+//! A net change has one place in the batch. If the table observes the order of all changes, that is the place
+//! of its last record, and otherwise that of its first. Rows are not folded if moving either of them could
+//! affect other keys.
 
 use oncesink_engine::Counts;
 
@@ -370,9 +371,9 @@ impl NetChange {
         self.place.change + 1 == entry.place.change
     }
 
-    /// Returns whether folding would postpone `put` although the records after it may depend on it.
+    /// Returns whether `put` must be written by itself, because other records or a trigger may depend on it.
     fn must_stay<T>(&self, entry: &FoldInput<'_, '_, T>) -> bool {
-        entry.rules.order == WriteOrder::AllByRecord && !self.can_move
+        entry.rules.keeps_fixed_rows && !self.can_move
     }
 
     /// Returns whether a later row may leave other values in the related columns than `put` does.

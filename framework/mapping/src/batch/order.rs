@@ -2,10 +2,13 @@
 //!
 //! Invariant: changes are reordered or merged across other records only if the table cannot tell. Running
 //! totals are the one exception, because the partitions of a topic usually share their keys.
+//!
+//! A timestamp trigger needs no order between different rows. It can only tell which records of one key are
+//! merged, so the order does not decide that.
 
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::Table;
 
 /// The place of a change among all changes of its batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,6 +37,9 @@ pub(crate) struct OrderRules {
     pub(crate) order: WriteOrder,
     /// A change to one of these columns can depend on the records before it, and later records on it.
     pub(crate) related_columns: Vec<usize>,
+    /// Whether a row stays a change of its own if it cannot be postponed. Merging it with a later record would
+    /// also hide an update from a timestamp trigger.
+    pub(crate) keeps_fixed_rows: bool,
     /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
     /// refer to it.
     pub(crate) first_row_can_move: bool,
@@ -44,11 +50,15 @@ pub(crate) struct OrderRules {
 impl OrderRules {
     pub(crate) fn new<T: Table>(topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Self {
         let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
+        // The trigger of one table may read the other tables of the topic.
+        let needs_each_record = topic.mappings().any(Mapping::needs_each_record);
         let observes_all = |mapping: &Mapping<T>| {
             let behaviour = mapping.table.behaviour();
             // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
             let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
-            behaviour.has_row_triggers() || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
+            behaviour.triggers_observe_order(mapping.table.columns())
+                || (behaviour.has_row_triggers() && (needs_each_record || trigger_sets_version(mapping)))
+                || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
         };
         // The deletes of a table run before the other tables, and its rows after them. They can be brought
         // into one order only if the totals between them give up theirs.
@@ -66,24 +76,27 @@ impl OrderRules {
         } else {
             WriteOrder::ByKey
         };
-        let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
-        // The trigger of one table may read the other tables of the topic.
-        let may_merge_rows = has_sums(mapping)
-            || order != WriteOrder::AllByRecord
-            || !topic.mappings().any(Mapping::needs_each_record);
 
-        Self { order, related_columns, first_row_can_move, may_merge_rows }
+        let keeps_fixed_rows = order == WriteOrder::AllByRecord
+            || (mapping.table.behaviour().has_row_triggers() && !has_sums(mapping));
+        let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
+        let may_merge_rows = has_sums(mapping) || order != WriteOrder::AllByRecord || !needs_each_record;
+
+        Self { order, related_columns, keeps_fixed_rows, first_row_can_move, may_merge_rows }
     }
+}
+
+/// Returns whether a timestamp trigger sets the column of `newer`. The moment at which a row is written then
+/// decides which later records are ignored.
+fn trigger_sets_version<T: Table>(mapping: &Mapping<T>) -> bool {
+    let Some(version) = mapping.merge.version else { return false };
+    let name = &mapping.table.columns()[version].name;
+    mapping.table.behaviour().triggers.iter().any(|trigger| trigger.is_timestamp && trigger.sets(name))
 }
 
 /// Returns the columns of an encoded row, besides its key, that decide how it relates to other rows.
 fn related_columns<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
-    let behaviour = mapping.table.behaviour();
-    let columns = mapping.table.columns();
-    let mut related = behaviour.related_columns.clone();
-    if related.iter().any(|column| columns[*column].takes == AcceptedValueKind::Generated) {
-        related.extend(&behaviour.checked_columns);
-    }
+    let related = mapping.table.behaviour().related_columns_with_inputs(mapping.table.columns());
     let mut related = mapping.merge.bound_columns(&related).into_owned();
     related.retain(|column| !mapping.key.contains(column));
     related

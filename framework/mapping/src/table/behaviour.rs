@@ -1,6 +1,6 @@
 //! What a table can observe of the statements that write it, apart from the rows that they leave.
 
-use super::column::{Column, Table};
+use super::column::{AcceptedValueKind, Column, Table};
 use super::insert_triggers::InsertTriggers;
 use super::trigger::Trigger;
 use crate::dialect::SqlDialect;
@@ -46,6 +46,27 @@ impl TableBehaviour {
     /// Returns whether a trigger may run for each row.
     pub fn has_row_triggers(&self) -> bool {
         self.has_hidden_triggers || self.triggers.iter().any(|trigger| trigger.is_for_each_row)
+    }
+
+    /// Returns whether the effect of a row trigger may depend on the order of different rows. A timestamp
+    /// trigger sees only its own row, so that is the case only if it sets a related column.
+    pub fn triggers_observe_order(&self, columns: &[Column]) -> bool {
+        let related = self.related_columns_with_inputs(columns);
+        let observes_order = |trigger: &Trigger| {
+            !trigger.is_timestamp || related.iter().any(|column| trigger.sets(&columns[*column].name))
+        };
+
+        self.has_hidden_triggers
+            || self.triggers.iter().any(|trigger| trigger.is_for_each_row && observes_order(trigger))
+    }
+
+    /// Returns the related columns, and those from which the server may generate one of them.
+    pub(crate) fn related_columns_with_inputs(&self, columns: &[Column]) -> Vec<usize> {
+        let mut related = self.related_columns.clone();
+        if related.iter().any(|column| columns[*column].takes == AcceptedValueKind::Generated) {
+            related.extend(&self.checked_columns);
+        }
+        related
     }
 
     /// Returns whether a foreign key may refer to this table. Case and schemas are ignored.

@@ -1,8 +1,8 @@
 //! Describes and classifies the triggers of a table.
 //!
 //! A *timestamp trigger* only sets columns of the new row to the current time. Every other trigger is
-//! *unknown code*. This one answer decides whether records are merged, and whether sinks share a session.
-//! Only `UPDATE OF` also keeps the records of a timestamp trigger from being merged.
+//! *unknown code*. This one answer decides whether records are merged and sorted by key, and whether sinks
+//! share a session. Only `UPDATE OF` also keeps the records of a timestamp trigger from being merged.
 //!
 //! Invariant: code is recognized only if all of it matches one of its database's [`TriggerForms`]. The
 //! absence of certain words proves nothing, because any function can have side effects.
@@ -23,7 +23,7 @@ pub struct Trigger {
     pub code: Vec<String>,
     /// The words of a WHEN clause that is not part of `code`.
     pub condition: Vec<String>,
-    /// The arguments of its function, in any encoding.
+    /// The arguments of its function in hexadecimal, each followed by a zero byte.
     pub arguments: String,
     /// Whether it runs before its event.
     pub is_before: bool,
@@ -43,6 +43,15 @@ pub struct Trigger {
     pub reads_whole_row: bool,
     /// Whether the code may do something for an INSERT that it does not do for an UPDATE.
     pub may_single_out_inserts: bool,
+}
+
+impl Trigger {
+    /// Returns whether a timestamp trigger sets this column. `moddatetime` receives the name as its argument.
+    pub(crate) fn sets(&self, column: &str) -> bool {
+        let name = column.to_lowercase();
+        (0..self.code.len()).any(|at| self.code[at] == name && is_assigned(&self.code, at))
+            || self.arguments.strip_suffix("00") == Some(hex::encode(column).as_str())
+    }
 }
 
 impl SqlDialect {

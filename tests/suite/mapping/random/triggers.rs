@@ -67,6 +67,10 @@ impl Effect {
         Self::Timestamp,
     ];
 
+    fn random(dice: &mut SeededRandom) -> Self {
+        if dice.chance(25) { Self::Log } else { dice.choose(&Self::ALL) }
+    }
+
     /// Returns the columns besides the key that the code reads.
     fn read_columns(self) -> &'static [&'static str] {
         match self {
@@ -134,7 +138,7 @@ struct Scenario {
 type Record = (u64, Vec<(&'static str, String)>);
 
 impl Scenario {
-    fn new(dice: &mut SeededRandom, database: Target) -> Self {
+    fn new(dice: &mut SeededRandom, database: Target, has_only_timestamps: bool) -> Self {
         let other_modes = [Mode::Totals, Mode::Update, Mode::InsertIgnore, Mode::Replace];
         let mode = if dice.chance(50) { Mode::Upsert } else { dice.choose(&other_modes) };
         let keys = dice.choose(&[3, 8, 30]);
@@ -144,14 +148,14 @@ impl Scenario {
         let count = dice.within(1..5);
         let mut nth = 1;
         while nth <= count {
-            nth += u64::from(scenario.add_trigger(dice, nth));
+            let effect = if has_only_timestamps { Effect::Timestamp } else { Effect::random(dice) };
+            nth += u64::from(scenario.add_trigger(dice, effect, nth));
         }
         scenario
     }
 
     /// Returns false if the database cannot have the trigger that was drawn.
-    fn add_trigger(&mut self, dice: &mut SeededRandom, nth: u64) -> bool {
-        let effect = if dice.chance(25) { Effect::Log } else { dice.choose(&Effect::ALL) };
+    fn add_trigger(&mut self, dice: &mut SeededRandom, effect: Effect, nth: u64) -> bool {
         let timing = dice.choose(&[Timing::Before, Timing::After]);
         let events = dice.choose(&["INSERT", "UPDATE", "DELETE", "INSERT UPDATE", "INSERT UPDATE DELETE"]);
 
@@ -332,9 +336,14 @@ async fn check(database: Target, url: &str) {
     let mut session = Session::open(url).await.unwrap();
     let function = if database == Target::Sqlite { "VIEW" } else { "FUNCTION" };
 
-    for seed in super::seeds("0..12") {
+    // A table with only timestamp triggers is written in another order, and is rarely drawn by chance.
+    let seeds = super::seeds("0..12");
+    let with_any_triggers = seeds.iter().map(|seed| (*seed, false));
+    let with_only_timestamps = seeds.iter().step_by(3).map(|seed| (*seed, true));
+
+    for (seed, has_only_timestamps) in with_any_triggers.chain(with_only_timestamps) {
         let mut dice = SeededRandom::new(seed);
-        let scenario = Scenario::new(&mut dice, database);
+        let scenario = Scenario::new(&mut dice, database, has_only_timestamps);
         for table in ["actual", "expected"] {
             session.execute(scenario.setup.replace(TABLE, table).trim()).await.expect(&scenario.setup);
         }
