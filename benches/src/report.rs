@@ -28,6 +28,8 @@ pub(crate) const NAMES: &[&str] = &[
     "large_partitioned",
     "large_partial",
     "large_updated_at",
+    "large_plain_updated_at",
+    "large_plain_deletes",
     "large_mysql",
     "natural_key_composite",
     "natural_key_integer",

@@ -6,6 +6,8 @@ use std::collections::HashSet;
 
 use oncesink_test_support::SeededRandom;
 
+use super::Workload;
+
 /// The table has the rows of each day of 2026, with IDs that begin at 1 and ascend with the days.
 pub(super) const DAYS: u64 = 365;
 
@@ -42,6 +44,8 @@ pub(super) struct Change {
     pub(super) status: &'static str,
     pub(super) amount: i32,
     pub(super) note: String,
+    /// Whether the row is deleted instead.
+    pub(super) is_delete: bool,
 }
 
 impl Change {
@@ -53,6 +57,10 @@ impl Change {
     }
 
     fn to_json(&self, fields: Fields) -> String {
+        if self.is_delete {
+            return "null".to_owned();
+        }
+
         let time = format!("\"{}T00:00:00Z\"", self.date());
         let values = [
             self.id.to_string(),
@@ -75,7 +83,12 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    pub(super) fn random(random: &mut SeededRandom, rows_per_day: u64, count: u64, fields: Fields) -> Self {
+    pub(super) fn random(
+        random: &mut SeededRandom,
+        rows_per_day: u64,
+        count: u64,
+        workload: &Workload,
+    ) -> Self {
         let mut seen = HashSet::new();
         let mut changes = Vec::new();
 
@@ -88,15 +101,27 @@ impl Changes {
                     status: random.choose(&STATUSES),
                     amount: random.within(0..1000) as i32,
                     note: format!("{:016x}{:016x}", random.number(), random.number()),
+                    is_delete: random.within(0..100) < workload.deleted_percent,
                 });
             }
         }
-        Self { fields, changes }
+        Self { fields: workload.fields, changes }
     }
 
-    /// Returns the values of the records.
-    pub(super) fn to_json(&self) -> Vec<String> {
-        self.changes.iter().map(|change| change.to_json(self.fields)).collect()
+    /// Returns the ID and the value of each record.
+    pub(super) fn to_records(&self) -> Vec<(i64, String)> {
+        self.changes.iter().map(|change| (change.id, change.to_json(self.fields))).collect()
+    }
+
+    /// Updates the IDs of the rows that are missing from the table.
+    pub(super) fn track_deleted(&self, deleted: &mut HashSet<i64>) {
+        for change in &self.changes {
+            if change.is_delete {
+                deleted.insert(change.id);
+            } else {
+                deleted.remove(&change.id);
+            }
+        }
     }
 
     /// Divides the changes into batches, and sorts each by key so that it visits each page only once.
@@ -114,6 +139,6 @@ impl Changes {
     }
 
     pub(super) fn total_amount(&self) -> u64 {
-        self.changes.iter().map(|change| change.amount as u64).sum()
+        self.changes.iter().filter(|change| !change.is_delete).map(|change| change.amount as u64).sum()
     }
 }

@@ -22,30 +22,34 @@ use crate::report::{Figure, median};
 enum Table {
     Plain,
     Partitioned,
-    /// The partitioned table, with a trigger that sets `updated_at`.
-    WithTrigger,
+    /// The plain table, with a trigger that sets `updated_at`.
+    PlainWithTrigger,
+    /// The partitioned table, with such a trigger.
+    PartitionedWithTrigger,
     Mysql,
 }
 
 impl Table {
     fn name(self) -> &'static str {
         match self {
-            Self::Plain | Self::Mysql => "plain",
-            Self::Partitioned | Self::WithTrigger => "partitioned",
+            Self::Plain | Self::PlainWithTrigger | Self::Mysql => "plain",
+            Self::Partitioned | Self::PartitionedWithTrigger => "partitioned",
         }
     }
 
     fn key(self) -> &'static [&'static str] {
         match self {
-            Self::Plain | Self::Mysql => &["id"],
-            Self::Partitioned | Self::WithTrigger => &["id", "created_at"],
+            Self::Plain | Self::PlainWithTrigger | Self::Mysql => &["id"],
+            Self::Partitioned | Self::PartitionedWithTrigger => &["id", "created_at"],
         }
     }
 
     fn target(self) -> &'static str {
         match self {
             Self::Plain | Self::Mysql => "<= 1.1",
-            Self::Partitioned | Self::WithTrigger => "<= 1.5",
+            Self::PlainWithTrigger => "<= 1.2",
+            Self::PartitionedWithTrigger => "<= 1.4",
+            Self::Partitioned => "<= 1.5",
         }
     }
 }
@@ -54,15 +58,31 @@ pub(crate) struct Workload {
     pub(crate) name: &'static str,
     table: Table,
     fields: Fields,
+    /// The share of the records that delete their rows. Only the plain table on Postgres supports deletes.
+    deleted_percent: u64,
 }
 
-/// The benchmarks, in the order in which they run. The trigger is never removed, so it comes last on Postgres.
-pub(crate) const ALL: [Workload; 5] = [
-    Workload { name: "large_plain", table: Table::Plain, fields: Fields::All },
-    Workload { name: "large_partitioned", table: Table::Partitioned, fields: Fields::All },
-    Workload { name: "large_partial", table: Table::Partitioned, fields: Fields::KeyAndTwo },
-    Workload { name: "large_updated_at", table: Table::WithTrigger, fields: Fields::AllButUpdatedAt },
-    Workload { name: "large_mysql", table: Table::Mysql, fields: Fields::All },
+impl Workload {
+    const fn new(name: &'static str, table: Table, fields: Fields) -> Self {
+        Self { name, table, fields, deleted_percent: 0 }
+    }
+}
+
+/// The benchmarks, in the order in which they run. Triggers are never removed and deleted rows are never
+/// restored, so those workloads come last on Postgres.
+pub(crate) const ALL: [Workload; 7] = [
+    Workload::new("large_plain", Table::Plain, Fields::All),
+    Workload::new("large_partitioned", Table::Partitioned, Fields::All),
+    Workload::new("large_partial", Table::Partitioned, Fields::KeyAndTwo),
+    Workload::new("large_updated_at", Table::PartitionedWithTrigger, Fields::AllButUpdatedAt),
+    Workload::new("large_plain_updated_at", Table::PlainWithTrigger, Fields::AllButUpdatedAt),
+    Workload {
+        name: "large_plain_deletes",
+        table: Table::PlainWithTrigger,
+        fields: Fields::AllButUpdatedAt,
+        deleted_percent: 5,
+    },
+    Workload::new("large_mysql", Table::Mysql, Fields::All),
 ];
 
 /// Runs the workloads on dedicated servers, one server at a time.
@@ -74,9 +94,7 @@ pub(crate) async fn measure(workloads: &[&Workload], kafka: &Kafka, rounds: usiz
     if !on_postgres.is_empty() {
         let mut server = postgres::Postgres::load().await;
         for workload in on_postgres {
-            if workload.table == Table::WithTrigger {
-                server.add_trigger().await;
-            }
+            server.add_trigger(workload.table).await;
             let trial = Trial::new(workload, kafka, &mut server).await;
             figures.push(figure(workload, &trial.run(rounds).await));
         }

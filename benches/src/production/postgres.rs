@@ -1,5 +1,5 @@
 //! The large tables on Postgres. The baseline is one prepared statement for each batch, with an array for
-//! each column.
+//! each column. If the batch has deletes, a statement for them precedes it in the same transaction.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::production::{PartitionedTable, TableStatistics, analyze_catalogue};
 
 use super::Table;
-use super::changes::{Changes, DAYS, Fields};
+use super::changes::{Change, Changes, DAYS, Fields};
 use super::server::{Counters, INDEXES, Server, execute, number};
 use crate::process::TIMEOUT;
 
@@ -27,11 +27,18 @@ const SETTINGS: [(&str, &str); 6] = [
 /// A partial record omits this column, so it cannot be written with `INSERT ... ON CONFLICT`.
 const REQUIRED_COLUMN: &str = "ALTER TABLE partitioned ALTER note SET NOT NULL";
 
+const TRIGGER_FUNCTION: &str = "
+    CREATE OR REPLACE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql
+        AS $$ BEGIN NEW.updated_at := now(); RETURN NEW; END $$";
+
+/// Two workloads use this trigger, and either can run alone.
+const PLAIN_TRIGGER: &str = "
+    DROP TRIGGER IF EXISTS touch ON plain;
+    CREATE TRIGGER touch BEFORE UPDATE ON plain FOR EACH ROW EXECUTE FUNCTION touch()";
+
 /// The trigger fills a required column, which is still NULL in the rows that have never changed.
-const TRIGGER: &str = "
+const PARTITIONED_TRIGGER: &str = "
     ALTER TABLE partitioned ADD CHECK (updated_at IS NOT NULL) NOT VALID;
-    CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql
-        AS $$ BEGIN NEW.updated_at := now(); RETURN NEW; END $$;
     CREATE TRIGGER touch BEFORE INSERT OR UPDATE ON partitioned FOR EACH ROW EXECUTE FUNCTION touch()";
 
 /// Without these settings, the planner would read all partitions for [`PARTIAL_UPDATE`].
@@ -42,6 +49,8 @@ const PARTIAL_UPDATE: &str = "
     FROM (SELECT unnest($1), to_timestamp(unnest($2)), unnest($3), unnest($4))
         AS k (id, created_at, status, amount)
     WHERE t.id = k.id AND t.created_at = k.created_at";
+
+const DELETE: &str = "DELETE FROM plain WHERE id = ANY ($1)";
 
 /// The seconds from 1970 to 2026.
 const FIRST_DAY: f64 = 1_767_225_600.0;
@@ -84,8 +93,16 @@ impl Postgres {
         postgres
     }
 
-    pub(super) async fn add_trigger(&mut self) {
-        execute(&mut self.observer, TRIGGER).await;
+    /// Creates the trigger of a table, if it has one.
+    pub(super) async fn add_trigger(&mut self, table: Table) {
+        let trigger = match table {
+            Table::PlainWithTrigger => PLAIN_TRIGGER,
+            Table::PartitionedWithTrigger => PARTITIONED_TRIGGER,
+            Table::Plain | Table::Partitioned | Table::Mysql => return,
+        };
+
+        execute(&mut self.observer, TRIGGER_FUNCTION).await;
+        execute(&mut self.observer, trigger).await;
         analyze_catalogue(&mut self.observer).await;
     }
 }
@@ -136,6 +153,15 @@ impl Server for Postgres {
         };
 
         for batch in changes.sorted_batches() {
+            let (deletes, batch): (Vec<&Change>, Vec<&Change>) =
+                batch.into_iter().partition(|change| change.is_delete);
+            let mut transaction = connection.begin().await.expect("beginning a transaction");
+
+            if !deletes.is_empty() {
+                let ids: Vec<i64> = deletes.iter().map(|change| change.id).collect();
+                sqlx::query(DELETE).bind(ids).execute(&mut *transaction).await.expect("the delete");
+            }
+
             let times =
                 Vec::from_iter(batch.iter().map(|change| FIRST_DAY + f64::from(change.day) * 86_400.0));
             let mut query = sqlx::query(&statement);
@@ -148,7 +174,8 @@ impl Server for Postgres {
                     _ => query.bind(&times),
                 };
             }
-            query.execute(&mut connection).await.expect("the upsert");
+            query.execute(&mut *transaction).await.expect("the upsert");
+            transaction.commit().await.expect("committing");
         }
 
         connection.close().await.expect("closing a connection");

@@ -2,6 +2,7 @@
 //!
 //! Invariant: the command's startup is not measured. Each run of either side has new connections.
 
+use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::kafka::Kafka;
@@ -33,6 +34,8 @@ pub(super) struct Trial<'t, S> {
     group: String,
     produced: u64,
     random: SeededRandom,
+    /// The IDs of the rows that this workload has deleted and not created again.
+    deleted: HashSet<i64>,
 }
 
 impl<'t, S: Server> Trial<'t, S> {
@@ -41,7 +44,16 @@ impl<'t, S: Server> Trial<'t, S> {
 
         // Workloads that share a table must not repeat each other's changes.
         let random = SeededRandom::new(workload.name.bytes().map(u64::from).sum());
-        Self { workload, kafka, server, topic, group: unique("bench"), produced: 0, random }
+        Self {
+            workload,
+            kafka,
+            server,
+            topic,
+            group: unique("bench"),
+            produced: 0,
+            random,
+            deleted: HashSet::new(),
+        }
     }
 
     pub(super) async fn run(mut self, count: usize) -> Rounds {
@@ -100,14 +112,21 @@ impl<'t, S: Server> Trial<'t, S> {
     }
 
     fn changes(&mut self, count: u64) -> Changes {
-        Changes::random(&mut self.random, S::ROWS_PER_DAY, count, self.workload.fields)
+        let changes = Changes::random(&mut self.random, S::ROWS_PER_DAY, count, self.workload);
+        changes.track_deleted(&mut self.deleted);
+        changes
     }
 
     async fn produce(&mut self, changes: &Changes) {
-        let values = changes.to_json();
-        let count = values.len() as u64;
+        let records = changes.to_records();
+        let count = records.len() as u64;
+        let has_keys = self.has_deletes();
+        let record = move |n: u64| {
+            let (id, value) = &records[n as usize];
+            (has_keys.then(|| id.to_string()), value.clone())
+        };
 
-        self.kafka.fill(&self.topic, PARTITIONS, count, move |n| values[n as usize].clone()).await;
+        self.kafka.fill_with_keys(&self.topic, PARTITIONS, count, record).await;
         self.produced += count;
     }
 
@@ -131,7 +150,7 @@ impl<'t, S: Server> Trial<'t, S> {
             changes.id_list(),
             self.workload.table.name()
         );
-        let expected = [DAYS * S::ROWS_PER_DAY, changes.total_amount()];
+        let expected = [DAYS * S::ROWS_PER_DAY - self.deleted.len() as u64, changes.total_amount()];
 
         let mut session = self.server.session().await;
         assert_eq!(session.texts(&sql).await, [expected.map(|number| Some(number.to_string()))]);
@@ -141,12 +160,18 @@ impl<'t, S: Server> Trial<'t, S> {
         self.server.wait_until_idle().await;
     }
 
+    /// A tombstone has no value, so the records of such a workload need keys.
+    fn has_deletes(&self) -> bool {
+        self.workload.deleted_percent > 0
+    }
+
     fn config(&self) -> String {
+        let deletes =
+            if self.has_deletes() { "delete = 'tombstone'" } else { "key_from = 'value'\ndelete = 'none'" };
         format!(
             "kafka.brokers = {:?}\nhttp.listen = '127.0.0.1:0'\n[sinks.orders]\ntopics = [{:?}]\n\
              group = {:?}\nwriters = 1\ninto_rows = 'accept'\ntarget = {{ kind = {:?}, url = {:?} }}\n\
-             [sinks.orders.table]\ntable = {:?}\nmode = 'upsert'\nkey = {:?}\nkey_from = 'value'\n\
-             delete = 'none'\n",
+             [sinks.orders.table]\ntable = {:?}\nmode = 'upsert'\nkey = {:?}\n{deletes}\n",
             self.kafka.bootstrap(),
             self.topic,
             self.group,
