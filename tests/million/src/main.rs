@@ -1,6 +1,6 @@
 //! Writes a million orders from a real broker to a real database, while instances of the command are killed,
 //! suspended, added and stopped. Two conventional consumers, the controls, suffer the same faults. The other
-//! kinds of run are in [`events`], [`redis`] and [`repair`].
+//! kinds of run are in [`events`], [`redis`], [`repair`] and [`timestamps`].
 //!
 //! The program exits with 0 only if every order is in the table or among the dead letters exactly once, all
 //! faults happened, and both controls wrote duplicates. A run into a table ends with a [`verification`].
@@ -17,6 +17,7 @@ mod orders;
 mod redis;
 mod repair;
 mod throttle;
+mod timestamps;
 mod totals;
 mod verdict;
 mod verification;
@@ -28,7 +29,7 @@ use oncesink_test_support::control;
 use oncesink_test_support::database::Database;
 use oncesink_test_support::driver::Server;
 use oncesink_test_support::events::usual;
-use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
+use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::PostgresServer;
 
@@ -61,6 +62,9 @@ struct Arguments {
     /// Time verify at two sizes and repair a table under load, instead of disturbing the load.
     #[arg(long, conflicts_with_all = ["direction", "keep", "mode", "bad"])]
     repair: bool,
+    /// Write upserts and deletes to a table with a timestamp trigger, through kills.
+    #[arg(long, conflicts_with_all = ["direction", "keep", "mode", "bad", "repair"])]
+    timestamps: bool,
     /// The number of orders.
     #[arg(long, default_value_t = 1_000_000)]
     rows: i64,
@@ -133,7 +137,8 @@ fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     match arguments.direction {
         Some(direction) => runtime.block_on(run_events(direction, &arguments)),
-        None if arguments.repair => runtime.block_on(run_repair(&arguments)),
+        None if arguments.repair => runtime.block_on(run_on_empty_database(&arguments, repair::run)),
+        None if arguments.timestamps => runtime.block_on(run_on_empty_database(&arguments, timestamps::run)),
         None => runtime.block_on(run(&arguments)),
     }
 }
@@ -196,23 +201,27 @@ async fn verify(testbed: &Testbed, url: &str) -> Vec<String> {
         .await
 }
 
-async fn run_repair(arguments: &Arguments) -> ExitCode {
+/// Starts the servers, and calls `run` with the broker, the `kind`, the URL and the number of records.
+async fn run_on_empty_database(
+    arguments: &Arguments,
+    run: impl AsyncFnOnce(&Kafka, &str, &str, u64) -> ExitCode,
+) -> ExitCode {
     let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB));
     let rows = arguments.rows.unsigned_abs();
     match arguments.target {
         Target::Redis => {
-            eprintln!("--repair needs --target postgres, mysql or sqlite");
+            eprintln!("--repair and --timestamps need --target postgres, mysql or sqlite");
             ExitCode::from(2)
         }
         Target::Sqlite => {
             let file = oncesink_test_support::sqlite::File::new("repair");
             file.execute("PRAGMA journal_mode = WAL").await;
-            repair::run(&*kafka.await, "sqlite", &file.url(), rows).await
+            run(&*kafka.await, "sqlite", &file.url(), rows).await
         }
         target => {
             let (kafka, server) = tokio::join!(kafka, start(target));
             let url = server.create("repaired", false).await.admin;
-            repair::run(&kafka, dialect_of(&Database::connect(&url).await).kind, &url, rows).await
+            run(&kafka, dialect_of(&Database::connect(&url).await).kind, &url, rows).await
         }
     }
 }
