@@ -5,6 +5,7 @@ mod damaged;
 mod expired;
 mod gaps;
 mod into_rows;
+mod large_fetches;
 mod leaderless;
 mod missing_markers;
 mod missing_topic_ids;

@@ -1,18 +1,16 @@
 //! Writes transaction markers by hand, as a faulty coordinator does when it splits a transaction
 //! (KAFKA-21349).
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use kafka_protocol::messages::{
-    ApiKey, DescribeProducersRequest, DescribeProducersResponse, ProducerId, RequestHeader, ResponseHeader,
-    TopicName, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+    ApiKey, DescribeProducersRequest, DescribeProducersResponse, ProducerId, TopicName,
+    WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+use kafka_protocol::protocol::StrBytes;
 
 use super::broker::Broker;
+use super::request::request;
 
 /// More partitions than any topic of the tests has, `__consumer_offsets` included.
 const MAX_PARTITIONS: i32 = 50;
@@ -47,7 +45,8 @@ impl Broker {
         let wanted = TopicRequest::default()
             .with_name(name(topic))
             .with_partition_indexes((0..MAX_PARTITIONS).collect());
-        let response: DescribeProducersResponse = self.request(
+        let response: DescribeProducersResponse = request(
+            &self.address(),
             ApiKey::DescribeProducers,
             &DescribeProducersRequest::default().with_topics(vec![wanted]),
             0,
@@ -80,32 +79,13 @@ impl Broker {
             .with_transaction_result(marker == Marker::Commit)
             .with_topics(vec![topic]);
 
-        let response: WriteTxnMarkersResponse = self.request(
+        let response: WriteTxnMarkersResponse = request(
+            &self.address(),
             ApiKey::WriteTxnMarkers,
             &WriteTxnMarkersRequest::default().with_markers(vec![marker]),
             1,
         );
         assert_eq!(response.markers[0].topics[0].partitions[0].error_code, 0, "{open:?}");
-    }
-
-    fn request<R: Decodable>(&self, api: ApiKey, request: &impl Encodable, version: i16) -> R {
-        let mut frame = Vec::new();
-        let header =
-            RequestHeader::default().with_request_api_key(api as i16).with_request_api_version(version);
-        header.encode(&mut frame, api.request_header_version(version)).expect("encoding a header");
-        request.encode(&mut frame, version).expect("encoding a request");
-
-        let mut stream = TcpStream::connect(self.address()).expect("connecting to the broker");
-        let mut length = u32::try_from(frame.len()).expect("a small request").to_be_bytes();
-        stream.write_all(&[&length[..], &frame].concat()).expect("sending a request");
-
-        stream.read_exact(&mut length).expect("reading the length of a response");
-        let mut response = vec![0; u32::from_be_bytes(length) as usize];
-        stream.read_exact(&mut response).expect("reading a response");
-
-        let mut rest = response.as_slice();
-        ResponseHeader::decode(&mut rest, api.response_header_version(version)).expect("a response header");
-        R::decode(&mut rest, version).expect("a response")
     }
 }
 

@@ -79,7 +79,7 @@ impl ConsumerThread {
                     CallbackEvent::Revoked(_) | CallbackEvent::Lost(_) | CallbackEvent::Panicked => {
                         assignment::answer_revoke_with_nothing(&self.client);
                     }
-                    CallbackEvent::Mirrored(_) | CallbackEvent::Skipping(_) => {}
+                    CallbackEvent::Mirrored(_) | CallbackEvent::Skipping(_) | CallbackEvent::Throttled => {}
                     CallbackEvent::Error { code, reason } => self.send(ConsumerEvent::Error { code, reason }),
                 }
             }

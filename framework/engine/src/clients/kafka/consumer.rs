@@ -67,6 +67,7 @@ pub struct ConsumerHandle {
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
     skips: Arc<SkipDetector>,
+    fetch_size: Arc<Mutex<FetchSize>>,
 }
 
 impl ConsumerHandle {
@@ -97,6 +98,11 @@ impl ConsumerHandle {
     /// Returns the partitions that have passed over aborted or compacted records since the last call.
     pub(crate) fn take_skipping(&self) -> HashSet<TopicPartition> {
         self.skips.take_skipping()
+    }
+
+    /// Returns whether a broker has recently delayed the client because of a quota.
+    pub(crate) fn is_throttled(&self) -> bool {
+        locked(&self.fetch_size).is_throttled(Instant::now())
     }
 
     /// Blocks until the thread ends. That never happens unless it was told to stop.
@@ -201,7 +207,7 @@ pub(crate) fn start_mirrored(
         client,
         queue,
         queues,
-        fetch_size,
+        fetch_size: Arc::clone(&fetch_size),
         wake: wakeup,
         clock: Arc::clone(&clock),
         membership,
@@ -215,7 +221,9 @@ pub(crate) fn start_mirrored(
         .name("oncesink-consumer".into())
         .spawn(move || run(consumer_thread))
         .map_err(|error| ClientError::new(&error))?;
-    Ok((ConsumerHandle { commands, wake, clock, was_member, thread: Some(thread), tokens, skips }, drains))
+    let handle =
+        ConsumerHandle { commands, wake, clock, was_member, thread: Some(thread), tokens, skips, fetch_size };
+    Ok((handle, drains))
 }
 
 /// Connects the choice of the fetch size to a client, unless its size is fixed.
@@ -433,6 +441,7 @@ impl ConsumerThread {
             CallbackEvent::Skipping(bytes_per_offset) => {
                 locked(&self.fetch_size).grow_for_skipping(bytes_per_offset, Instant::now());
             }
+            CallbackEvent::Throttled => locked(&self.fetch_size).note_throttling(Instant::now()),
             CallbackEvent::Panicked => {
                 // The affected partitions are unknown, so all count as lost. The next assignment starts
                 // afresh.

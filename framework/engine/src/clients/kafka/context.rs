@@ -10,14 +10,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use rdkafka::TopicPartitionList;
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::types::{RDKafkaErrorCode, RDKafkaRespErr};
-use rdkafka::{Statistics, TopicPartitionList};
 
 use super::skips::SkipDetector;
+use super::statistics::Statistics;
 use crate::clients::diagnose::brokers::plain;
 use crate::model::record::TopicPartition;
 
@@ -35,6 +36,8 @@ pub(super) enum CallbackEvent {
     Mirrored(KafkaResult<()>),
     /// Most of the fetched data is skipped. Holds the number of bytes for each offset.
     Skipping(usize),
+    /// A broker has delayed the client because of a quota.
+    Throttled,
     /// A callback panicked, so the state of the group is unknown.
     Panicked,
 }
@@ -80,9 +83,14 @@ impl ClientContext for CallbackContext {
         }
     }
 
-    fn stats(&self, _statistics: Statistics) {}
+    fn stats(&self, _statistics: rdkafka::Statistics) {}
 
-    fn stats_raw(&self, statistics: &[u8]) {
+    fn stats_raw(&self, json: &[u8]) {
+        let Some(statistics) = Statistics::parse(json) else { return };
+
+        if statistics.is_throttled() {
+            self.note(CallbackEvent::Throttled);
+        }
         if let Some(bytes_per_offset) = self.skips.observe(statistics) {
             self.note(CallbackEvent::Skipping(bytes_per_offset));
         }

@@ -9,13 +9,15 @@
 //! kilobytes, while twelve highly compressed backlogs allow only tens. The compression of records that have not
 //! been produced yet is unknown, and a new client would cause a rebalance.
 //!
-//! A broker always returns at least one record batch, so no size can stall a partition.
+//! A broker always returns at least one record batch, so no size is too small. However, it discards a response
+//! that exceeds what is left of the client's quota. Large responses then lose to the smaller ones of other
+//! consumers, so a throttled client fetches no more than it would with the default memory.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use super::monitor::locked;
-use super::settings::RECORD_OVERHEAD;
+use super::settings::{FETCH_MAX, RECORD_OVERHEAD};
 
 const SIZE_MIN: usize = 8192;
 /// The first response fits into a queue if its records are compressed by up to this factor.
@@ -33,6 +35,9 @@ const CAUTIOUS_GROWTH_EVERY: Duration = Duration::from_secs(10);
 /// After this long without a backlog, the size returns to its initial value, because producers can change.
 const BACKLOG_REMEMBERED: Duration = Duration::from_secs(30);
 const FULL_REMEMBERED: Duration = Duration::from_secs(5);
+/// A client counts as throttled for this long after a broker has reported it. The broker reports nothing while
+/// it delays the client, nor while it lets a burst pass. By default, it measures a quota over 11 seconds.
+const THROTTLING_REMEMBERED: Duration = Duration::from_secs(30);
 
 /// With a fixed size, a queue that exceeds its limit by this much causes a warning.
 const WARNS_ABOVE_BYTES: usize = 32 << 20;
@@ -70,6 +75,7 @@ pub(super) struct FetchSize {
     group_to_warn: Option<String>,
     next_growth: Option<Instant>,
     last_backlog: Option<Instant>,
+    last_throttled: Option<Instant>,
     apply: Box<dyn Fn(usize) + Send>,
 }
 
@@ -91,6 +97,7 @@ impl FetchSize {
             group_to_warn: None,
             next_growth: None,
             last_backlog: None,
+            last_throttled: None,
             apply: Box::new(apply),
         }))
     }
@@ -107,6 +114,16 @@ impl FetchSize {
     pub(super) fn grow_for_skipping(&mut self, bytes_per_offset: usize, now: Instant) {
         self.last_backlog = Some(now);
         self.grow_to(bytes_per_offset.saturating_mul(self.limits.records), now);
+    }
+
+    /// Limits the size, because a broker has delayed the client.
+    pub(super) fn note_throttling(&mut self, now: Instant) {
+        self.last_throttled = Some(now);
+        self.set(self.bytes.min(FETCH_MAX as usize));
+    }
+
+    pub(super) fn is_throttled(&self, now: Instant) -> bool {
+        self.last_throttled.is_some_and(|last| now < last + THROTTLING_REMEMBERED)
     }
 
     fn warn_about_overflow(&mut self, queued_bytes: usize) {
@@ -135,6 +152,7 @@ impl FetchSize {
     }
 
     fn grow_to(&mut self, bytes: usize, now: Instant) {
+        let bytes = if self.is_throttled(now) { bytes.min(FETCH_MAX as usize) } else { bytes };
         if bytes > self.bytes && self.next_growth.is_none_or(|next| next <= now) {
             self.next_growth = self.next_growth.map(|_| now + CAUTIOUS_GROWTH_EVERY);
             self.set(bytes);
@@ -364,6 +382,32 @@ mod tests {
 
         meter.allow(small.value_bytes);
         assert_eq!(size(&meter), small.largest_fetch());
+    }
+
+    #[test]
+    fn throttling_limits_the_size_until_it_is_forgotten() {
+        let large = QueueLimits { records: 200_000, value_bytes: 80_000_000, fetch_max: 8 << 20 };
+        let mut meter = QueueMeter::new(&FetchSize::shared(large, drop));
+        let start = Instant::now();
+        assert_eq!(read_backlog(&mut meter, 1, start), large.fetch_max);
+
+        locked(&meter.size).note_throttling(start);
+        let later = start + THROTTLING_REMEMBERED - Duration::from_secs(1);
+        locked(&meter.size).grow_for_skipping(RECORD, later);
+        assert_eq!(read_backlog(&mut meter, 1, later), FETCH_MAX as usize);
+
+        assert_eq!(read_backlog(&mut meter, 1, start + THROTTLING_REMEMBERED), large.fetch_max);
+    }
+
+    #[test]
+    fn throttling_changes_nothing_with_the_default_memory() {
+        let mut meter = meter();
+        let start = Instant::now();
+
+        locked(&meter.size).note_throttling(start);
+
+        assert_eq!(size(&meter), INITIAL);
+        assert_eq!(read_backlog(&mut meter, 1, start), LIMITS.fetch_max);
     }
 
     #[test]

@@ -34,6 +34,7 @@ mod fetch_size;
 pub(crate) mod ffi;
 pub(crate) mod refusal;
 mod skips;
+mod statistics;
 mod turns;
 pub(crate) mod watchdog;
 mod writer_queue;

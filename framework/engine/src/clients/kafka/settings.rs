@@ -210,10 +210,11 @@ impl ConsumerSettings {
     /// in each round trip, so this limits the throughput from a distant one.
     fn fetch_max_for(&self, queue_bytes: usize) -> usize {
         let receive_max = self.number("receive.message.max.bytes", RECEIVE_MAX_DEFAULT);
-        let receivable = receive_max.saturating_sub(RESPONSE_OVERHEAD) as usize;
+        // The size does not count the header and the list of aborted transactions that each partition adds.
+        let receivable = (receive_max as usize / 2).max(FETCH_SHARE_MIN);
 
         let affordable = queue_bytes / QUEUE_BYTES_PER_FETCHED_BYTE;
-        affordable.min(receivable).clamp(FETCH_MAX as usize, LARGE_FETCH_MAX)
+        affordable.clamp(FETCH_MAX as usize, LARGE_FETCH_MAX).min(receivable)
     }
 
     /// Returns the limit on the number of queued records. The limit in bytes counts only values, so small
@@ -405,7 +406,8 @@ mod tests {
         for writers in [1, 2, 8] {
             assert_eq!(fetch_max(64, writers, "100000000"), FETCH_MAX as usize);
             assert_eq!(fetch_max(1024, writers, "100000000"), LARGE_FETCH_MAX);
-            assert_eq!(fetch_max(1024, writers, "2000512"), 2_000_000);
+            assert_eq!(fetch_max(1024, writers, "5000000"), 2_500_000);
+            assert_eq!(fetch_max(64, writers, "1050000"), 525_000);
         }
     }
 

@@ -3,48 +3,16 @@
 //! librdkafka delivers nothing for them, so such a consumer looks as if it had stalled. Only its statistics
 //! show the fetch position. That position is evidence of progress, and must never be stored as an offset.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Mutex;
 
-use serde::Deserialize;
-
 use super::monitor::locked;
+use super::statistics::Statistics;
 use crate::model::record::TopicPartition;
 
 pub(super) const STATISTICS_INTERVAL: &str = "statistics.interval.ms";
 /// Fewer skipped offsets in a partition may be the markers of committed transactions.
 const SKIPPED_MIN: i64 = 16;
-
-#[derive(Debug, Default, Deserialize)]
-struct Statistics {
-    topics: HashMap<String, TopicStatistics>,
-    /// The bytes of all responses.
-    rx_bytes: u64,
-    /// The bytes of the records that were queued.
-    rxmsg_bytes: u64,
-}
-
-#[derive(Debug, Deserialize)]
-struct TopicStatistics {
-    partitions: HashMap<i32, PartitionStatistics>,
-}
-
-#[derive(Debug, Deserialize)]
-struct PartitionStatistics {
-    /// The fetch position, which is 0 until fetching has begun.
-    next_offset: i64,
-    /// The number of records that were queued.
-    rxmsgs: i64,
-}
-
-impl Statistics {
-    /// librdkafka does not escape the `client.id`, so the members before the topics may not be valid JSON.
-    fn parse(json: &[u8]) -> serde_json::Result<Self> {
-        let json = String::from_utf8_lossy(json);
-        let topics = json.find("\"topics\":").unwrap_or(0);
-        serde_json::from_str(&format!("{{{}", &json[topics..]))
-    }
-}
 
 /// Compares the consecutive statistics of one client.
 #[derive(Debug, Default)]
@@ -56,10 +24,7 @@ pub(super) struct SkipDetector {
 impl SkipDetector {
     /// Notes the partitions that have advanced without a record. If most of the fetched data was skipped,
     /// returns the number of bytes that were fetched for each offset.
-    pub(super) fn observe(&self, json: &[u8]) -> Option<usize> {
-        let current = Statistics::parse(json)
-            .inspect_err(|error| tracing::debug!(%error, "the statistics of librdkafka cannot be read"))
-            .ok()?;
+    pub(super) fn observe(&self, current: Statistics) -> Option<usize> {
         let mut previous = locked(&self.previous);
 
         let mut all_offsets = 0;
@@ -100,13 +65,13 @@ mod tests {
         let detector = SkipDetector::default();
         let observe = |position: u64, records: u64| {
             let json = format!(
-                r#"{{ "client_id": "a"b", "topics":{{ "t": {{ "partitions": {{
+                r#"{{ "brokers":{{ }}, "topics":{{ "t": {{ "partitions": {{
                     "0": {{ "next_offset": {position}, "rxmsgs": {records} }} }} }} }},
                     "rx_bytes": {}, "rxmsg_bytes": {} }}"#,
                 position * 100,
                 records * 90
             );
-            (detector.observe(json.as_bytes()), detector.take_skipping().len())
+            (detector.observe(Statistics::parse(json.as_bytes()).unwrap()), detector.take_skipping().len())
         };
 
         assert_eq!(observe(0, 0), (None, 0));

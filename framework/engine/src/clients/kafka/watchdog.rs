@@ -79,6 +79,11 @@ impl Watchdog {
         })
     }
 
+    /// Returns how long an activity has been stalled.
+    pub(crate) fn stalled_for(&self, activity: &Activity, now: Instant) -> Duration {
+        self.0.get(activity).map_or(Duration::ZERO, |since| now.saturating_duration_since(*since))
+    }
+
     /// Stops the timers of the activities that the client cannot be blamed for at present.
     pub(crate) fn excuse(&mut self, is_excused: impl Fn(&Activity) -> bool) {
         self.0.retain(|activity, _| !is_excused(activity));

@@ -140,6 +140,8 @@ impl StatusLogger {
         let scope = StallScope::from(place);
         self.live.clear_stall(&scope, StallCause::Table);
         self.live.clear_stall(&scope, StallCause::Topic);
+        // Under a quota, partitions wait too often to log each recovery.
+        self.live.stall_table().clear_stall(&scope, StallCause::Kafka, Instant::now());
         // The writer logs the recovery from these causes itself.
         self.live.stall_table().clear_stall(&scope, StallCause::Database, Instant::now());
         self.live.stall_table().clear_stall(&scope, StallCause::Registry, Instant::now());

@@ -18,6 +18,7 @@ use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::skips::SkipDetector;
+use crate::clients::kafka::statistics::Statistics;
 use crate::clients::kafka::watchdog::{Activity, Overdue, Watchdog};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
 
@@ -49,8 +50,10 @@ impl ClientContext for MonitorContext {
         }
     }
 
-    fn stats_raw(&self, statistics: &[u8]) {
-        self.skips.observe(statistics);
+    fn stats_raw(&self, json: &[u8]) {
+        if let Some(statistics) = Statistics::parse(json) {
+            self.skips.observe(statistics);
+        }
     }
 
     fn error(&self, error: KafkaError, reason: &str) {

@@ -17,6 +17,12 @@ const RETRY_MAX: Duration = Duration::from_secs(10);
 const FETCH_LIMIT_MIN: Duration = Duration::from_secs(5);
 /// A longer gap between two responses to the monitor is an outage.
 const RESPONSE_GAP_MAX: Duration = Duration::from_secs(10);
+/// Under a quota, partitions often wait for a few seconds. One that has waited this long counts as blocked.
+const THROTTLED_WAIT_MAX: Duration = Duration::from_secs(10);
+const QUOTA_WARNING_EVERY: Duration = Duration::from_secs(300);
+
+const THROTTLED: &str = "Kafka throttles the sink, because a quota for its user or its client.id is used up. \
+                         Raise that quota, or reduce the load of the clients that share it";
 
 /// The watchdog of one consumer, with its time limits.
 pub(super) struct ConsumerProgress {
@@ -24,6 +30,7 @@ pub(super) struct ConsumerProgress {
     fetch_limit: Duration,
     join_limit: Duration,
     last_response: Instant,
+    last_quota_warning: Option<Instant>,
     /// librdkafka joins the group only if one of the topics exists.
     has_topic: bool,
     /// The topics that were deleted and created again. Their leader epochs start at 0, and librdkafka ignores
@@ -41,6 +48,7 @@ impl ConsumerProgress {
                 .max(3 * settings.statistics_interval()),
             join_limit: settings.poll_interval() + RETRY_MAX,
             last_response: Instant::now(),
+            last_quota_warning: None,
             has_topic: false,
             recreated: HashSet::new(),
         }
@@ -69,10 +77,38 @@ impl<S: Store> Supervisor<S> {
         self.progress
             .watchdog
             .excuse(|activity| matches!(activity, Activity::Fetch(place) if !starved.contains(place)));
+        if self.consumer.is_throttled() {
+            self.report_throttling(&starved);
+        }
+
         for place in starved {
             let is_recreated = self.progress.recreated.contains(&place.topic);
             let limit = if is_recreated { FETCH_LIMIT_MIN } else { self.progress.fetch_limit };
             self.observe_activity(Activity::Fetch(place.clone()), true, limit);
+        }
+    }
+
+    /// Names the quota in the log, and as the reason for each partition that has long received nothing.
+    fn report_throttling(&mut self, starved: &HashSet<&TopicPartition>) {
+        let now = Instant::now();
+        if self.progress.last_quota_warning.is_none_or(|last| now >= last + QUOTA_WARNING_EVERY) {
+            self.progress.last_quota_warning = Some(now);
+            tracing::warn!("{}: {THROTTLED}", self.settings.name);
+        }
+
+        for &place in starved {
+            let waited = self.progress.watchdog.stalled_for(&Activity::Fetch(place.clone()), now);
+            if waited >= THROTTLED_WAIT_MAX {
+                let mut stalls = self.live.stall_table();
+                stalls.raise_expiring_stall(
+                    RESPONSE_GAP_MAX,
+                    place.into(),
+                    StallCause::Kafka,
+                    "",
+                    THROTTLED,
+                    now,
+                );
+            }
         }
     }
 
@@ -107,7 +143,8 @@ impl<S: Store> Supervisor<S> {
         }
         let Some(overdue) = self.progress.watchdog.observe(activity, is_stalled, limit, now) else { return };
         if let Activity::Fetch(place) = &overdue.activity {
-            log_partition!(error, place, "{}: {overdue}", self.settings.name);
+            let cause = if self.consumer.is_throttled() { format!(". {THROTTLED}") } else { String::new() };
+            log_partition!(error, place, "{}: {overdue}{cause}", self.settings.name);
             self.replace_client("starved");
         } else {
             tracing::error!("{}: {overdue}", self.settings.name);
