@@ -104,6 +104,8 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 
     /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
     /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
+    ///
+    /// A limited retry is checked as well, because any of its attempts may become a rejection.
     async fn confirm(
         &self,
         tx: &mut D::Tx,
@@ -113,6 +115,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
     ) -> SinkError {
         let Some(first) = batch.records().next() else { return rejection };
         let alone = custom_sink::first_record_alone(batch);
+        let first_position = (first.topic_partition().clone(), first.offset());
         let batch = match &rejection {
             SinkError::Bad(records) if records.len() > 1 => batch,
             SinkError::Bad(records)
@@ -122,6 +125,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
             {
                 &alone
             }
+            error if custom_sink::record_with_retry_limit(error) == Some(first_position) => &alone,
             // The writer has this record judged again when it is the first of its transaction.
             _ => return rejection,
         };
@@ -199,7 +203,10 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
                 batch.replace_after_commit(after_commit);
                 Ok(Written::records(batch.len()))
             }
-            Err(error) if custom_sink::is_rejection(&error) => {
+            Err(error)
+                if custom_sink::is_rejection(&error)
+                    || custom_sink::record_with_retry_limit(&error).is_some() =>
+            {
                 Err(self.confirm(tx, batch, error, took).await)
             }
             Err(error) => Err(error),

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use oncesink::handler::standard::retry_for;
 use oncesink::sqlx::PgConnection;
+use oncesink_test_support::database::Session;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::Proxy;
 
@@ -55,6 +56,28 @@ async fn a_record_is_bad_once_it_has_waited_for_its_limit() {
         assert_eq!(bank.dead_letters().await, ["1 rejected:no_account", "3 rejected:no_account"]);
         assert_eq!(bank.payments().await, 3);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lock_timeout_does_not_use_up_the_limit() {
+    async fn pay_at_once(db: &mut PgConnection, payment: Payment, calls: &Calls) -> anyhow::Result<()> {
+        pay_within(Duration::ZERO, db, payment, calls).await
+    }
+
+    let bank: Bank = Bank::new(1, 0).await;
+    bank.send([(0, 0, 0), (1, 9, 0), (2, 0, 0)]).await;
+    let mut other = Session::open(&bank.pipeline.url).await.unwrap();
+    other.execute("BEGIN; LOCK TABLE accounts").await.unwrap();
+
+    let steps = async {
+        reaches(&bank, 0, 0, "blocked", "another transaction holds a lock").await;
+        other.execute("ROLLBACK").await.unwrap();
+        reaches(&bank, 0, 3, "", "").await;
+    };
+    bank.consumer().on(&bank.topic, pay_at_once).run_until(steps).await.unwrap();
+
+    assert_eq!(bank.dead_letters().await, ["1 rejected:no_account"]);
+    assert_eq!(bank.payments().await, 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,7 +15,7 @@ pub use self::after_commit::{AfterCommit, AfterCommitQueue};
 pub use self::call::{CallSupervisor, EndedCall, TransactionProbe};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
-use crate::model::record::Record;
+use crate::model::record::{Record, TopicPartition};
 use crate::model::suspicion::{SuspectedCause, SuspectedCauseMarker};
 
 /// The default time after which the SQL stores end a transaction that sends no statement.
@@ -151,6 +151,14 @@ pub fn is_rejection(error: &SinkError) -> bool {
         SinkError::Failed(failure) => {
             failure.data.as_ref().is_some_and(|data| data.reason == Reason::Rejected)
         }
+    }
+}
+
+/// Returns the partition and the offset of the record that becomes bad if it keeps failing with this error.
+pub fn record_with_retry_limit(error: &SinkError) -> Option<(TopicPartition, i64)> {
+    match error {
+        SinkError::Failed(failure) if failure.retry_limit().is_some() => failure.named_record(),
+        _ => None,
     }
 }
 
