@@ -19,7 +19,7 @@ pub(crate) enum DeadLettersCommand {
 
         /// The same as --code
         #[arg(long, value_name = "CODE", value_parser = ReasonCodeParser, hide_possible_values = true)]
-        #[arg(conflicts_with = "code")]
+        #[arg(conflicts_with = "code", hide = true)]
         reason: Option<String>,
 
         /// Select only dead letters with this status
@@ -49,7 +49,7 @@ pub(crate) enum DeadLettersCommand {
 
         /// The same as --code
         #[arg(long, value_name = "CODE", value_parser = ReasonCodeParser, hide_possible_values = true)]
-        #[arg(conflicts_with = "code")]
+        #[arg(conflicts_with = "code", hide = true)]
         reason: Option<String>,
 
         /// Skip the check for newer records with the same key. The dead letter then overwrites any newer
@@ -57,6 +57,11 @@ pub(crate) enum DeadLettersCommand {
         /// order
         #[arg(long)]
         force: bool,
+
+        /// With --force, check for newer records all the same, and leave the dead letters that are known to be
+        /// superseded. Those that are `log_gone` or `maybe_superseded` are written
+        #[arg(long, requires = "force")]
+        except_superseded: bool,
 
         /// After a reset, the sink reads some records a second time. A replay normally leaves out the dead
         /// letters of these records, because the sink may also write them. This flag replays them anyway,
@@ -106,15 +111,12 @@ pub(crate) struct DiscardArgs {
     #[command(flatten)]
     pub(crate) filter: DeadLetterFilterArgs,
 
-    /// An explanation, which is recorded in the table oncesink_events. Required, unless you give --why
-    ///
-    /// This flag has a second meaning for compatibility. If you also give `--why`, then `--why` is the
-    /// explanation, and this option works like `--code`.
+    /// An explanation, which is recorded in the table oncesink_events. Required
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 
-    /// Another way to give the explanation
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    /// Another way to give the explanation. If you give both options, --reason works like --code
+    #[arg(long, value_name = "TEXT", value_parser = filled, hide = true)]
     pub(crate) why: Option<String>,
 }
 

@@ -153,7 +153,9 @@ impl Sink<EntryStore<Redis>> for RedisSink {
     fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(mut operations) = self.operations(record) else { return Touches::Unknown };
         operations.retain(|operation| !matches!(operation.change, Change::Append { .. }));
-        let only_adds = !operations.is_empty() && operations.iter().all(|operation| operation.change.adds());
+        let (adding, overwriting): (Vec<_>, Vec<_>) =
+            operations.into_iter().partition(|operation| operation.change.adds());
+
         // Members of a sorted set are independent of each other, unless an operation deletes whole keys.
         let deletes_keys = self.writing(record.topic()).any(|mapping| mapping.command == Command::Del);
         let identity = |Operation { key, change, .. }| match change {
@@ -166,8 +168,9 @@ impl Sink<EntryStore<Redis>> for RedisSink {
             }
             _ => key,
         };
-        let keys = operations.into_iter().map(identity).collect();
-        if only_adds { Touches::Sums(keys) } else { Touches::Keys(keys) }
+        let overwritten = overwriting.into_iter().map(identity).collect();
+        let added_to = adding.into_iter().map(identity).collect();
+        Touches::of_rows(overwritten, added_to, false)
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {

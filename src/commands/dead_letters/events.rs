@@ -253,6 +253,7 @@ fn option_for_sinks(command: &DeadLettersCommand) -> Option<&'static str> {
     let (filter, reason) = match command {
         DeadLettersCommand::List { status, .. } if status != NEW => return Some("--status"),
         DeadLettersCommand::Replay { write_again: true, .. } => return Some("--write-again"),
+        DeadLettersCommand::Replay { except_superseded: true, .. } => return Some("--except-superseded"),
         DeadLettersCommand::List { filter, reason, .. }
         | DeadLettersCommand::Replay { filter, reason, .. } => (filter, reason),
         DeadLettersCommand::Show { .. } | DeadLettersCommand::Discard(_) | DeadLettersCommand::Delete(_) => {

@@ -7,7 +7,7 @@ mod replay;
 
 use oncesink::BadRecord;
 use oncesink::config::SinkSection;
-use oncesink::letters::{DeadLetterFilter, DeadLetterStore, NEW};
+use oncesink::letters::{AcceptedRisks, DeadLetterFilter, DeadLetterStore, NEW};
 use serde_json::json;
 
 use super::{CommandContext, sink_error, store_result};
@@ -41,8 +41,12 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
     match command {
         DeadLettersCommand::List { limit, .. } => dead_letters.list(*limit as usize).await,
         DeadLettersCommand::Show { .. } => dead_letters.show().await,
-        DeadLettersCommand::Replay { force, write_again, .. } => {
-            dead_letters.replay(*force, *write_again).await
+        DeadLettersCommand::Replay { force, except_superseded, write_again, .. } => {
+            let mut risks = AcceptedRisks::default();
+            risks.force = *force;
+            risks.except_superseded = *except_superseded;
+            risks.write_again = *write_again;
+            dead_letters.replay(risks).await
         }
         DeadLettersCommand::Discard(discard) => dead_letters.discard(code_and_text(discard)?.1).await,
         DeadLettersCommand::Delete(delete) => dead_letters.delete(delete).await,

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use oncesink::letters::{AcceptedRisks, ReplayReport};
+use oncesink::TopicPartition;
+use oncesink::command_hints::command;
+use oncesink::internal::command_hints::quoted;
+use oncesink::letters::{AcceptedRisks, NotReplayedReason, ReplayReport};
 use serde_json::{Value, json};
 
 use super::SelectedDeadLetters;
@@ -17,16 +20,14 @@ use crate::progress::ProgressReporter;
 const LISTED_MAX: usize = 5;
 
 impl SelectedDeadLetters<'_> {
-    pub(super) async fn replay(&self, force: bool, write_again: bool) -> Result<Exit, CliError> {
+    pub(super) async fn replay(&self, risks: AcceptedRisks) -> Result<Exit, CliError> {
         let Self { context, sink, selection, .. } = self;
-        let mut permissions = AcceptedRisks::default();
-        (permissions.force, permissions.write_again) = (force, write_again);
         let kind = context.registry.connector(sink)?;
         let (handled, who) = (Arc::new(AtomicU64::new(0)), operator_name());
         let counts = self.letters.count(selection).await.map_err(|failure| sink_error(sink, failure))?;
         let pending = counts.iter().map(|count| count.letters.unsigned_abs()).sum();
         let progress = ProgressReporter::start("replaying", "dead letters", Some(pending));
-        let replay = kind.replay(&context.config.kafka, sink, &who, selection, permissions, handled.clone());
+        let replay = kind.replay(&context.config.kafka, sink, &who, selection, risks, handled.clone());
         let report = progress.follow(replay, || (handled.load(Ordering::Relaxed), None)).await;
         let mut report = store_result(sink, report)?;
         let replayed = report.replayed;
@@ -47,30 +48,73 @@ impl SelectedDeadLetters<'_> {
                 "partition": place.partition,
                 "offset": offset,
                 "obstacle": obstacle.code(),
-                "message": obstacle.to_string(),
+                "message": message(&sink.name, place, obstacle),
             })
         });
         let object = json!({ "sink": sink.name, "replayed": replayed, "left": left.collect::<Value>() });
-        context.output.print(&object, &text(&sink.name, &report))?;
+        context.output.print(&object, &text(&sink.name, &report, self.advice(&report, risks)))?;
         Ok(match (replayed, report.left.len()) {
             (_, 0) => Exit::Done,
             (0, _) => Exit::Refused,
             _ => Exit::Fatal,
         })
     }
+
+    /// Returns how to write the selected dead letters whose order is in doubt, if there are any.
+    fn advice(&self, report: &ReplayReport, risks: AcceptedRisks) -> Option<String> {
+        use NotReplayedReason::{LogGone, MaybeSuperseded};
+
+        if !report.left.values().any(|obstacle| matches!(obstacle, LogGone | MaybeSuperseded(_))) {
+            return None;
+        }
+
+        // The name of the only sink, given alone, could select just the topic of the same name.
+        let mut words = vec!["dead-letters replay".to_owned()];
+        if self.context.config.sinks.len() > 1 || !self.selection.places.is_empty() {
+            words.push(self.sink.name.clone());
+        }
+        words.extend(self.selection.places.iter().map(|place| match place {
+            (topic, Some(partition), Some(offset)) => format!("{topic}/{partition}@{offset}"),
+            (topic, Some(partition), None) => format!("{topic}/{partition}"),
+            (topic, None, _) => topic.clone(),
+        }));
+        words.extend(self.selection.reason.iter().map(|code| format!("--code {}", quoted(code))));
+        words.extend(self.selection.column.iter().map(|column| format!("--column {}", quoted(column))));
+        if risks.write_again {
+            words.push("--write-again".to_owned());
+        }
+
+        let replay = command(format_args!("{} --force --except-superseded", words.join(" ")));
+        Some(format!(
+            "The dead letters that are not known to be superseded may still overwrite newer rows, or bring \
+             deleted rows back. To write only those, run: {replay}"
+        ))
+    }
 }
 
-fn text(sink: &str, report: &ReplayReport) -> String {
+/// Explains why a dead letter was left, with the command that shows a doubtful newer record.
+fn message(sink: &str, place: &TopicPartition, obstacle: &NotReplayedReason) -> String {
+    match obstacle {
+        NotReplayedReason::MaybeSuperseded(by) => {
+            let preview = command(format_args!("preview {sink} {place}@{by}"));
+            format!("{obstacle}. To see the record, run: {preview}")
+        }
+        _ => obstacle.to_string(),
+    }
+}
+
+fn text(sink: &str, report: &ReplayReport, advice: Option<String>) -> String {
     let (mut lines, mut counts) = (Vec::new(), BTreeMap::<&str, usize>::new());
     for ((place, offset), obstacle) in &report.left {
         let count = counts.entry(obstacle.code()).or_default();
         *count += 1;
         if *count <= LISTED_MAX {
-            lines.push(format!("{place}@{offset}: {obstacle}"));
+            lines.push(format!("{place}@{offset}: {}", message(sink, place, obstacle)));
         }
     }
     let more = if lines.len() < report.left.len() { "; use --json to list them all" } else { "" };
     let left: Vec<String> = counts.iter().map(|(code, count)| format!(", {count} left ({code})")).collect();
+    lines.extend(advice);
     lines.push(format!("{sink}: {} replayed{}{more}", report.replayed, left.concat()));
     lines.join("\n")
 }

@@ -4,6 +4,7 @@
 //! change `last_seen` or `attempts`, which record when a sink rejected the record.
 
 use async_trait::async_trait;
+use oncesink_engine::internal::store::controls::{EventFilter, StoredEvent};
 use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::letters::{
@@ -14,7 +15,7 @@ use oncesink_engine::position::{Interval, after};
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 
-use super::events::{LoggedEvent, write_event, write_moves};
+use super::events::{LoggedEvent, recent_events, write_event, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
 use super::{
@@ -189,6 +190,14 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
         let halt = halt_of(&self.query(&state_query(), &self.partition(place)).await?)?;
         Ok(matches!(halt, Some(HaltKind::Paused | HaltKind::StrayCommit)))
+    }
+
+    async fn read_events(&self, filter: &EventFilter) -> Result<Vec<StoredEvent>, Failure> {
+        recent_events(self.0, filter, usize::MAX).await
+    }
+
+    fn records_replaced_logs(&self) -> bool {
+        true
     }
 }
 

@@ -168,13 +168,26 @@ pub enum Touches {
     /// The record writes these versions of the rows with these keys, and the target keeps the highest one.
     #[doc(hidden)]
     OrderedVersions(Vec<(Vec<u8>, Arc<dyn OrderedVersion>)>),
-    /// The record changes the rows with these keys, and further rows for which its Kafka key stands.
+    /// The record has several of the effects of [`Self::Keys`], [`Self::Sums`] and [`Self::Unknown`].
     #[doc(hidden)]
-    KeysAndUnknown(Vec<Vec<u8>>),
+    Mixed { overwritten: Vec<Vec<u8>>, added_to: Vec<Vec<u8>>, has_unknown: bool },
     /// The sink would reject the record now. If it was written earlier, it has changed at most the rows with
     /// these keys. With `None`, it may have changed any row.
     #[doc(hidden)]
     Unreadable(Option<Vec<Vec<u8>>>),
+}
+
+impl Touches {
+    /// Describes a record that overwrites some rows, only adds to others, and may change unknown rows too.
+    #[doc(hidden)]
+    pub fn of_rows(overwritten: Vec<Vec<u8>>, added_to: Vec<Vec<u8>>, has_unknown: bool) -> Self {
+        match (overwritten.is_empty(), added_to.is_empty(), has_unknown) {
+            (_, true, false) => Self::Keys(overwritten),
+            (true, false, false) => Self::Sums(added_to),
+            (true, true, true) => Self::Unknown,
+            _ => Self::Mixed { overwritten, added_to, has_unknown },
+        }
+    }
 }
 
 /// The version of a row, whose order only the sink knows.

@@ -9,6 +9,7 @@ use crate::batch::encode::TopicMappings;
 use crate::config::TruncateAction;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
+use crate::decode::document::DocumentDecoder;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
@@ -67,6 +68,21 @@ impl<T: Table> TopicMappings<T> {
         outcome.map(|()| sums).unwrap_or_default()
     }
 
+    /// Returns whether a mapping that may be an archive unwraps the envelope of one of these records of a topic,
+    /// although no option says so.
+    #[doc(hidden)]
+    pub fn unwraps_possible_archive(&self, topic: &str, records: &[Record<'_>]) -> bool {
+        let Ok(topic) = self.topic(topic) else { return false };
+        let Some(archive) = topic.implied_archive() else { return false };
+        if topic.text_decoder().is_some() || !archive.is_plausible() {
+            return false;
+        }
+
+        let arena = RecordArena::default();
+        let mut decoder = DocumentDecoder::new(true, &arena);
+        records.iter().filter_map(Record::value).any(|value| archive.unwraps(value, &mut decoder))
+    }
+
     /// Returns the rows whose final state depends on when this record is written relative to other records.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
@@ -82,7 +98,7 @@ impl<T: Table> TopicMappings<T> {
         let mut rows = TouchedRows::new(topic, &arena);
         let is_known = topic.mappings().all(has_key_outside_value)
             && router.route_key(record, &mut |step| rows.add(step)).is_ok();
-        Touches::Unreadable(is_known.then_some(rows.keys))
+        Touches::Unreadable(is_known.then(|| [rows.overwritten, rows.added_to].concat()))
     }
 }
 
@@ -90,10 +106,11 @@ impl<T: Table> TopicMappings<T> {
 struct TouchedRows<'b> {
     arena: &'b RecordArena,
     builders: Vec<Option<RowBuilder<'b>>>,
-    keys: Vec<Vec<u8>>,
-    /// The versions of those rows for which the stored version decides.
-    versions: Vec<Arc<dyn OrderedVersion>>,
-    overwrites: bool,
+    overwritten: Vec<Vec<u8>>,
+    /// The rows to whose totals the record only adds, and the tables into which it only inserts.
+    added_to: Vec<Vec<u8>>,
+    /// Those rows for which the stored version decides, with their new versions.
+    versions: Vec<(Vec<u8>, Arc<dyn OrderedVersion>)>,
     truncates: bool,
     has_statement: bool,
 }
@@ -103,9 +120,9 @@ impl<'b> TouchedRows<'b> {
         Self {
             arena,
             builders: topic.sections.iter().map(|_| None).collect(),
-            keys: Vec::new(),
+            overwritten: Vec::new(),
+            added_to: Vec::new(),
             versions: Vec::new(),
-            overwrites: false,
             truncates: false,
             has_statement: false,
         }
@@ -128,12 +145,7 @@ impl<'b> TouchedRows<'b> {
         } else if mapping.is_statement() {
             self.has_statement = true;
         } else if !mapping.key.is_empty() {
-            self.keys.push(row_identity(step, row)?);
-            let sums = &mapping.merge.sums;
-            let sets =
-                |column| row.carries(column) && !mapping.key.contains(&column) && !sums.contains(&column);
-            self.overwrites |=
-                step.action != RowAction::Write || sums.is_empty() || (0..row.cells.len()).any(sets);
+            let identity = row_identity(step, row)?;
 
             // The stored version decides only if no delete or snapshot can remove it.
             if let Some(version) = &row.version
@@ -141,29 +153,35 @@ impl<'b> TouchedRows<'b> {
                 && !mapping.has_source_version()
                 && !mapping.section.has_deleting_records()
             {
-                self.versions.push(Arc::new(version.clone()));
+                self.versions.push((identity.clone(), Arc::new(version.clone())));
+            }
+
+            let sums = &mapping.merge.sums;
+            let sets =
+                |column| row.carries(column) && !mapping.key.contains(&column) && !sums.contains(&column);
+            if step.action != RowAction::Write || sums.is_empty() || (0..row.cells.len()).any(sets) {
+                self.overwritten.push(identity);
+            } else {
+                self.added_to.push(identity);
             }
         } else if mapping.section.truncate == Some(TruncateAction::Apply) {
             // An insert adds to its table. It must not come after a later truncate.
-            self.keys.push(mapping.table.sql().into_bytes());
+            self.added_to.push(mapping.table.sql().into_bytes());
         }
         Ok(())
     }
 
-    fn into_touches(self) -> Touches {
-        let Self { mut keys, versions, .. } = self;
-        if !keys.is_empty() && versions.len() == keys.len() && !self.truncates {
-            return Touches::OrderedVersions(keys.into_iter().zip(versions).collect());
+    fn into_touches(mut self) -> Touches {
+        if self.truncates {
+            return Touches::Everything;
+        }
+        if !self.versions.is_empty() && self.versions.len() == self.overwritten.len() + self.added_to.len() {
+            return Touches::OrderedVersions(self.versions);
         }
 
-        keys.dedup();
-        match (self.has_statement, keys.is_empty()) {
-            _ if self.truncates => Touches::Everything,
-            (true, true) => Touches::Unknown,
-            (true, false) => Touches::KeysAndUnknown(keys),
-            (false, false) if !self.overwrites => Touches::Sums(keys),
-            (false, _) => Touches::Keys(keys),
-        }
+        self.overwritten.dedup();
+        self.added_to.dedup();
+        Touches::of_rows(self.overwritten, self.added_to, self.has_statement)
     }
 }
 

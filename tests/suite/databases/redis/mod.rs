@@ -145,6 +145,27 @@ async fn duplicates_are_dropped_and_dead_letters_are_replayed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn neither_a_skipped_record_nor_another_increment_supersedes_a_dead_letter() {
+    let mut pipeline = RedisPipeline::new("redis_order", "on_bad_record = 'dead-letter'").await;
+    pipeline.operation = "key = 'views:${value.page}'\n\
+                          [[sinks.views.operations]]\ncommand = 'set'\nkey = 'visit:${value.id}'\nvalue = 'x'";
+    pipeline.expect("run --until-end", true, &[]).await;
+    pipeline.redis.execute(&["RPUSH", "views:home", "item"]);
+    pipeline.produce("home", 0..1).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+
+    pipeline.redis.execute(&["DEL", "views:home"]);
+    pipeline.sink_lines = "";
+    pipeline.produce("home", 2..3).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("test")]).await;
+    pipeline.expect("run --until-end", false, &["stopped before their end"]).await;
+    pipeline.expect(&format!("skip {}/0 --expect 2 --reason test", pipeline.topic), true, &[]).await;
+
+    pipeline.expect("dead-letters replay", true, &["1 replayed"]).await;
+    assert_eq!(pipeline.views("home"), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_counted_twice_by_a_first_start_or_a_reset() {
     let pipeline = RedisPipeline::new("redis_twice", "").await;
     pipeline.produce("home", 0..10).await;

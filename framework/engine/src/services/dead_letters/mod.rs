@@ -5,6 +5,7 @@
 
 mod headers;
 mod order;
+mod passes;
 mod replay;
 mod report;
 mod transaction;
@@ -20,6 +21,7 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::error::Failure;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
+use crate::model::store::controls::{EventFilter, StoredEvent};
 use crate::model::store::events::EventKind;
 
 #[doc(hidden)]
@@ -190,6 +192,18 @@ pub trait DeadLetterStore: Send + Sync {
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
         let _ = place;
         Ok(false)
+    }
+
+    /// Returns the selected events, the newest first. Without them, a replay takes skipped records for written.
+    #[doc(hidden)]
+    async fn read_events(&self, _filter: &EventFilter) -> Result<Vec<StoredEvent>, Failure> {
+        Ok(Vec::new())
+    }
+
+    /// Returns whether the events show which resets have led to another log. Otherwise, any reset may have.
+    #[doc(hidden)]
+    fn records_replaced_logs(&self) -> bool {
+        false
     }
 }
 

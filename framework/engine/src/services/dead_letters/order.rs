@@ -7,20 +7,23 @@
 //! letters.
 //!
 //! A dead letter whose order matters is safe to replay only if its own record was found in the log. Retention,
-//! compaction or a recreated topic may have removed it, and then the later records are unknown too. A dead
-//! letter with versions is the exception, because it cannot overwrite a higher version. It is compared with
-//! the later records that remain.
+//! compaction or a recreated topic may have removed it, and then some later records may be missing too. Those
+//! that remain still supersede it. A dead letter with versions does not need its record, because it cannot
+//! overwrite a higher version.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
 use super::NotReplayedReason;
+use super::passes::Written;
 use crate::model::preview::{OrderedVersion, Touches};
 use crate::model::record::Record;
 
 /// The version that a record writes to a row, if the target keeps the highest one.
 type Version = Option<Arc<dyn OrderedVersion>>;
+
+type WatchedLetters = HashMap<RecordEffect, BTreeMap<i64, Version>>;
 
 /// Tracks whether later records supersede the order-dependent dead letters of a partition.
 #[derive(Default)]
@@ -28,11 +31,16 @@ pub(super) struct ReplayOrder {
     /// The dead letters whose order matters.
     letters: BTreeMap<i64, TrackedLetter>,
     /// The dead letters that may be replayed so far, indexed by the effects that would supersede them.
-    watched: HashMap<RecordEffect, BTreeMap<i64, Version>>,
+    watched: WatchedLetters,
+    /// A copy of `watched` for the records that a reset jumped over, so that they do not hide a written one. It
+    /// is made when the first of those is seen.
+    watched_in_jumps: Option<WatchedLetters>,
     /// The hashes of the key and of the value with which each dead letter was judged.
     contents: HashMap<i64, [u64; 2]>,
-    /// The dead letters that were saved before a reset, which may have moved the partition to another log.
-    before_reset: HashSet<i64>,
+    /// The dead letters that were saved before a reset that may have moved the partition to another log.
+    of_earlier_log: HashSet<i64>,
+    /// Whether the operator wants every dead letter written that is not known to be superseded.
+    accepts_doubt: bool,
     /// The number of dead letters that change unknown rows and have no Kafka key.
     pub(super) unchecked: usize,
     hasher: RandomState,
@@ -46,7 +54,7 @@ struct TrackedLetter {
 }
 
 /// An effect that a record has on the target, as far as it matters for the order of a replay.
-#[derive(PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 enum RecordEffect {
     Anything,
     Everything,
@@ -71,7 +79,11 @@ fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, V
         Touches::Keys(rows) | Touches::Sums(rows) if rows.is_empty() => Vec::new(),
         Touches::Keys(rows) => rows.iter().cloned().map(Overwrites).chain(key.map(Known)).collect(),
         Touches::Sums(rows) => rows.iter().cloned().map(Adds).chain(key.map(Known)).collect(),
-        Touches::KeysAndUnknown(rows) | Touches::Unreadable(Some(rows)) => {
+        Touches::Mixed { overwritten, added_to, has_unknown } => {
+            let rows = overwritten.iter().cloned().map(Overwrites).chain(added_to.iter().cloned().map(Adds));
+            rows.chain(key.map(if *has_unknown { Unknown } else { Known })).collect()
+        }
+        Touches::Unreadable(Some(rows)) => {
             rows.iter().cloned().map(Overwrites).chain(key.map(Unknown)).collect()
         }
         Touches::Versions(versions) => versions.iter().cloned().map(WritesVersion).collect(),
@@ -109,9 +121,8 @@ fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Versio
 }
 
 impl ReplayOrder {
-    /// Creates the tracker. `before_reset` has the dead letters that were saved before the last reset.
-    pub(super) fn new(before_reset: HashSet<i64>) -> Self {
-        Self { before_reset, ..Self::default() }
+    pub(super) fn new(of_earlier_log: HashSet<i64>, accepts_doubt: bool) -> Self {
+        Self { of_earlier_log, accepts_doubt, ..Self::default() }
     }
 
     /// Starts to track a dead letter.
@@ -123,7 +134,9 @@ impl ReplayOrder {
 
         let offset = letter.offset();
         self.contents.insert(offset, self.hashes(letter));
-        if letter.key().is_none() && matches!(touches, Touches::Unknown | Touches::KeysAndUnknown(_)) {
+        if letter.key().is_none()
+            && matches!(touches, Touches::Unknown | Touches::Mixed { has_unknown: true, .. })
+        {
             self.unchecked += 1;
         }
 
@@ -147,12 +160,9 @@ impl ReplayOrder {
             && self.contents.get(&letter.offset()) != Some(&self.hashes(letter))
     }
 
-    /// Returns the first offset to read from a log that begins at `log_start`, or `None` if it is not needed.
-    pub(super) fn first_from(&self, log_start: i64) -> Option<i64> {
-        if self.unconfirmed().next().is_some_and(|offset| offset < log_start) {
-            return Some(log_start);
-        }
-        self.letters.range(log_start..).next().map(|(offset, _)| *offset)
+    /// Returns the offset of the first dead letter whose order matters.
+    pub(super) fn first_offset(&self) -> Option<i64> {
+        self.letters.keys().next().copied()
     }
 
     /// Returns the offsets of the dead letters that may be replayed although their records were not found.
@@ -175,25 +185,39 @@ impl ReplayOrder {
         let has_same_time = letter.timestamp.is_some() && letter.timestamp == record.timestamp();
         let has_same_key = record.key().is_some() && found[0] == judged[0];
         letter.is_in_log =
-            found == *judged || (has_same_time && (has_same_key || !self.before_reset.contains(&offset)));
+            found == *judged || (has_same_time && (has_same_key || !self.of_earlier_log.contains(&offset)));
     }
 
-    /// Notes that a record has been written. Records may be passed in any order.
-    pub(super) fn note_applied(&mut self, record: &Record<'_>, touches: &Touches) {
+    /// Notes what a record has done to the target. Records may be passed in any order.
+    pub(super) fn note_record(&mut self, record: &Record<'_>, touches: &Touches, written: Written) {
+        // Whoever wrote the records that a reset jumped over cannot have written one that the sink rejects.
+        let is_rejected = written == Written::Maybe && matches!(touches, Touches::Unreadable(_));
+        if written == Written::No || is_rejected {
+            return;
+        }
+
+        let watched = if written == Written::Maybe {
+            self.watched_in_jumps.get_or_insert_with(|| self.watched.clone())
+        } else {
+            &mut self.watched
+        };
+
         let by = record.offset();
         for (effect, later) in record_effects(touches, record.key()) {
-            let Some(watched) = self.watched.get_mut(&effect) else { continue };
+            let Some(watched) = watched.get_mut(&effect) else { continue };
             let is_outdated = |_: &i64, version: &mut Version| match (&later, version) {
                 (Some(later), Some(version)) => !later.as_ref().is_below(&**version),
                 _ => true,
             };
+            let is_certain = written == Written::Yes
+                && !matches!(effect, RecordEffect::AnyRow | RecordEffect::UnknownWithAnyKey);
 
             for (offset, _) in watched.extract_if(..by, is_outdated) {
                 let Some(letter) = self.letters.get_mut(&offset) else { continue };
-                if matches!(effect, RecordEffect::AnyRow | RecordEffect::UnknownWithAnyKey) {
-                    letter.obstacle.get_or_insert(NotReplayedReason::MaybeSuperseded(by));
-                } else {
+                if is_certain {
                     letter.obstacle = Some(NotReplayedReason::Superseded(by));
+                } else {
+                    letter.obstacle.get_or_insert(NotReplayedReason::MaybeSuperseded(by));
                 }
             }
         }
@@ -202,10 +226,16 @@ impl ReplayOrder {
     /// Returns what prevents the replay of a dead letter, according to the records processed so far.
     pub(super) fn obstacle(&self, offset: i64) -> Option<NotReplayedReason> {
         let letter = self.letters.get(&offset)?;
-        if !letter.is_in_log && !letter.has_versions {
-            return Some(NotReplayedReason::LogGone);
+        let is_gone = !letter.is_in_log && !letter.has_versions;
+        // In another log, a higher offset does not prove that a record is newer.
+        let is_comparable = !is_gone || !self.of_earlier_log.contains(&offset);
+
+        match &letter.obstacle {
+            Some(NotReplayedReason::Superseded(_)) if is_comparable => letter.obstacle.clone(),
+            _ if self.accepts_doubt => None,
+            _ if is_gone => Some(NotReplayedReason::LogGone),
+            doubt => doubt.clone(),
         }
-        letter.obstacle.clone()
     }
 
     fn hashes(&self, record: &Record<'_>) -> [u64; 2] {
@@ -217,7 +247,7 @@ impl ReplayOrder {
 mod tests {
     use super::NotReplayedReason::{LogGone, MaybeSuperseded, Superseded};
     use super::*;
-    use crate::Touches::{Everything, Keys, KeysAndUnknown, Sums, Unknown, Unreadable, Versions};
+    use crate::Touches::{Everything, Keys, Sums, Unknown, Unreadable, Versions};
     use crate::{Slice, SliceBuilder, TopicPartition};
 
     fn log(keys: &[&str]) -> Slice {
@@ -238,6 +268,14 @@ mod tests {
         names.bytes().map(|name| vec![name]).collect()
     }
 
+    fn with_unknown(names: &str) -> Touches {
+        Touches::of_rows(rows(names), Vec::new(), true)
+    }
+
+    fn mixed(overwritten: &str, added_to: &str) -> Touches {
+        Touches::of_rows(rows(overwritten), rows(added_to), false)
+    }
+
     fn version(row: u8, version: i64) -> Touches {
         Touches::OrderedVersions(vec![(vec![row], Arc::new(version))])
     }
@@ -252,6 +290,10 @@ mod tests {
             (Keys(rows("a")), Sums(rows("a")), none, yes),
             (Sums(rows("a")), Keys(rows("a")), none, yes),
             (Sums(rows("a")), Sums(rows("a")), same, no),
+            (mixed("a", "t"), mixed("b", "t"), same, no),
+            (mixed("a", "t"), mixed("a", "u"), other, yes),
+            (mixed("a", "t"), Keys(rows("t")), other, yes),
+            (mixed("a", "t"), Sums(rows("a")), other, yes),
             (Sums(rows("a")), Everything, none, yes),
             (Everything, Keys(rows("")), none, yes),
             (Keys(rows("")), Unknown, same, no),
@@ -264,9 +306,9 @@ mod tests {
             (Unknown, Unknown, same, yes),
             (Unknown, Unknown, other, no),
             (Unknown, Unknown, none, no),
-            (KeysAndUnknown(rows("a")), KeysAndUnknown(rows("a")), none, yes),
-            (KeysAndUnknown(rows("a")), KeysAndUnknown(rows("b")), none, no),
-            (KeysAndUnknown(rows("a")), Keys(rows("b")), same, yes),
+            (with_unknown("a"), with_unknown("a"), none, yes),
+            (with_unknown("a"), with_unknown("b"), none, no),
+            (with_unknown("a"), Keys(rows("b")), same, yes),
             (Keys(rows("a")), Unreadable(Some(rows("a"))), other, yes),
             (Keys(rows("a")), Unreadable(Some(rows("b"))), other, no),
             (Keys(rows("a")), Unreadable(None), other, maybe),
@@ -288,7 +330,7 @@ mod tests {
             let (log, mut order) = (log(&keys), ReplayOrder::default());
             order.expect(&log.record(0).unwrap(), &letter);
             order.note_in_log(&log.record(0).unwrap());
-            order.note_applied(&log.record(1).unwrap(), &later);
+            order.note_record(&log.record(1).unwrap(), &later, Written::Yes);
             assert_eq!(&order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
         }
     }
@@ -302,9 +344,8 @@ mod tests {
         order.expect(&record(0), &version);
         order.expect(&record(1), &Versions(rows("b")));
         order.expect(&record(3), &version);
-        assert_eq!(order.first_from(2), Some(2));
 
-        order.note_applied(&record(2), &version);
+        order.note_record(&record(2), &version, Written::Yes);
         order.note_in_log(&record(3));
 
         let obstacles = [0, 1, 3].map(|offset| order.obstacle(offset));
@@ -317,9 +358,40 @@ mod tests {
         let (kept, mut order) = (log(&["k", "k"]), ReplayOrder::default());
         order.expect(&kept.record(0).unwrap(), &Keys(Vec::new()));
         order.expect(&kept.record(1).unwrap(), &Unknown);
-        assert_eq!(order.first_from(0), Some(1));
+        assert_eq!(order.first_offset(), Some(1));
         order.note_in_log(&log(&["k", "another"]).record(1).unwrap());
         assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(LogGone)]);
+    }
+
+    #[test]
+    fn known_newer_record_takes_precedence_over_a_doubt() {
+        use Written::{Maybe, No, Yes};
+
+        let log = log(&["k", "k", "k"]);
+        let row = Keys(rows("a"));
+        for (is_in_log, is_of_earlier_log, later, expected) in [
+            (false, false, [No, Yes], Some(Superseded(2))),
+            (false, false, [No, No], Some(LogGone)),
+            (false, true, [No, Yes], Some(LogGone)),
+            (true, true, [No, Yes], Some(Superseded(2))),
+            (true, false, [No, No], None),
+            (true, false, [Maybe, No], Some(MaybeSuperseded(1))),
+            (true, false, [Maybe, Yes], Some(Superseded(2))),
+            (true, false, [Yes, Maybe], Some(Superseded(1))),
+        ] {
+            let mut order = ReplayOrder::new(is_of_earlier_log.then_some(0).into_iter().collect(), false);
+            order.expect(&log.record(0).unwrap(), &row);
+            if is_in_log {
+                order.note_in_log(&log.record(0).unwrap());
+            }
+            for (offset, written) in (1..).zip(later) {
+                order.note_record(&log.record(offset).unwrap(), &row, written);
+            }
+            assert_eq!(order.obstacle(0), expected, "{is_in_log} {is_of_earlier_log} {later:?}");
+
+            order.accepts_doubt = true;
+            assert_eq!(order.obstacle(0), expected.filter(|obstacle| matches!(obstacle, Superseded(_))));
+        }
     }
 
     #[test]
@@ -333,7 +405,7 @@ mod tests {
             ([Some(1), Some(1)], [Some("k"), Some("l")], true, false),
             ([Some(1), Some(1)], [None, None], true, false),
         ] {
-            let mut order = ReplayOrder::new(was_reset.then_some(0).into_iter().collect());
+            let mut order = ReplayOrder::new(was_reset.then_some(0).into_iter().collect(), false);
             order.expect(&single(times[0], keys[0], "5").record(0).unwrap(), &Keys(rows("a")));
             order.note_in_log(&single(times[1], keys[1], "5 EUR").record(0).unwrap());
             assert_eq!(order.obstacle(0), (!is_found).then_some(LogGone), "{times:?} {keys:?} {was_reset}");

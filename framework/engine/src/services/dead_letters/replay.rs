@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::order::ReplayOrder;
+use super::passes::{ReadPasses, Written};
 use super::{
     DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, OffsetHistory, REPLAYED,
     ReplayOperations, ReplayReport, records,
@@ -49,9 +50,17 @@ const AGAIN_AFTER: Duration = Duration::from_millis(100);
 pub struct AcceptedRisks {
     /// Write dead letters even over newer records. The log is then not read.
     pub force: bool,
+    /// With `force`, read the log all the same, and leave the dead letters that are known to be superseded.
+    pub except_superseded: bool,
     /// Write dead letters even if a reset means that the sink will write their records, or may have written
     /// them.
     pub write_again: bool,
+}
+
+impl AcceptedRisks {
+    fn checks_order(self) -> bool {
+        !self.force || self.except_superseded
+    }
 }
 
 /// The settings with which the sink reads its records, as they are set on its [`SinkTask`](crate::SinkTask).
@@ -123,6 +132,7 @@ pub(super) struct PartitionReplay<K> {
     /// The partition's history, on which the decisions of this attempt are based.
     pub(super) history: OffsetHistory,
     pub(super) order: ReplayOrder,
+    passes: ReadPasses,
     /// The log reader and the offset that it has reached, or `None` if the log is not needed or not usable.
     log: Option<(LogReader, i64)>,
 }
@@ -186,21 +196,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             self.make_tables(&mut pass, offsets).await?;
         }
 
-        if !self.permissions.force {
-            let last_reset = pass.history.resets.iter().map(|(at, _)| *at).max();
-            let predates_reset = letters.iter().filter(|letter| Some(letter.last_seen) <= last_reset);
-            pass.order = ReplayOrder::new(predates_reset.map(|letter| letter.offset).collect());
-            for offsets in &batches {
-                let part = self.records(place, offsets).await?;
-                for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                    pass.order.expect(&letter, &touches);
-                }
-            }
-
-            pass.log = self.log(&pass).await?;
-            let stored = pass.history.offset;
-            self.read_log(&mut pass, stored).await?;
-            warn_about_unchecked_letters(place, &pass.order);
+        if self.permissions.checks_order() {
+            self.check_order(&mut pass, &letters).await?;
         }
 
         for offsets in &batches {
@@ -212,11 +209,61 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 self.read_log(&mut pass, now.offset).await?;
             }
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
-            if !self.permissions.force {
+            if self.permissions.checks_order() {
                 self.require_unchanged(&pass, &records(place, &contents)?).await?;
             }
             self.write(&mut pass, contents).await?;
             self.publish_progress();
+        }
+        Ok(())
+    }
+
+    /// Compares the dead letters with the later records that were written, up to the stored offset.
+    async fn check_order(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        letters: &[DeadLetterMetadata],
+    ) -> Result<(), Failure> {
+        let filter = ReadPasses::filter(&self.settings.group, &pass.place);
+        pass.passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
+
+        let replaced_at = if self.letters.records_replaced_logs() {
+            pass.passes.replaced_at
+        } else {
+            pass.history.resets.iter().map(|(at, _)| *at).max()
+        };
+        let of_earlier_log = letters.iter().filter(|letter| Some(letter.last_seen) <= replaced_at);
+        pass.order =
+            ReplayOrder::new(of_earlier_log.map(|letter| letter.offset).collect(), self.permissions.force);
+
+        for offsets in self.batches(letters) {
+            let part = self.records(&pass.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.expect(&letter, &touches);
+            }
+        }
+
+        if let Some(first) = pass.order.first_offset() {
+            self.read_replayed_letters(pass, first).await?;
+            pass.log = self.log(pass, first).await?;
+            self.read_log(pass, pass.history.offset).await?;
+        }
+        warn_about_unchecked_letters(&pass.place, &pass.order);
+        Ok(())
+    }
+
+    /// Records which dead letters are superseded by others that were replayed. A replay has written the stored
+    /// content, which may differ from the log or be gone from it.
+    async fn read_replayed_letters(&self, pass: &mut PartitionReplay<K>, from: i64) -> Result<(), Failure> {
+        let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
+        let mut replayed = self.list(&filter, &pass.place, Interval { from, ..EVERY_OFFSET }).await?;
+        replayed.retain(|letter| !pass.history.went_back_before(letter));
+
+        for offsets in self.batches(&replayed) {
+            let part = self.records(&pass.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.note_record(&letter, &touches, Written::Yes);
+            }
         }
         Ok(())
     }
@@ -247,6 +294,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             sink,
             history,
             order: ReplayOrder::default(),
+            passes: ReadPasses::default(),
             log: None,
         }))
     }
@@ -277,12 +325,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
     }
 
-    /// Opens the log at the first dead letter whose order matters. Returns `None` if the topic was recreated
-    /// or truncated.
-    async fn log(&self, pass: &PartitionReplay<K>) -> Result<Option<(LogReader, i64)>, Failure> {
-        if pass.order.first_from(0).is_none() {
-            return Ok(None);
-        }
+    /// Opens the log at the offset `first`, or at its start if that is later. Returns `None` if the topic was
+    /// recreated or truncated.
+    async fn log(&self, pass: &PartitionReplay<K>, first: i64) -> Result<Option<(LogReader, i64)>, Failure> {
         let monitor =
             Monitor::new(&self.settings.properties().map_err(log_read_failure)?).map_err(log_read_failure)?;
         for topic in monitor.topics(&[Arc::clone(&pass.place.topic)]).await.map_err(log_read_failure)? {
@@ -295,12 +340,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
         let mut ends = monitor.ends(std::slice::from_ref(&pass.place)).await.map_err(log_read_failure)?;
         let ends = ends.pop().transpose().map_err(log_read_failure)?;
-        let uncut = ends.filter(|ends| ends.high_watermark >= pass.history.offset);
-        let Some(first) = uncut.and_then(|ends| pass.order.first_from(ends.log_start)) else {
+        let Some(ends) = ends.filter(|ends| ends.high_watermark >= pass.history.offset) else {
             return Ok(None);
         };
         let reader = monitor.log_reader(&self.settings.group, &pass.place).map_err(log_read_failure)?;
-        Ok(Some((reader.inflating(self.schemas.is_glue()), first)))
+        Ok(Some((reader.inflating(self.schemas.is_glue()), first.max(ends.log_start))))
     }
 
     /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
@@ -310,25 +354,14 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
         // After a reset, the record at such an offset was read again, and may even belong to another log.
         letters.retain(|letter| !pass.history.went_back_before(letter));
-        let (replayed, rejected): (Vec<_>, Vec<_>) =
-            letters.into_iter().partition(|letter| letter.status == REPLAYED);
-        let mut unapplied: HashSet<i64> = rejected.into_iter().map(|letter| letter.offset).collect();
-
-        // A replay has written the stored content of a dead letter, which may differ from the log.
-        for offsets in self.batches(&replayed) {
-            let part = self.records(&pass.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.note_applied(&letter, &touches);
-                unapplied.insert(letter.offset());
-            }
-        }
+        let letters: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
 
         log.begin(within.from).map_err(log_read_failure)?;
         while let Some(part) = log.next(&mut within).await.map_err(log_read_failure)? {
             for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
                 pass.order.note_in_log(&record);
-                if !unapplied.contains(&record.offset()) {
-                    pass.order.note_applied(&record, &touches);
+                if !letters.contains(&record.offset()) {
+                    pass.order.note_record(&record, &touches, pass.passes.written(record.offset()));
                 }
             }
         }
@@ -441,6 +474,6 @@ fn warn_about_unchecked_letters(place: &TopicPartition, order: &ReplayOrder) {
 
 fn log_read_failure(why: impl std::fmt::Display) -> Failure {
     Failure::fatal(format!(
-        "the topic cannot be read to check for newer records with the same keys, which --force would skip: {why}"
+        "the topic cannot be read to check for newer records with the same keys, which --force alone would skip: {why}"
     ))
 }

@@ -27,7 +27,7 @@ pub enum NotReplayedReason {
     StillBad(Box<BadRecord>),
     /// The later record at this offset has been applied to the same row.
     Superseded(i64),
-    /// The record is no longer in the log, so the records after it are unknown.
+    /// The record is no longer in the log, so a later record for the same row may be gone too.
     LogGone,
     /// The partition is at this stored offset, which has not passed the record.
     Ahead(i64),
@@ -39,7 +39,8 @@ pub enum NotReplayedReason {
     Duplicate,
     /// An operator has paused the record's partition.
     Paused,
-    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined.
+    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined, or a
+    /// reset jumped over it.
     MaybeSuperseded(i64),
 }
 
@@ -62,10 +63,6 @@ impl NotReplayedReason {
 
 impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const FORCE: &str = "Discard it, or use --force, which overwrites the current row unless that has a higher \
-             version, and brings a deleted row back. Discarding loses whatever the newer record lacks, such as an \
-             amount for a sum or a field that it omitted";
-
         match self {
             Self::StillBad(bad) => {
                 write!(
@@ -75,20 +72,22 @@ impl fmt::Display for NotReplayedReason {
                     bad.message
                 )
             }
-            Self::Superseded(by) => {
-                write!(f, "a newer record with the same key was applied, at offset {by}. {FORCE}")
-            }
+            Self::Superseded(by) => write!(
+                f,
+                "a newer record with the same key was applied, at offset {by}. Discard it, or use --force, which \
+                 overwrites the current row unless that has a higher version, and brings a deleted row back. \
+                 Discarding loses whatever the newer record lacks, such as an amount for a sum or a field that \
+                 it omitted"
+            ),
             Self::MaybeSuperseded(by) => write!(
                 f,
-                "the rows of the newer record at offset {by} cannot be determined, so it may have changed the \
-                 same row. Compare the row with that record. Then replay only this dead letter with --force, \
-                 or discard it. To see the record, run: {}",
-                command(format_args!("preview TOPIC/PARTITION@{by}"))
+                "the newer record at offset {by} may have changed the same row. Either its rows cannot be \
+                 determined, or a reset jumped over it. Compare the row with that record. Then discard the dead \
+                 letter, or write it with --force --except-superseded"
             ),
-            Self::LogGone => write!(
-                f,
-                "this record is no longer in the topic, so a newer one with the same key may have been \
-                 applied unnoticed. {FORCE}"
+            Self::LogGone => f.write_str(
+                "this record is no longer in the topic, so a newer one with the same key may have been applied \
+                 unnoticed. Discard it, or write it with --force --except-superseded",
             ),
             Self::Ahead(stored) => write!(
                 f,

@@ -16,6 +16,7 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{Class, Failure};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
+use crate::model::store::controls::{EventFilter, StoredEvent};
 use crate::model::store::events::{Event, EventKind};
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::OffsetMove;
@@ -293,6 +294,10 @@ impl DeadLetterStore for GroupEntries {
 
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
         Ok(self.read(self.keys.partition(place)).await?.as_ref().is_some_and(is_paused))
+    }
+
+    async fn read_events(&self, filter: &EventFilter) -> Result<Vec<StoredEvent>, Failure> {
+        self.recent_events(filter, usize::MAX).await
     }
 }
 

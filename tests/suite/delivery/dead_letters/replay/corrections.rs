@@ -144,6 +144,6 @@ async fn corrected_dead_letter_is_not_written_if_the_records_after_it_are_gone()
     let pipeline = corrected_upserts::<Schema>().await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 4).await;
 
-    assert_eq!(replay(&pipeline, "", 1).await, "0 replayed, 0 log_gone, 1 log_gone, 2 log_gone");
+    assert_eq!(replay(&pipeline, "", 1).await, "0 replayed, 0 log_gone, 1 log_gone, 2 superseded");
     assert_eq!(table_contents(&pipeline).await, "2=9");
 }

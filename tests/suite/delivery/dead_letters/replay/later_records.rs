@@ -5,8 +5,7 @@ use oncesink_test_support::postgres::Schema;
 use serde_json::{Value, json};
 
 use super::{
-    UPSERT, good_record, key_only_record, pipeline_with_records, record_with_extra, replay, run_json,
-    table_contents,
+    UPSERT, good_record, key_only_record, pipeline_with_records, record_with_extra, replay, table_contents,
 };
 use crate::harness::{Mysql, TestDatabase, TestDatabaseServer, TestPipeline, on_both};
 
@@ -128,7 +127,7 @@ async fn later_record_whose_row_is_unknown_holds_back_the_dead_letters_before_it
     pipeline.cli("dead-letters replay").await.assert_failure(1, "the newer record at offset 1");
 }
 
-/// Without its dead letter, a record counts as written.
+/// Without its dead letter and an event about it, a record counts as written.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn unreadable_later_record_concerns_only_the_row_of_its_key() {
@@ -136,8 +135,7 @@ async fn unreadable_later_record_concerns_only_the_row_of_its_key() {
     let records = [record_with_extra(1, 1), record_with_extra(2, 1), unreadable, good_record(3, 1)];
     let pipeline = pipeline_with_records::<Schema>(COLUMNS, UPSERT, records).await;
     alter(&pipeline, "ADD extra bigint").await;
-    run_json(&pipeline, "dead-letters discard T/0@2 --reason test", 0).await;
-    run_json(&pipeline, "dead-letters delete --reason test", 0).await;
+    pipeline.schema.execute("DELETE FROM oncesink_dead_letters WHERE record_offset = 2").await;
 
     assert_eq!(replay(&pipeline, "", 4).await, "1 replayed, 0 superseded");
     assert_eq!(table_contents(&pipeline).await, "2=1 3=1");

@@ -7,6 +7,7 @@ mod corrections;
 mod deleting;
 mod faults;
 mod kills;
+mod known_records;
 mod later_records;
 mod order;
 mod random;
