@@ -44,6 +44,7 @@ pub(crate) struct CliArguments {
     pub(crate) command: CliCommand,
 }
 
+// The help lists the commands in this order: setting up, looking, and intervening.
 #[derive(Debug, Subcommand)]
 pub(crate) enum CliCommand {
     /// Generate a configuration file and table definitions from sample records
@@ -56,54 +57,6 @@ pub(crate) enum CliCommand {
     ]))]
     Init(crate::commands::init::InitArgs),
 
-    /// Run the configured sinks and relays
-    ///
-    /// Runs until the process receives SIGTERM or SIGINT. SIGHUP reloads certificates, tokens and secrets.
-    #[command(after_help = examples(&["run", "run --until-end --config backfill.toml"]))]
-    Run {
-        /// Exit after writing the records that are in the topics now
-        #[arg(long)]
-        until_end: bool,
-    },
-
-    /// Print the effective configuration
-    ///
-    /// The output is TOML. It includes defaults and environment overrides, shows where each value comes from,
-    /// and hides secrets.
-    #[command(after_help = examples(&["config", "config --schema"]))]
-    Config {
-        /// Print the effective configuration. This is the default
-        #[arg(long)]
-        resolved: bool,
-
-        /// Print the JSON Schema of the configuration file instead. No configuration file is needed
-        #[arg(long, conflicts_with = "resolved")]
-        schema: bool,
-    },
-
-    /// Check the connections, permissions, tables and mappings
-    ///
-    /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
-    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. If the
-    /// waiting records need a table, a column or a wider type, the SQL for that follows the results.
-    #[command(after_help = examples(&["check", "check --promote customer.email"]))]
-    Check {
-        /// Print the SQL that moves this field from the column for unknown fields into its own column
-        ///
-        /// Separate nested names with dots. The option can be repeated. It reads the whole table, in order to
-        /// choose a type that fits all stored values.
-        #[arg(long, value_name = "FIELD")]
-        promote: Vec<String>,
-    },
-
-    /// Run a crash test that compares oncesink with an ordinary consumer
-    ///
-    /// Both programs copy a topic from an embedded Kafka broker to a SQLite file while they are killed
-    /// repeatedly. The demo then counts missing and duplicate rows. It needs no servers and no configuration,
-    /// and writes its files to the current directory.
-    #[command(after_help = examples(&["demo", "demo --records orders.jsonl"]))]
-    Demo(DemoArgs),
-
     /// Convert a Kafka Connect JDBC sink configuration
     ///
     /// Writes the configuration file and reports how each setting was converted. If a setting is not
@@ -115,12 +68,28 @@ pub(crate) enum CliCommand {
     ]))]
     Import(ImportArgs),
 
-    /// Create or upgrade oncesink's internal tables and topics
+    /// Run a crash test that compares oncesink with an ordinary consumer
     ///
-    /// Creates the offsets table and any other internal table or topic that the configuration needs. It is
-    /// safe to run this command more than once.
-    #[command(after_help = examples(&["migrate", "migrate --print"]))]
-    Migrate(MigrateArgs),
+    /// Both programs copy a topic from an embedded Kafka broker to a SQLite file while they are killed
+    /// repeatedly. The demo then counts missing and duplicate rows. It needs no servers and no configuration,
+    /// and writes its files to the current directory.
+    #[command(after_help = examples(&["demo", "demo --records orders.jsonl"]))]
+    Demo(DemoArgs),
+
+    /// Print the effective configuration
+    ///
+    /// The output is TOML. It includes defaults and environment overrides, shows where each value comes from,
+    /// and hides secrets.
+    #[command(after_help = examples(&["config", "config --schema"]))]
+    Config {
+        /// Print the effective configuration. This is the default
+        #[arg(long, hide = true)]
+        resolved: bool,
+
+        /// Print the JSON Schema of the configuration file instead. No configuration file is needed
+        #[arg(long, conflicts_with = "resolved")]
+        schema: bool,
+    },
 
     /// Show sample records and the rows that they would produce
     ///
@@ -138,6 +107,38 @@ pub(crate) enum CliCommand {
     ]))]
     Test(crate::commands::test::TestArgs),
 
+    /// Create or upgrade oncesink's internal tables and topics
+    ///
+    /// Creates the offsets table and any other internal table or topic that the configuration needs. It is
+    /// safe to run this command more than once.
+    #[command(after_help = examples(&["migrate", "migrate --print"]))]
+    Migrate(MigrateArgs),
+
+    /// Check the connections, permissions, tables and mappings
+    ///
+    /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
+    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. If the
+    /// waiting records need a table, a column or a wider type, the SQL for that follows the results.
+    #[command(after_help = examples(&["check", "check --promote customer.email"]))]
+    Check {
+        /// Print the SQL that moves this field from the column for unknown fields into its own column
+        ///
+        /// Separate nested names with dots. The option can be repeated. It reads the whole table, in order to
+        /// choose a type that fits all stored values.
+        #[arg(long, value_name = "FIELD")]
+        promote: Vec<String>,
+    },
+
+    /// Run the configured sinks and relays
+    ///
+    /// Runs until the process receives SIGTERM or SIGINT. SIGHUP reloads certificates, tokens and secrets.
+    #[command(after_help = examples(&["run", "run --until-end --config backfill.toml"]))]
+    Run {
+        /// Exit after writing the records that are in the topics now
+        #[arg(long)]
+        until_end: bool,
+    },
+
     /// Show the offset, lag and state of each partition
     ///
     /// Works whether or not a sink is running. If a partition cannot continue until you intervene, the output
@@ -151,20 +152,6 @@ pub(crate) enum CliCommand {
     ]))]
     Status(crate::commands::status::StatusArgs),
 
-    /// List pauses, resumes, skips and resets, each with its user and reason
-    #[command(after_help = examples(&["events", "events orders/3 --kind skipped --kind reset"]))]
-    Events(crate::commands::events::EventsArgs),
-
-    /// Pause partitions, topics, or a whole sink or relay
-    ///
-    /// Waits for the transactions in progress. After the command has succeeded, no process can commit another
-    /// row for the paused partitions. The pause lasts until you run `resume`, even if the processes restart.
-    #[command(after_help = examples(&[
-        "pause orders --reason \"migrating the table\"",
-        "pause --reason \"database upgrade\"",
-    ]))]
-    Pause(crate::commands::pause::PauseArgs),
-
     /// Serve the lag of every consumer group as metrics and as a status page
     ///
     /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running.
@@ -177,9 +164,27 @@ pub(crate) enum CliCommand {
     ]))]
     Monitor(crate::commands::monitor::MonitorArgs),
 
-    /// Skip the bad record that stopped a partition, or an event that stopped a relay
-    #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
-    Skip(SkipArgs),
+    /// List pauses, resumes, skips and resets, each with its user and reason
+    #[command(after_help = examples(&["events", "events orders/3 --kind skipped --kind reset"]))]
+    Events(crate::commands::events::EventsArgs),
+
+    /// Compare the tables with the records in their topics
+    ///
+    /// Replays the records up to the stored offsets into temporary tables, and reports the rows that are
+    /// missing, extra or different. It changes nothing, and the sink can keep running. The exit code is 0 if
+    /// the tables are equal, 1 if they are different, and 4 if something could not be compared.
+    #[command(after_help = examples(&["verify", "verify orders --values --examples 100", "verify --allow-unverified", "verify orders --repair", "verify --before-takeover"]))]
+    Verify(crate::commands::verify::VerifyArgs),
+
+    /// Pause partitions, topics, or a whole sink or relay
+    ///
+    /// Waits for the transactions in progress. After the command has succeeded, no process can commit another
+    /// row for the paused partitions. The pause lasts until you run `resume`, even if the processes restart.
+    #[command(after_help = examples(&[
+        "pause orders --reason \"migrating the table\"",
+        "pause --reason \"database upgrade\"",
+    ]))]
+    Pause(crate::commands::pause::PauseArgs),
 
     /// Resume stopped or paused partitions at their stored offsets
     #[command(after_help = examples(&[
@@ -188,6 +193,22 @@ pub(crate) enum CliCommand {
         "resume orders --dead-letter --until 2026-11-01T00:00:00Z",
     ]))]
     Resume(crate::commands::resume::ResumeArgs),
+
+    /// Skip the bad record that stopped a partition, or an event that stopped a relay
+    #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
+    Skip(SkipArgs),
+
+    /// List, inspect, replay, discard or delete dead letters
+    ///
+    /// A dead letter is a record that could not be written, and was saved in the table oncesink_dead_letters
+    /// instead.
+    ///
+    /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
+    /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
+    /// followed by topic names or by event positions. The position of an event is its value in the position
+    /// column of the outbox table.
+    #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
+    DeadLetters(DeadLettersCommand),
 
     /// Change the stored offsets of a topic or a partition
     ///
@@ -202,26 +223,6 @@ pub(crate) enum CliCommand {
         "reset orders --to copy --from old.toml --reason \"new cluster\"",
     ]))]
     Reset(ResetArgs),
-
-    /// Compare the tables with the records in their topics
-    ///
-    /// Replays the records up to the stored offsets into temporary tables, and reports the rows that are
-    /// missing, extra or different. It changes nothing, and the sink can keep running. The exit code is 0 if
-    /// the tables are equal, 1 if they are different, and 4 if something could not be compared.
-    #[command(after_help = examples(&["verify", "verify orders --values --examples 100", "verify --allow-unverified", "verify orders --repair", "verify --before-takeover"]))]
-    Verify(crate::commands::verify::VerifyArgs),
-
-    /// List, inspect, replay, discard or delete dead letters
-    ///
-    /// A dead letter is a record that could not be written, and was saved in the table oncesink_dead_letters
-    /// instead.
-    ///
-    /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
-    /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
-    /// followed by topic names or by event positions. The position of an event is its value in the position
-    /// column of the outbox table.
-    #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
-    DeadLetters(DeadLettersCommand),
 
     /// Confirm a change of the dedupe option, and keep or delete the stored event IDs
     ///

@@ -6,6 +6,9 @@ use clap::Args;
 
 use super::filled;
 
+const MOVING: &str = "Moving to a copy of the topic";
+const REWRITING: &str = "Writing records again";
+
 #[derive(Debug, Args)]
 pub(crate) struct SkipLocationArgs {
     /// The stopped partition, as TOPIC/PARTITION, or the name of a relay. If there are several sinks, put the
@@ -48,20 +51,20 @@ pub(crate) struct ResetArgs {
 
     /// With `--to copy`, a configuration whose Kafka section describes the old cluster. The exact position is
     /// found by comparing records. Without it, the sink continues from the time of its last record
-    #[arg(long, value_name = "OLD_CONFIG")]
+    #[arg(long, value_name = "OLD_CONFIG", help_heading = MOVING)]
     pub(crate) from: Option<PathBuf>,
 
     /// With `--to copy`, the name of the original topic, if the names differ by more than a prefix
-    #[arg(long, value_name = "TOPIC", value_parser = filled)]
+    #[arg(long, value_name = "TOPIC", value_parser = filled, help_heading = MOVING)]
     pub(crate) old_topic: Option<String>,
 
     /// With `--to copy`, confirm that every record has the same offset in the copy as in the original
-    #[arg(long, conflicts_with = "from")]
+    #[arg(long, conflicts_with = "from", help_heading = MOVING)]
     pub(crate) same_offsets: bool,
 
     /// Move to a copy or a recreated topic even if its offsets collide with those of pending dead letters, or
     /// of rows whose key or version is an offset. This can lose them
-    #[arg(long)]
+    #[arg(long, help_heading = MOVING)]
     pub(crate) reuse_offsets: bool,
 
     /// Reset only if this is the current stored offset. This requires a single partition
@@ -70,16 +73,16 @@ pub(crate) struct ResetArgs {
 
     /// Allow records that are already in the table to be written again. In insert mode, this creates
     /// duplicates unless you delete their rows first
-    #[arg(long)]
+    #[arg(long, help_heading = REWRITING)]
     pub(crate) write_again: bool,
 
     /// Delete the rows of the records that will be read again, in the same transaction. The tables must be in
     /// insert mode and store each record's partition and offset
-    #[arg(long, requires = "to")]
+    #[arg(long, requires = "to", help_heading = REWRITING)]
     pub(crate) delete_rows: bool,
 
     /// Delete the rows without asking for a confirmation. The command asks only on a terminal
-    #[arg(long, requires = "delete_rows")]
+    #[arg(long, requires = "delete_rows", help_heading = REWRITING)]
     pub(crate) yes: bool,
 
     /// Show what would happen, and change nothing

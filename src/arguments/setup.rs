@@ -6,8 +6,8 @@ use clap::{Args, ValueEnum};
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
-    /// The connector's configuration, as a properties file, as JSON from the Kafka Connect REST API, or as a
-    /// Strimzi KafkaConnector
+    /// The connector's configuration, as a properties file, as JSON from the Kafka Connect REST API, as a
+    /// KafkaConnector of Strimzi, or as a Connector of Confluent for Kubernetes
     #[arg(value_name = "FILE")]
     pub(crate) connector: PathBuf,
 

@@ -58,6 +58,7 @@ fn invalid_command_lines_exit_with_code_2() {
         "oncesink rnu",
         "oncesink dead-letters discard",
         "oncesink dead-letters list --code no_such_code",
+        "oncesink dead-letters replay --except-superseded",
         "oncesink demo --kills 4",
         "oncesink demo query",
         "oncesink preview --limit 0",
@@ -87,4 +88,63 @@ fn reset_positions_are_parsed() {
         parse_position("1970-01-01T00:00:01Z"),
         Ok(ResetPosition::Policy(StartPolicy::Timestamp(1000)))
     );
+}
+
+fn help(words: &str) -> String {
+    parse(&format!("oncesink {words}--help")).expect_err("the help ends the parsing").to_string()
+}
+
+/// Returns the first word of each entry below a heading of the help.
+fn entries<'h>(help: &'h str, heading: &str) -> Vec<&'h str> {
+    let below = help.lines().skip_while(|line| *line != heading).skip(1);
+    let section = below.take_while(|line| line.is_empty() || line.starts_with(' '));
+    section
+        .filter(|line| !line.starts_with("        "))
+        .filter_map(|line| line.split_whitespace().next())
+        .collect()
+}
+
+#[test]
+fn help_lists_the_commands_for_setting_up_then_for_looking_and_then_for_intervening() {
+    let expected = [
+        "init import demo config preview test migrate check run",
+        "status monitor events verify",
+        "pause resume skip dead-letters reset dedupe",
+        "completions help",
+    ];
+    assert_eq!(entries(&help(""), "Commands:").join(" "), expected.join(" "));
+}
+
+#[test]
+fn flags_of_reset_and_verify_have_headings() {
+    for (command, heading, flags) in [
+        ("reset ", "Moving to a copy of the topic:", "--from --old-topic --same-offsets --reuse-offsets"),
+        ("reset ", "Writing records again:", "--write-again --delete-rows --yes"),
+        (
+            "verify ",
+            "Repairing the tables:",
+            "--repair --yes --reason --table --offsets --sql --reverse-dir --allow-triggers",
+        ),
+    ] {
+        assert_eq!(entries(&help(command), heading).join(" "), flags);
+    }
+}
+
+#[test]
+fn aliases_work_although_the_help_hides_them() {
+    for (command, alias, value) in [
+        ("config ", "--resolved", ""),
+        ("dead-letters list ", "--reason", " invalid_json"),
+        ("dead-letters replay ", "--reason", " invalid_json"),
+        ("dead-letters discard ", "--why", " obsolete"),
+    ] {
+        assert!(!help(command).contains(alias), "{command}{alias}");
+        assert!(parse(&format!("oncesink {command}{alias}{value}")).is_ok(), "{command}{alias}");
+    }
+}
+
+#[test]
+fn help_of_import_names_both_kinds_of_kubernetes_resource() {
+    let help = help("import ").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(help.contains("a KafkaConnector of Strimzi, or as a Connector of Confluent"), "{help}");
 }

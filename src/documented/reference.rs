@@ -71,9 +71,9 @@ fn section(path: &str, command: &Command) -> String {
     text + &format!("```console\n$ {}\n```\n\n", examples.join("\n$ "))
 }
 
-/// Returns a table of arguments, or nothing if there are none.
+/// Returns a table of arguments, or nothing if there are none. It includes the aliases that the help hides.
 fn arguments<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
-    let rows: String = arguments.filter(|argument| !argument.is_hide_set()).map(row).collect();
+    let rows: String = arguments.map(row).collect();
     if rows.is_empty() { rows } else { format!("| Argument | Description |\n|---|---|\n{rows}\n") }
 }
 

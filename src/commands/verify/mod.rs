@@ -24,6 +24,8 @@ use crate::exit::{CliError, Exit};
 use crate::progress::ProgressReporter;
 use crate::{logging, partition_selector};
 
+const REPAIRING: &str = "Repairing the tables";
+
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
     /// The sink to verify. The default is every sink
@@ -47,36 +49,36 @@ pub(crate) struct VerifyArgs {
     before_takeover: bool,
 
     /// Show how the rows that contradict a record would be changed, and change them after a confirmation
-    #[arg(long)]
+    #[arg(long, help_heading = REPAIRING)]
     repair: bool,
 
     /// Repair without asking for a confirmation
-    #[arg(long, requires = "repair")]
+    #[arg(long, requires = "repair", help_heading = REPAIRING)]
     yes: bool,
 
     /// The reason for the repair, which is recorded in its events
-    #[arg(long, value_name = "TEXT", requires = "repair")]
+    #[arg(long, value_name = "TEXT", requires = "repair", help_heading = REPAIRING)]
     reason: Option<String>,
 
     /// Repair only this table. The option can be repeated
-    #[arg(long, value_name = "TABLE", requires = "repair")]
+    #[arg(long, value_name = "TABLE", requires = "repair", help_heading = REPAIRING)]
     table: Vec<String>,
 
     /// Repair only the rows whose last record is in this range, such as orders/0@100-199. The option can be
     /// repeated
-    #[arg(long, value_name = "RANGE", requires = "repair")]
+    #[arg(long, value_name = "RANGE", requires = "repair", help_heading = REPAIRING)]
     offsets: Vec<OffsetRange>,
 
     /// Save the repair as SQL in this new file, and do not run it
-    #[arg(long, value_name = "FILE", requires = "repair", conflicts_with = "yes")]
+    #[arg(long, value_name = "FILE", requires = "repair", help_heading = REPAIRING, conflicts_with = "yes")]
     sql: Option<PathBuf>,
 
     /// Save the SQL that reverses the repair in this directory. The default is the working directory
-    #[arg(long, value_name = "DIR", requires = "repair")]
+    #[arg(long, value_name = "DIR", requires = "repair", help_heading = REPAIRING)]
     reverse_dir: Option<PathBuf>,
 
     /// Also repair tables that have triggers
-    #[arg(long, requires = "repair")]
+    #[arg(long, requires = "repair", help_heading = REPAIRING)]
     allow_triggers: bool,
 }
 
