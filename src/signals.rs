@@ -24,7 +24,7 @@ pub(crate) fn listen() -> Result<watch::Receiver<bool>, CliError> {
     let (stop, stopped) = watch::channel(false);
     tokio::spawn(async move {
         let name = signals.next().await;
-        tracing::info!("{name}: stopping; waiting up to the drain timeout for open transactions to finish");
+        tracing::info!("{name}: stopping after the transactions in progress");
         let _ = stop.send(true);
         let name = signals.next().await;
         tracing::warn!("{name} again: exiting immediately");

@@ -182,7 +182,7 @@ pub fn expected_tables<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<I
 pub fn applied_line(table: &str, version: i32, before: &[i32], existed: bool) -> String {
     match before {
         [] if existed => format!("found {table} and recorded its version ({version})"),
-        [] => format!("created {table} (version {version})"),
+        [] => format!("created {table}"),
         _ => format!("upgraded {table} (version {version})"),
     }
 }

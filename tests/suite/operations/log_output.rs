@@ -64,3 +64,16 @@ async fn a_full_disk_on_stdout_is_an_error_but_a_closed_pipe_is_not() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupt_logs_only_that_the_stop_begins_and_that_it_has_ended() {
+    let pipeline = MockPipeline::<Sqlite>::new("log_interrupt", 10).await;
+    let process = pipeline.shell("exec $oncesink run").start();
+    pipeline.wait_for_rows(10).await;
+    process.interrupt();
+    assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    process.wait_for_line(|line| line.text.contains("s: stopped;"), TIMEOUT).await;
+
+    let log = process.text();
+    assert_eq!(log.matches(": stopping").count(), 1, "{log}");
+}

@@ -211,7 +211,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             return "CSV";
         }
         let flatten = format!("flatten = {}", toml_string(nested::SEPARATOR));
-        self.add_option(&flatten, "the field id of the object customer goes to the column customer_id");
+        self.add_option(&flatten, "each field of a nested object gets its own column");
         let flat = nested::flattened(&top, self.naming, self.table_factory.dialect);
         self.add_field_columns(if flat.len() > COLUMNS_MAX { top } else { flat });
         if self.sample.is_registered {

@@ -12,7 +12,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 impl<S: Store> Supervisor<S> {
     pub(super) fn stop(&mut self) {
-        tracing::info!("{}: stopping: finishing the transactions in progress", self.settings.name);
+        tracing::debug!("{}: stopping: finishing the transactions in progress", self.settings.name);
         self.stop_as(SinkOutcome::Stopped);
     }
 
