@@ -101,6 +101,28 @@ async fn a_possible_archive_warns_if_it_unwraps_its_envelopes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn verify_advises_the_option_instead_of_a_repair_for_a_possible_archive() {
+    let mut pipeline = TestPipeline::<Sqlite>::create("envelope_verify", 1).await;
+    pipeline.schema.execute("CREATE TABLE archive (status TEXT, doc JSON)").await;
+    let value = envelope(&json!({ "status": "paid", "n": 5 }));
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value)]).await;
+    let mapping =
+        |option: &str| format!("table = {{ table = 'archive', unknown_fields = 'column:doc'{option} }}");
+    pipeline.sink_lines = mapping(", unwrap_value = false");
+    pipeline.run_until_end().await;
+
+    for (option, advises_option) in [("", true), (", unwrap_value = true", false)] {
+        pipeline.sink_lines = mapping(option);
+        let output = pipeline.cli("verify").await;
+        assert_eq!(output.out.contains("set unwrap_value = false"), advises_option, "{}", output.out);
+        assert_eq!(output.out.contains("--repair"), !advises_option, "{}", output.out);
+    }
+
+    pipeline.sink_lines = mapping(", unwrap_value = false");
+    pipeline.cli("verify").await.assert_success();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_upsert_may_be_an_archive_unless_it_requires_a_field_of_the_payload() {
     for (constraint, warns) in [("", true), ("NOT NULL", false)] {
         let mut pipeline = TestPipeline::<Sqlite>::create("envelope_latest", 1).await;
