@@ -110,6 +110,9 @@ async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() 
     eventually_within(TIMEOUT, || http.get("/metrics"), refused).await;
     eventually_within(TIMEOUT, || http.get("/readyz"), |(status, _)| *status == 503).await;
 
+    let (_, refusal) = http.get("/startedz").await;
+    assert_eq!(refusal.matches("sink differs").count(), 1, "{refusal}");
+
     let status = async || pipeline.cli("status").await.assert_success();
     eventually_within(TIMEOUT, status, |text| text.contains("sink differs") && text.contains("--to stored"))
         .await;

@@ -236,7 +236,10 @@ impl LiveSink {
 
         let Some(obstacle) = progress.obstacle(&self.group) else { return Ok(()) };
         let mut lines = vec![format!("{}: {obstacle}", self.name)];
-        lines.extend(self.stall_lines_at(Instant::now()));
+        // A problem with the stored offsets names its own cause, which the stalls would only repeat.
+        if !matches!(progress.offsets, Some(Err(_))) {
+            lines.extend(self.stall_lines_at(Instant::now()));
+        }
         Err(lines.join("\n"))
     }
 
