@@ -158,7 +158,7 @@ async fn neither_a_skipped_record_nor_another_increment_supersedes_a_dead_letter
     pipeline.sink_lines = "";
     pipeline.produce("home", 2..3).await;
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("test")]).await;
-    pipeline.expect("run --until-end", false, &["stopped before their end"]).await;
+    pipeline.expect("run --until-end", false, &["the end is not reached"]).await;
     pipeline.expect(&format!("skip {}/0 --expect 2 --reason test", pipeline.topic), true, &[]).await;
 
     pipeline.expect("dead-letters replay", true, &["1 replayed"]).await;

@@ -44,7 +44,7 @@ async fn skipped_record_supersedes_nothing<P: TestDatabase>() {
     pipeline.sink_lines = UPSERT.to_owned();
     pipeline.kafka.produce(&pipeline.topic, [stray_record(), good_record(2, -1)]).await;
     for offset in [4, 5] {
-        pipeline.cli("run --until-end").await.assert_failure(4, "stopped before their end");
+        pipeline.cli("run --until-end").await.assert_failure(4, "the end is not reached");
         run_json(&pipeline, &format!("skip T/0 --expect {offset} --reason test"), 0).await;
     }
 
@@ -58,7 +58,7 @@ async fn skipped_record_counts_once_a_reset_has_led_to_its_row() {
     pipeline.sink_lines = UPSERT.to_owned();
     let later = key_only_record(1).value(json!({ "v": 2, "more": 1 }).to_string());
     pipeline.kafka.produce(&pipeline.topic, [later]).await;
-    pipeline.cli("run --until-end").await.assert_failure(4, "stopped before their end");
+    pipeline.cli("run --until-end").await.assert_failure(4, "the end is not reached");
     run_json(&pipeline, "skip T/0 --expect 1 --reason test", 0).await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN more bigint", pipeline.topic)).await;
