@@ -71,15 +71,15 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
-/// The partition columns of a table and of its partitions, and the number of partitions. An expression has no
-/// name.
+/// The partition columns of a table and of its partitions, whether each is one of several in a partition key,
+/// and the number of partitions. An expression has no name.
 const PARTITION_COLUMNS: &str = "
-    SELECT DISTINCT a.attname::text, cardinality(@partitions)
+    SELECT a.attname::text, bool_or(p.partnatts > 1), cardinality(@partitions)
       FROM pg_catalog.pg_partitioned_table p
      CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
       LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
      WHERE p.partrelid = ANY ($1::oid || @partitions)
-     ORDER BY 1";
+     GROUP BY 1 ORDER BY 1";
 
 /// The first columns of the indexes of a table and of its partitions that are not unique.
 const INDEXED_COLUMNS: &str = "
@@ -213,10 +213,18 @@ pub(crate) async fn read(
     if relation.try_get::<String, _>("kind")? == "p" {
         let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
         let columns = sqlx::query_as(&query).persistent(!tx.is_pooled()).bind(table.oid);
-        let columns: Vec<(Option<String>, i32)> = columns.fetch_all(tx.sql()).await?;
-        table.partition_count = columns.first().map_or(0, |(_, count)| *count as usize);
-        table.partitioning.forbids_unique_index = columns.iter().any(|(name, _)| name.is_none());
-        table.partitioning.columns = columns.into_iter().filter_map(|(name, _)| name).collect();
+        let columns: Vec<(Option<String>, bool, i32)> = columns.fetch_all(tx.sql()).await?;
+        for (name, is_composite, partition_count) in columns {
+            table.partition_count = partition_count as usize;
+            let Some(name) = name else {
+                table.partitioning.forbids_unique_index = true;
+                continue;
+            };
+            if is_composite {
+                table.composite_partition_columns.push(name.clone());
+            }
+            table.partitioning.columns.push(name);
+        }
 
         let query = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
         let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);

@@ -97,10 +97,24 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
             Some(by_key::deletes(run))
         }
         // The planner chooses the order in which a join changes its rows.
-        Operation::Delete | Operation::Update if is_ordered || lacks_key_filter => None,
+        Operation::Delete if is_ordered || lacks_key_filter => None,
+        Operation::Update if (is_ordered && !prefers_joined_update(run)) || lacks_key_filter => None,
         Operation::Delete => Some(by_key::deletes(run)),
         Operation::Update => Some(by_key::probes(run).into_iter().chain(by_key::updates(run)).collect()),
     }
+}
+
+/// Returns whether ordered updates of a partitioned table should be one statement, because their order cannot
+/// matter. A generated ID, for example, needs only the order of inserts. For a single row, the planner sees
+/// the value of the partition column, and chooses that column's index if the statistics lack the value.
+fn prefers_joined_update(run: &Run<'_>) -> bool {
+    let work = run.step.work;
+    let table = &*work.table;
+    let stored = work.changes.merge().stored_columns(&run.columns);
+
+    table.finds_partition_of(&work.key)
+        && !table.behaviour.triggers_observe_order(&table.columns)
+        && !lookup::order_of_updates_matters(run, &stored)
 }
 
 /// Returns statements with the effect of the server's own insert or upsert. An existing row draws no number from

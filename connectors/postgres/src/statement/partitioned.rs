@@ -4,6 +4,9 @@
 //! each key for a search in every one, and then prefer to read the whole table. Planner settings are no
 //! remedy, because they would reach the queries of triggers. Instead, the statement says which values of the
 //! partition key it has, hides how many keys there are, and makes every other way to a row look costly.
+//!
+//! These hints affect each other. Check any change with the matrix in `tests/suite/partition_plans.rs`. If a
+//! plan needs yet another hint, remove one instead.
 
 use std::collections::BTreeSet;
 
@@ -53,10 +56,17 @@ pub(super) fn same_key(
 ///   was analysed could otherwise be read in the order of that index, and compared with every key.
 /// - An index on a partition column alone can look as good as that of the key, although many rows share a
 ///   value, as after an import. Listing the value twice makes the planner expect two rows from that index.
+///
+/// The server cannot combine an array with another column to choose a partition, and searches all that
+/// remain. A column of a composite partition key is therefore listed only for the second reason, where the
+/// alternative is to read a whole import for each key.
 fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
     let table = &*work.table;
     let name = |column: usize| &table.columns[column].name;
-    let first_indexed = table.index_within(&work.key).and_then(<[String]>::first);
+    let first_indexed = table
+        .index_within(&work.key)
+        .and_then(<[String]>::first)
+        .filter(|first| !table.composite_partition_columns.contains(first));
 
     let has_own_index = |column: &usize| work.key.len() > 1 && table.indexed_columns.contains(name(*column));
     let repeated = partition_columns.iter().copied().find(has_own_index);
@@ -91,7 +101,10 @@ fn cost_for_each_row(column: &str) -> String {
 
 /// Returns a condition that a column of `t` has one of the values of these rows, or is within their range.
 ///
-/// The condition has two branches, so that no index on its column competes with the index of the key.
+/// The condition has three branches, so that no index on its column competes with the index of the key. Such
+/// an index can look empty for values that are newer than the statistics. It needs a search for each branch,
+/// whereas the key's index is charged at most two, for the repeated value in [`equalities`]. One branch has an
+/// array of one value, because Postgres 18 would merge two plain comparisons.
 fn has_value_of(
     table: &Table,
     column: usize,
@@ -114,13 +127,16 @@ fn has_value_of(
 
         let list = bind(array);
         let first = bind(single(values.first()?));
-        return Some(format!("({stored} = ANY ({list}[]) OR {stored} = {first})"));
+        return Some(format!(
+            "({stored} = ANY ({list}[]) OR {stored} = {first} OR {stored} = ANY (ARRAY[{first}]))"
+        ));
     }
 
     let (lowest, highest) = range(column_type, &values)?;
     let lowest = bind(single(lowest));
     let highest = bind(single(highest));
-    Some(format!("({stored} >= {lowest} AND {stored} < {highest} OR {stored} = {highest})"))
+    let below_highest = format!("{stored} >= {lowest} AND {stored} < {highest}");
+    Some(format!("({below_highest} OR {stored} = {highest} OR {stored} = ANY (ARRAY[{lowest}]))"))
 }
 
 /// Returns the lowest and the highest of these values, if their order follows from their bytes.

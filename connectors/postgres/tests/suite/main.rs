@@ -10,6 +10,7 @@ mod fixture;
 mod matches_postgres;
 mod modes;
 mod names;
+mod partition_plans;
 mod paths;
 mod postgres_types;
 mod properties;
