@@ -148,7 +148,7 @@ async fn duplicates_are_dropped_and_dead_letters_are_replayed() {
 async fn neither_a_skipped_record_nor_another_increment_supersedes_a_dead_letter() {
     let mut pipeline = RedisPipeline::new("redis_order", "on_bad_record = 'dead-letter'").await;
     pipeline.operation = "key = 'views:${value.page}'\n\
-                          [[sinks.views.operations]]\ncommand = 'set'\nkey = 'visit:${value.id}'\nvalue = 'x'";
+                          [[sinks.views.operations]]\ncommand = 'set'\nkey = 'visit:${value.id}'\nvalue = 'value.page'";
     pipeline.expect("run --until-end", true, &[]).await;
     pipeline.redis.execute(&["RPUSH", "views:home", "item"]);
     pipeline.produce("home", 0..1).await;
