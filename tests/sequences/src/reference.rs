@@ -21,7 +21,7 @@ pub(crate) struct Reference {
     positions: BTreeMap<Cluster, Cluster>,
     /// The logs that still have offsets, although the sink has continued in a copy with another name.
     left_behind: BTreeSet<LogId>,
-    /// The records that were in the sink's topics during a run.
+    /// The records that the sink has read.
     seen: BTreeSet<usize>,
     /// The records that need not take effect.
     excused: BTreeSet<usize>,
@@ -87,7 +87,7 @@ impl Reference {
         is_ahead: impl Fn(&Entry) -> bool,
     ) {
         // Such a reset of a renamed copy warns that the offsets of the original remain, and can be used again.
-        if self.left_behind.remove(&log.id) {
+        if self.left_behind.contains(&log.id) {
             self.write_again(log);
         }
         let original = world.log(log.id.counterpart()).filter(|original| original.name != log.name);
@@ -97,6 +97,7 @@ impl Reference {
             self.left_behind.insert(original.id);
         }
 
+        self.settle_in(log);
         let given_up = self.start_with(world, log, partition, is_ahead);
         self.allow_late_copies(world, log);
 
@@ -109,7 +110,7 @@ impl Reference {
 
     /// A move without the old cluster gets what the copy has, and cannot find the faults of the mirror.
     pub(crate) fn moved_without_comparison(&mut self, world: &World<'_>, copy: &Log<'_>) {
-        self.left_behind.remove(&copy.id);
+        self.settle_in(copy);
         self.start_with(world, copy, None, |_| true);
         self.allow_late_copies(world, copy);
     }
@@ -117,8 +118,7 @@ impl Reference {
     /// A move with the old cluster does not see the repeats that are far from the position. `stored` has the
     /// offsets in the copy.
     pub(crate) fn moved_with_comparison(&mut self, copy: &Log<'_>, stored: &BTreeMap<usize, usize>) {
-        self.left_behind.remove(&copy.id);
-        self.positions.insert(copy.id.origin, copy.id.cluster);
+        self.settle_in(copy);
 
         for (partition, offset) in stored {
             let mut distance = 0;
@@ -158,6 +158,12 @@ impl Reference {
         self.may_return.insert(number);
     }
 
+    /// Notes that the sink has its offsets in this log.
+    fn settle_in(&mut self, log: &Log<'_>) {
+        self.positions.insert(log.id.origin, log.id.cluster);
+        self.left_behind.remove(&log.id);
+    }
+
     /// Expects only the records that `is_ahead` accepts or that are still to be copied, as often as the log has
     /// them. Returns the other records.
     fn start_with(
@@ -167,8 +173,6 @@ impl Reference {
         partition: Option<usize>,
         is_ahead: impl Fn(&Entry) -> bool,
     ) -> Vec<usize> {
-        self.positions.insert(log.id.origin, log.id.cluster);
-
         let mut occurrences = BTreeMap::<usize, usize>::new();
         for entry in log.entries().filter(|entry| is_ahead(entry)) {
             *occurrences.entry(entry.record.number).or_default() += 1;
@@ -241,10 +245,13 @@ impl Reference {
         self.positions.values().any(|position| *position == cluster)
     }
 
-    /// Notes that the sink has been reading a topic.
-    pub(crate) fn has_read(&mut self, log: &Log<'_>) {
-        if self.positions.get(&log.id.origin) == Some(&log.id.cluster) {
-            self.seen.extend(log.entries().map(|entry| entry.record.number));
+    /// Notes how far the sink has read a topic. `stored` is empty if the sink has not started to read it.
+    pub(crate) fn has_read(&mut self, log: &Log<'_>, stored: &BTreeMap<usize, usize>) {
+        for (partition, offset) in stored {
+            self.positions.insert(log.id.origin, log.id.cluster);
+            let read =
+                log.partitions[*partition].entries.iter().filter(|entry| entry.offset < *offset as i64);
+            self.seen.extend(read.map(|entry| entry.record.number));
         }
     }
 

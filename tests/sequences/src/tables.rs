@@ -104,14 +104,18 @@ impl Tables {
         let mut text = format!("target = {{ kind = '{}', url = '{}' }}\n", self.kind, self.url);
         for (table, mode) in self.mappings() {
             text += &format!("[[sinks.{sink}.table]]\ntable = '{table}'\n");
-            text += match mode {
-                Mode::Insert => "",
-                Mode::Upsert => "mode = 'upsert'\ndelete = 'tombstone'\n",
+            match mode {
+                Mode::Insert => {}
+                Mode::Upsert => text += "mode = 'upsert'\ndelete = 'tombstone'\n",
                 Mode::Add => {
-                    "by_name = true\nkey_from = 'value'\ndelete = 'none'\n\
-                     columns.amount = { from = 'value.amount', add = true }\n"
+                    // Every field needs a column, so that a new one makes its record bad.
+                    text += "by_name = true\nkey_from = 'value'\ndelete = 'none'\n";
+                    let extra = (0..self.extra_columns).map(|field| format!("extra_{field}"));
+                    for column in extra.chain(["n", "amount"].map(String::from)) {
+                        text += &format!("columns.{column} = {{ from = 'value.{column}', add = true }}\n");
+                    }
                 }
-            };
+            }
         }
         text
     }
@@ -198,10 +202,10 @@ impl Tables {
         self.query(sql).await.into_iter().map(letter).collect()
     }
 
-    /// Returns the stored offset of each partition of a topic.
-    pub(crate) async fn stored_offsets(&mut self, topic: &str) -> BTreeMap<usize, usize> {
-        self.pairs(&format!("SELECT partition_id, last_offset FROM kafka_offsets WHERE topic = '{topic}'"))
-            .await
+    /// Returns the stored offset of each partition of a topic, if they belong to this cluster.
+    pub(crate) async fn stored_offsets(&mut self, cluster_id: &str, topic: &str) -> BTreeMap<usize, usize> {
+        let condition = format!("topic = '{topic}' AND cluster_id = '{cluster_id}'");
+        self.pairs(&format!("SELECT partition_id, last_offset FROM kafka_offsets WHERE {condition}")).await
     }
 
     async fn pairs(&mut self, sql: &str) -> BTreeMap<usize, usize> {

@@ -117,7 +117,8 @@ impl<'s> Operator<'s> {
 
     async fn check_run(&mut self, output: &Output) -> Result<(), Failure> {
         for log in self.world.logs_in(self.cluster) {
-            self.reference.has_read(log);
+            let stored = self.tables.stored_offsets(self.world.clusters.id(self.cluster), &log.name).await;
+            self.reference.has_read(log, &stored);
         }
 
         let contents = self.tables.contents().await;
@@ -149,7 +150,9 @@ impl<'s> Operator<'s> {
             match position {
                 "stored" => {}
                 "copy" if command.has("--from") => {
-                    self.reference.moved_with_comparison(log, &self.tables.stored_offsets(&log.name).await);
+                    let cluster_id = self.world.clusters.id(self.cluster);
+                    let stored = self.tables.stored_offsets(cluster_id, &log.name).await;
+                    self.reference.moved_with_comparison(log, &stored);
                 }
                 "copy" => self.reference.moved_without_comparison(&self.world, log),
                 _ => {

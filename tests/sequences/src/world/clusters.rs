@@ -29,7 +29,10 @@ impl fmt::Display for Cluster {
     }
 }
 
-pub(crate) struct Clusters([KafkaCluster; 2]);
+pub(crate) struct Clusters {
+    running: [KafkaCluster; 2],
+    ids: [String; 2],
+}
 
 impl Clusters {
     pub(crate) async fn start() -> Self {
@@ -45,10 +48,15 @@ impl Clusters {
             .set("log.index.size.max.bytes", "65536");
 
         let (a, b) = tokio::join!(KafkaCluster::start(options.clone()), KafkaCluster::start(options));
-        Self([a, b])
+        let ids = [a.cluster_id().await, b.cluster_id().await];
+        Self { running: [a, b], ids }
     }
 
     pub(crate) fn get(&self, cluster: Cluster) -> &Kafka {
-        &self.0[cluster as usize]
+        &self.running[cluster as usize]
+    }
+
+    pub(crate) fn id(&self, cluster: Cluster) -> &str {
+        &self.ids[cluster as usize]
     }
 }
