@@ -128,10 +128,11 @@ async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
     pipeline.schema.execute("UPDATE t SET handled = 1 WHERE id = 12").await;
     pipeline.schema.execute("DELETE FROM t WHERE id IN (3, 15)").await;
     for flag in ["--dry-run", "--reason=test"] {
-        let output =
-            run_in(&pipeline, &format!("reset % --to 10 --delete-rows {flag}")).await.assert_success();
+        let output = run_in(&pipeline, &format!("reset % --to 10 --delete-rows {flag}")).await;
+        let warnings = output.err.clone();
+        let output = output.assert_success() + &warnings;
         for words in ["in these columns: handled.", "will also write 1 row that", "erasure request"] {
-            assert!(output.contains(words), "{output}");
+            assert_eq!(output.matches(words).count(), 1, "{words}: {output}");
         }
     }
 }
