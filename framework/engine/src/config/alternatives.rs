@@ -11,6 +11,9 @@ pub(crate) fn instead_of(section: &str, key: &str) -> Option<&'static str> {
         }
         ("sink", "dead_letters") => "write on_bad_record = \"dead-letter\"",
         ("sink", "transforms") => "use the options of a table mapping, such as columns, when and flatten",
+        ("sink", "enable" | "auto" | "fetch" | "session") => {
+            "Kafka properties, such as enable.auto.commit, belong in [kafka]"
+        }
         ("", "resolve_before_running") => {
             "this file is a draft of import, so resolve each entry and then remove this option"
         }

@@ -40,6 +40,12 @@ pub(crate) fn without_column<T: Table>(
     if let Some(row) = step.wrapped_row() {
         return format!("{message} ({})", row.advice());
     }
+    if mapping.section.rows.is_some() && left.iter().all(|(name, _)| name.starts_with("value.")) {
+        return format!(
+            "{message} (the option rows leaves this out; map it in columns, test it in when, or set \
+             unknown_fields = \"ignore\")"
+        );
+    }
     let explanation = alike(&places, mapping);
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
         return message + &explanation;

@@ -83,6 +83,7 @@ cases! {
         path_into_connect_envelope on Postgres,
         path_into_connect_envelope_of_the_key on Postgres,
         wrapped_row_in_an_ignored_field on Postgres,
+        wrapped_row_with_strict_fields on Postgres,
         wrapped_rows_with_a_column_for_the_envelope on Postgres,
         wrapped_row_for_custom_sql on Postgres,
         new_object_that_shares_a_name_with_a_column on Postgres,
