@@ -116,8 +116,8 @@ pub struct Table {
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: oncesink_sql::internal::Partitioning,
-    /// The columns of the partition keys that have several columns.
-    pub(crate) composite_partition_columns: Vec<String>,
+    /// The columns of the partition keys that are a hash of several columns.
+    pub(crate) composite_hash_columns: Vec<String>,
     /// The number of partitions at all levels when the table was read. It is only an estimate.
     pub(crate) partition_count: usize,
     /// For a partitioned table, the columns with which an index begins that is not unique.

@@ -71,10 +71,10 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
-/// The partition columns of a table and of its partitions, whether each is one of several in a partition key,
+/// The partition columns of a table and of its partitions, whether each is hashed together with others,
 /// and the number of partitions. An expression has no name.
 const PARTITION_COLUMNS: &str = "
-    SELECT a.attname::text, bool_or(p.partnatts > 1), cardinality(@partitions)
+    SELECT a.attname::text, bool_or(p.partstrat = 'h' AND p.partnatts > 1), cardinality(@partitions)
       FROM pg_catalog.pg_partitioned_table p
      CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
       LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
@@ -214,14 +214,14 @@ pub(crate) async fn read(
         let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
         let columns = sqlx::query_as(&query).persistent(!tx.is_pooled()).bind(table.oid);
         let columns: Vec<(Option<String>, bool, i32)> = columns.fetch_all(tx.sql()).await?;
-        for (name, is_composite, partition_count) in columns {
+        for (name, is_hashed_with_others, partition_count) in columns {
             table.partition_count = partition_count as usize;
             let Some(name) = name else {
                 table.partitioning.forbids_unique_index = true;
                 continue;
             };
-            if is_composite {
-                table.composite_partition_columns.push(name.clone());
+            if is_hashed_with_others {
+                table.composite_hash_columns.push(name.clone());
             }
             table.partitioning.columns.push(name);
         }

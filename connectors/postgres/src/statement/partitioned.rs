@@ -57,16 +57,15 @@ pub(super) fn same_key(
 /// - An index on a partition column alone can look as good as that of the key, although many rows share a
 ///   value, as after an import. Listing the value twice makes the planner expect two rows from that index.
 ///
-/// The server cannot combine an array with another column to choose a partition, and searches all that
-/// remain. A column of a composite partition key is therefore listed only for the second reason, where the
-/// alternative is to read a whole import for each key.
+/// The server cannot combine an array with another column to choose a partition. With a hash of several
+/// columns, it would always search all of them. Such a column is therefore listed only for the second reason.
 fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
     let table = &*work.table;
     let name = |column: usize| &table.columns[column].name;
     let first_indexed = table
         .index_within(&work.key)
         .and_then(<[String]>::first)
-        .filter(|first| !table.composite_partition_columns.contains(first));
+        .filter(|first| !table.composite_hash_columns.contains(first));
 
     let has_own_index = |column: &usize| work.key.len() > 1 && table.indexed_columns.contains(name(*column));
     let repeated = partition_columns.iter().copied().find(has_own_index);

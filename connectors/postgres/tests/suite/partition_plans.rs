@@ -156,7 +156,7 @@ impl Table {
 
     /// Returns the states of the statistics, each with the statements that lead to it from the one before. In
     /// every state, the newest 1,000 rows have the same values in the partition columns.
-    fn statistics(&self) -> [(&'static str, String); 7] {
+    fn statistics(&self) -> Vec<(&'static str, String)> {
         const ANALYZE: &str = "ANALYZE t";
         let newer_rows = self.insert(20_001..=21_000, "20001");
         let daily_rows = self.insert(1..=20_000, "(id - 1) / 1000");
@@ -166,7 +166,7 @@ impl Table {
         // 18 charges only one search for an index of up to three pages, however many values it is given.
         let second_import = self.insert(20_001..=26_000, "20001");
 
-        [
+        let mut states = vec![
             ("missing", daily_rows),
             ("fresh", ANALYZE.to_owned()),
             ("older than the newest rows", newer_rows.clone()),
@@ -174,7 +174,23 @@ impl Table {
             ("unique values, older than an import", newer_rows),
             ("only an import", format!("TRUNCATE t; {import} {ANALYZE}")),
             ("only an import, older than the newest rows", second_import),
-        ]
+        ];
+
+        if self.is_protected_when_refilled() {
+            let rows = self.insert(1..=5000, "(id - 1) / 1000");
+            let refill = format!("TRUNCATE t; {rows} DELETE FROM t; {ANALYZE}; {rows}");
+            states.push(("from when all rows were deleted", refill));
+        }
+        states
+    }
+
+    /// If a partition had only dead rows when it was analysed, the planner expects one row however it reads
+    /// it. No hint then prevails over a second index, and a hash of several columns that begins the key has to
+    /// do without the hint for this state.
+    fn is_protected_when_refilled(&self) -> bool {
+        let begins_with_composite_hash =
+            self.layout.sql == HASH_OF_TWO.sql && matches!(self.position, Position::First);
+        self.indexed.is_none() && !begins_with_composite_hash
     }
 }
 
@@ -303,6 +319,7 @@ async fn assert_one_partition_is_searched(server: &Postgres) {
 async fn lookups_read_few_rows_whatever_the_statistics() {
     let tables = [
         Table { layout: &RANGE, position: Position::First, indexed: Some("created_at") },
+        Table { layout: &RANGE_OF_TWO, position: Position::First, indexed: None },
         Table { layout: &HASH_OF_TWO, position: Position::First, indexed: Some("tenant") },
     ];
     assert_few_rows_are_read(Servers::shared().await.postgres(), &tables).await;
