@@ -6,10 +6,10 @@ use std::path::Path;
 
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
-use oncesink::internal::offline;
-use oncesink::internal::offsets::SqlStore;
+use oncesink::internal::offsets::{SqlStore, SqlTransaction};
 use oncesink::internal::time_zone::DatabaseZone;
-use oncesink::{CommitFailure, Failure, OperableStore, Statements};
+use oncesink::internal::{FailureCause, offline};
+use oncesink::{Class, CommitFailure, Failure, OperableStore, Statements};
 
 use super::topics::SampledTopic;
 use crate::commands::{operator_name, sink_error, store_result, with_completed_steps};
@@ -69,7 +69,8 @@ pub(crate) trait TableCreator: Send + Sync {
     /// See [`SqlStore::other_time_zone`].
     async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure>;
 
-    /// Returns whether a table has rows. Its name must be quoted, and consist of letters, digits and underscores.
+    /// Returns whether a table exists and has rows, and fails if some rows may be hidden from the sink's user. The
+    /// name must be quoted, and consist of letters, digits and underscores.
     async fn has_rows(&self, sink: &SinkSection, table: &str) -> Result<bool, Failure>;
 
     /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
@@ -91,10 +92,17 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
 
     async fn has_rows(&self, sink: &SinkSection, table: &str) -> Result<bool, Failure> {
         let store = S::of(sink, &sink.group, &operator_name())?;
-        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-        let rows = S::fetch(&mut tx, &format!("SELECT 1 FROM {table} LIMIT 1"), &[]).await;
-        store.rollback(tx).await;
-        Ok(!rows?.is_empty())
+        let mut transaction = store.begin_read().await?;
+        transaction.forbid_hidden_rows().await?;
+
+        let is_missing = |failure: &Failure| {
+            failure.class == Class::StaleCatalog || failure.has_cause(FailureCause::MissingTable)
+        };
+        match transaction.fetch(&format!("SELECT 1 FROM {table} LIMIT 1"), &[]).await {
+            Ok(rows) => Ok(!rows.is_empty()),
+            Err(failure) if is_missing(&failure) => Ok(false),
+            Err(failure) => Err(failure),
+        }
     }
 
     /// Runs all scripts in one transaction. If the database commits each DDL statement by itself, an error

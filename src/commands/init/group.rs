@@ -105,14 +105,16 @@ pub(super) async fn describe_progress(
             continue;
         }
 
-        // A table that cannot be read is usually missing. Otherwise, `reset` refuses to duplicate its rows.
         let table = &proposal.table;
-        let has_rows = creator.has_rows(sink, &dialect.identifier(table)).await.unwrap_or(false);
-        let consequence = if has_rows {
-            format!("The table {table} has rows, and the sink continues after those records")
-        } else {
-            unfilled.push(&**name);
-            format!("The table {table} will lack those records unless you run the reset below")
+        let consequence = match creator.has_rows(sink, &dialect.identifier(table)).await {
+            Ok(true) => format!("The table {table} has rows, and the sink continues after those records"),
+            Ok(false) => {
+                unfilled.push(&**name);
+                format!("The table {table} will lack those records unless you run the reset below")
+            }
+            Err(failure) => format!(
+                "The sink continues after those records. Whether {table} has their rows is unknown: {failure}"
+            ),
         };
         hints.push(format!(
             "the database has stored offsets of group {group}, which has already read records of {name}. \

@@ -76,6 +76,7 @@ cases! {
         protobuf_with_length_prefix on Postgres,
         binary_key_that_is_not_utf8 on Postgres,
         row_security_on_the_internal_tables on Postgres,
+        init_for_a_table_whose_rows_are_hidden on Postgres,
         key_with_fewer_fields_than_the_primary_key on Postgres,
         scalar_key_for_two_key_columns on Postgres,
         procedure_that_commits on Mysql,
