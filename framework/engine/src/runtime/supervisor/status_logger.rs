@@ -49,8 +49,6 @@ pub(crate) struct StatusLogger {
     open_transactions: OpenTransactionTracker,
     catch_up: CatchUpTracker,
     explained_stops: Vec<ExplainedStop>,
-    /// The result that the sink returns once it has drained.
-    pub(crate) ending: Option<SinkOutcome>,
 }
 
 impl StatusLogger {
@@ -74,7 +72,6 @@ impl StatusLogger {
             open_transactions: OpenTransactionTracker::default(),
             catch_up: CatchUpTracker::new(),
             explained_stops: Vec::new(),
-            ending: None,
         }
     }
 

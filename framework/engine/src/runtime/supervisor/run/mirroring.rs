@@ -1,36 +1,48 @@
 //! Chooses the stored offsets that are mirrored to the consumer group.
 
-use super::*;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::clients::kafka::MirroredOffsets;
+use crate::model::store::Store;
+use crate::runtime::supervisor::state::{PartitionMachine, PartitionState};
 
 /// The timeout for reading the final offsets, so that an unresponsive database cannot block the end.
 const READ_MAX: Duration = Duration::from_secs(3);
 
-impl<S: Store> Supervisor<S> {
+pub(super) struct OffsetMirror<S: Store> {
+    store: Arc<S>,
+    offsets: MirroredOffsets,
+}
+
+impl<S: Store> OffsetMirror<S> {
+    pub(super) fn new(store: &Arc<S>, offsets: MirroredOffsets) -> Self {
+        Self { store: Arc::clone(store), offsets }
+    }
+
     /// Updates the mirrored offsets. It is called at every tick, and before any event that may remove a
     /// partition.
-    pub(super) fn mirror(&self) {
-        let Some(mirror) = &self.mirror else { return };
-        for (place, partition) in self.partitions.iter() {
-            let is_void = match &partition.lifecycle {
+    pub(super) fn update(&self, partitions: &PartitionMachine) {
+        for (place, partition) in partitions.iter() {
+            let offset = match &partition.lifecycle {
                 // Another owner may have moved the offset, and the position that a claim finds is not checked
                 // yet.
-                PartitionState::Claiming => true,
+                PartitionState::Claiming => None,
                 // If the log was truncated or recreated, a consumer that continued from this offset would
                 // skip records.
-                PartitionState::Halted(halt) => !halt.in_place,
-                _ => false,
+                PartitionState::Halted(halt) if !halt.in_place => None,
+                _ => partition.stored,
             };
-            mirror.set(place, partition.stored.filter(|_| !is_void));
+            self.offsets.set(place, offset);
         }
     }
 
     /// Mirrors the final offsets. They are read from the store, because a writer releases a partition without
     /// reporting what its last transaction stored.
-    pub(super) async fn mirror_last(&mut self) {
-        let (Some(mirror), Some(SessionEnd::Ended(_))) = (&self.mirror, &self.session_end) else { return };
-        match tokio::time::timeout(READ_MAX, self.store.rows(&mirror.places())).await {
-            Ok(Ok(rows)) => rows.iter().for_each(|row| mirror.set(&row.place, Some(row.offset))),
-            _ => kafka::MirroredOffsets::warn_behind(&self.settings.group),
+    pub(super) async fn finish(&self, group: &str) {
+        match tokio::time::timeout(READ_MAX, self.store.rows(&self.offsets.places())).await {
+            Ok(Ok(rows)) => rows.iter().for_each(|row| self.offsets.set(&row.place, Some(row.offset))),
+            _ => MirroredOffsets::warn_behind(group),
         }
     }
 }

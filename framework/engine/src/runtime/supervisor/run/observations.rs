@@ -2,167 +2,175 @@
 //! changed.
 
 use super::*;
-use crate::clients::kafka::TopicFacts;
-use crate::runtime::supervisor::stalls::REFUSED;
+use crate::clients::kafka::watchdog::{Activity, Overdue};
+use crate::clients::kafka::{PartitionBounds, TopicFacts, TopicState};
+use crate::runtime::supervisor::foreign_members::GroupFindings;
+use crate::runtime::supervisor::new_topics::NewTopic;
+use crate::runtime::supervisor::watch::KnownRow;
 use crate::util::partition_log::log_partition;
 
 impl<S: Store> Supervisor<S> {
-    /// Publishes the topics and partitions that the background tasks should check next.
-    pub(super) fn update_watch_list(&mut self) {
-        let mut look = WatchList { topics: self.subscription.topics(), ..WatchList::default() };
-        for (place, partition) in self.partitions.iter() {
-            look.has_waiting_partition |= !matches!(partition.lifecycle, PartitionState::Running { .. });
-            look.places.insert(place.clone(), partition.stored);
-            if self.active.remove(place) {
-                self.silent_leaders.end(place);
-            } else if partition.is_settled() {
-                let known = KnownRow { fence: partition.seen, stored: partition.stored };
-                look.quiet.insert(place.clone(), known);
-            }
-        }
-        let fences =
-            self.partitions.iter().filter_map(|(place, partition)| Some((place.clone(), partition.fence?)));
-        self.live.own_fences().extend(fences);
-        self.active.clear();
-        self.watch_list.set(look);
-    }
-
-    pub(super) fn on_observation(&mut self, seen: BackgroundTaskResult) {
-        match seen {
-            BackgroundTaskResult::Ends(ends) => {
-                self.status_logger.ends(&ends);
-                let ends_well = ends.iter().filter(|(_, stored, ends)| *stored >= Some(ends.last_stable));
-                ends_well.for_each(|(place, ..)| self.status_logger.on_progress(place));
-                ends.iter().for_each(|(place, ..)| self.silent_leaders.end(place));
-                self.watch_fetches(&ends);
-            }
-            BackgroundTaskResult::Rows(rows) => {
-                rows.iter().for_each(|(row, known)| self.row(row, *known));
-                self.complete_epochs(rows);
-            }
-            BackgroundTaskResult::Absent(absent) => {
-                absent.into_iter().for_each(|(place, known)| self.no_row(&place, known))
-            }
-            BackgroundTaskResult::Topics(topics) => {
-                self.watch_join(&topics);
-                self.watch_leaders(&topics);
-                // librdkafka joins no group while none of its topics exists, and there is nothing to take
-                // over.
-                self.live.rollout().is_admitted |=
-                    !topics.is_empty() && topics.iter().all(|topic| topic.state == TopicState::Unknown);
-                for topic in topics {
-                    self.update_topic_stall(&topic);
-                    // A single reply without a topic id does not show that the topic has changed.
-                    if let TopicState::Exists { id: Some(id), .. } = topic.state {
-                        self.check_topic_id(&topic.name, &id);
-                    }
+    pub(super) fn on_observation(&mut self, observation: BackgroundTaskResult) {
+        match observation {
+            BackgroundTaskResult::Ends(ends) => self.on_end_offsets(&ends),
+            BackgroundTaskResult::Topics(topics) => self.on_topic_metadata(&topics),
+            BackgroundTaskResult::NewTopics(new_topics) => self.on_new_topics(new_topics),
+            BackgroundTaskResult::RefusedTopic => self.give_up_refused_topics(),
+            BackgroundTaskResult::Group(findings) => self.on_group_findings(findings),
+            BackgroundTaskResult::Oversized(found) => {
+                for (place, halt) in self.client.oversized.on_probed(found, &self.partitions, &self.live) {
+                    self.step(PartitionEvent::Halt { place, halt });
                 }
             }
-            BackgroundTaskResult::Oversized(found) => self.found_oversized(found),
-            BackgroundTaskResult::NewTopics(arrived) => self.arrived(arrived),
-            BackgroundTaskResult::RefusedTopic => self.give_up_refused_topics(),
-            BackgroundTaskResult::Reached(Some(rows)) => self.reached(&rows),
-            BackgroundTaskResult::Reached(None) => self.reading_ends = false,
-            BackgroundTaskResult::Group(findings) => {
-                self.watch_membership(findings.is_empty);
-                self.watch_assignment(findings.missed);
-                self.show_foreign_partitions(findings.foreign);
-                self.obstacles.halted_elsewhere = findings.halted;
+
+            BackgroundTaskResult::Rows(rows) => {
+                rows.iter().for_each(|(row, known)| self.on_offset_row(row, *known));
+                self.row_notes.store_epochs(rows, &self.partitions);
             }
-            BackgroundTaskResult::OtherProgram(why) if self.stopping.is_none() => {
-                self.stop_as(SinkOutcome::Fatal(why.with_source(FailureCause::UnsafeToRestart)))
+            BackgroundTaskResult::Absent(absent) => {
+                absent.into_iter().for_each(|(place, known)| self.on_missing_offset_row(&place, known))
             }
-            BackgroundTaskResult::OtherProgram(why) => tracing::error!("{why}"),
-            BackgroundTaskResult::Noted(place, claim, reason) => self.noted(&place, claim, reason),
+            BackgroundTaskResult::Noted(place, claim, reason) => {
+                // A newer claim has rewritten the row, and may have erased the reason.
+                if claim.is_none_or(|claim| self.partitions.is_current(&place, claim)) {
+                    self.live.stall_table().noted(&place, reason);
+                }
+            }
+
+            BackgroundTaskResult::Reached(rows) => self.stop_if_at_end(rows),
+            BackgroundTaskResult::OtherProgram(failure) if !self.ending.is_stopping() => {
+                self.stop_as(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
+            }
+            BackgroundTaskResult::OtherProgram(failure) => tracing::error!("{failure}"),
         }
     }
 
-    /// Raises or clears the stall of a topic that is missing or unreadable. A topic that only matched a
-    /// pattern is allowed to disappear.
-    fn update_topic_stall(&mut self, TopicFacts { name, state }: &TopicFacts) {
-        let scope = StallScope::Topic(Arc::clone(name));
-        match state {
-            TopicState::Exists { .. } => self.live.clear_stall(&scope, StallCause::Topic),
-            TopicState::Error(reason) => {
-                self.live.raise_stall(scope, StallCause::Topic, REFUSED, reason, "");
+    fn on_end_offsets(&mut self, ends: &[(TopicPartition, Option<i64>, PartitionBounds)]) {
+        self.status_logger.ends(ends);
+        for (place, stored, bounds) in ends {
+            if *stored >= Some(bounds.last_stable) {
+                self.status_logger.on_progress(place);
             }
-            // Some brokers do not know a topic right after it was created, so this is logged only if it
-            // lasts.
-            TopicState::Unknown if self.claimer.topics.is_named(name) => {
-                self.live.report_missing_topic(name);
+            self.client.unread.on_leader_seen(place);
+        }
+
+        let starved = stalled_client::starved_partitions(ends, &self.partitions, &self.threads, &self.live);
+        if self.threads.consumer().is_throttled() {
+            self.client.progress.report_throttling(&starved, &self.settings.name, &self.live);
+        }
+        self.check_progress(|progress, _| progress.watch_fetches(&starved));
+    }
+
+    fn on_topic_metadata(&mut self, topics: &[TopicFacts]) {
+        let is_joining = self.membership.is_joining();
+        self.check_progress(|progress, live| progress.watch_join(topics, is_joining, live));
+        self.client.unread.watch_leaders(topics, &self.partitions, &self.live);
+
+        // librdkafka joins no group while none of its topics exists, and there is nothing to take over.
+        self.live.rollout().is_admitted |=
+            !topics.is_empty() && topics.iter().all(|topic| topic.state == TopicState::Unknown);
+
+        for topic in topics {
+            self.topics.update_stall(topic, &self.live);
+
+            // A single reply without a topic id does not show that the topic has changed.
+            if let TopicState::Exists { id: Some(id), .. } = &topic.state
+                && let Some(reason) = self.topics.check_id(&topic.name, id)
+            {
+                self.stop_recreated_topic(&topic.name, &reason);
             }
-            // A claim that was in progress when the topic was deleted may have raised a stall.
-            TopicState::Unknown => self.live.clear_stall(&scope, StallCause::Topic),
+        }
+    }
+
+    fn stop_recreated_topic(&mut self, topic: &Arc<str>, reason: &str) {
+        self.client.progress.on_recreated(topic);
+
+        let places = self.partitions.iter().map(|(place, _)| place);
+        let places: Vec<TopicPartition> = places.filter(|place| place.topic == *topic).cloned().collect();
+        for place in places {
+            self.step(PartitionEvent::Halt { place, halt: PartitionHalt::stopped(reason.to_owned()) });
         }
     }
 
     /// Adds new topics to the subscription. The assigned partitions keep running.
-    fn arrived(&mut self, arrived: Vec<NewTopic>) {
-        if self.stopping.is_some() {
+    fn on_new_topics(&mut self, new_topics: Vec<NewTopic>) {
+        if self.ending.is_stopping() {
             return;
         }
-        for NewTopic { topic, target } in arrived {
-            self.subscription.add(topic, target);
-        }
-        // If these are the sink's first topics, it still has to join the group.
-        self.joined &= !std::mem::take(&mut self.no_topic_yet);
-        self.dirty = true;
 
-        let topics: Vec<String> = self.subscription.topics().iter().map(|topic| topic.to_string()).collect();
+        self.topics.add(new_topics);
+        self.membership.on_new_topics();
+        self.has_unpublished_changes = true;
+
+        let topics = self.topics.subscription().topics();
         self.live.set_topics(topics.len());
-        self.consumer.send(ConsumerCommand::Subscribe(topics));
+        self.threads.subscribe(&topics);
+    }
+
+    /// Ends this session, so that the next Kafka client leaves the refused topics to other processes.
+    fn give_up_refused_topics(&mut self) {
+        if !self.ending.has_begun() {
+            self.abandon_client();
+            self.ending.end_session(SessionEnd::TopicRefused);
+        }
+    }
+
+    fn on_group_findings(&mut self, findings: GroupFindings) {
+        self.check_progress(|progress, live| progress.watch_membership(findings.is_empty, live));
+
+        let overdue = self.client.unread.watch_assignment(findings.missed, &self.partitions, &self.live);
+        if let Some(place) = overdue
+            && !self.ending.is_stopping()
+        {
+            let reason = unread_partitions::MISSED_ASSIGNMENT;
+            tracing::error!("{}: {place}: {reason}: creating a new client", self.settings.name);
+            self.replace_client("starved");
+        }
+
+        foreign_partitions::publish(findings.foreign, &self.settings.group, &self.partitions, &self.live);
+        if let Some(until_end) = &mut self.until_end {
+            until_end.set_halted_elsewhere(findings.halted);
+        }
+    }
+
+    /// Runs a check of the consumer's progress, and replaces the client if an activity is overdue.
+    fn check_progress(&mut self, check: impl FnOnce(&mut ConsumerProgress, &LiveSink) -> Option<Overdue>) {
+        if self.ending.has_begun() {
+            return;
+        }
+        let Some(overdue) = check(&mut self.client.progress, &self.live) else { return };
+
+        if let Activity::Fetch(place) = &overdue.activity {
+            let is_throttled = self.threads.consumer().is_throttled();
+            let cause = if is_throttled { format!(". {}", stalled_client::THROTTLED) } else { String::new() };
+            log_partition!(error, place, "{}: {overdue}{cause}", self.settings.name);
+            self.replace_client("starved");
+        } else {
+            tracing::error!("{}: {overdue}", self.settings.name);
+            self.replace_client("join");
+        }
     }
 
     /// Claims a partition again if somebody else has changed its offset row. The claim finds out what the
     /// change means.
-    pub(super) fn row(&mut self, row: &Row, known: KnownRow) {
-        let Some(partition) = self.partitions.get(&row.place) else { return };
+    fn on_offset_row(&mut self, row: &Row, known: KnownRow) {
+        let place = &row.place;
+        let Some(partition) = self.partitions.get(place) else { return };
+
         if self.outside_changes.changed_externally(partition, known, row) {
-            log_partition!(
-                info,
-                row.place,
-                "{}: its offset row was changed from outside; claiming again",
-                row.place
-            );
-            self.step(PartitionEvent::RowChangedExternally(row.place.clone()));
+            log_partition!(info, place, "{place}: its offset row was changed from outside; claiming again");
+            self.step(PartitionEvent::RowChangedExternally(place.clone()));
         }
     }
 
     /// Claims a partition again if its offset row has been deleted, so that this is reported at once and not
     /// at the next record.
-    pub(super) fn no_row(&mut self, place: &TopicPartition, known: KnownRow) {
+    fn on_missing_offset_row(&mut self, place: &TopicPartition, known: KnownRow) {
         let Some(partition) = self.partitions.get(place) else { return };
+
         if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
             log_partition!(info, place, "{place}: its offset row is gone; claiming again");
             self.step(PartitionEvent::RowChangedExternally(place.clone()));
-        }
-    }
-
-    /// Stops a topic's partitions if its id differs from the claimed one. The topic was then recreated, so
-    /// the stored offsets do not apply to it.
-    pub(super) fn check_topic_id(&mut self, name: &Arc<str>, id: &str) {
-        let Some(known) = self.topic_ids.get_mut(name) else { return };
-        let Some(known) = known else {
-            // The brokers were upgraded and now report ids. The next claim stores the id.
-            *known = Some(id.to_owned());
-            return;
-        };
-        if known == id {
-            return;
-        }
-        let reason = format!("the topic was deleted and created again: its id was {known} and is now {id}");
-        self.progress.recreated.insert(Arc::clone(name));
-        let places: Vec<TopicPartition> = self
-            .partitions
-            .iter()
-            .map(|(place, _)| place)
-            .filter(|place| place.topic == *name)
-            .cloned()
-            .collect();
-        self.topic_ids.remove(name);
-        for place in places {
-            let halt = PartitionHalt::stopped(reason.clone());
-            self.step(PartitionEvent::Halt { place, halt });
         }
     }
 }

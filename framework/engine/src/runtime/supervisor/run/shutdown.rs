@@ -1,14 +1,10 @@
-//! Ends a sink. It stores that the partitions were released, the reason if the sink was not asked to stop,
-//! and the leader epochs that the offsets lack.
+//! Stops a sink, and closes a session.
 //!
-//! This module must not write to a row that is no longer ours, or delay the end for more than a few seconds.
+//! This module must not delay the end for more than a few seconds after the drain deadline.
+
+use std::collections::HashMap;
 
 use super::*;
-use crate::model::error::Class;
-
-/// The timeout for the final writes, so that an unresponsive database cannot block the end.
-const LET_GO_MAX: Duration = Duration::from_secs(2);
-const PAUSE: Duration = Duration::from_millis(50);
 
 impl<S: Store> Supervisor<S> {
     pub(super) fn stop(&mut self) {
@@ -16,138 +12,69 @@ impl<S: Store> Supervisor<S> {
         self.stop_as(SinkOutcome::Stopped);
     }
 
-    pub(super) fn stop_as(&mut self, ended: SinkOutcome) {
-        self.remember_fences();
-        self.stopping = Some(StopPhase::Draining { until: Instant::now() + self.settings.drain });
-        self.step(PartitionEvent::Shutdown);
-        // If no transaction was open, the sink has already drained.
-        if let Some(SessionEnd::Ended(session_end @ SinkOutcome::Stopped)) = &mut self.session_end {
-            *session_end = ended;
-        } else {
-            self.status_logger.ending = Some(ended);
-        }
+    /// Stops a run with `until_end` if these offset rows show that it is over.
+    pub(super) fn stop_if_at_end(&mut self, rows: Option<Vec<Row>>) {
+        let Some(until_end) = &mut self.until_end else { return };
+        let is_joined = self.membership.is_joined();
+        let Some(outcome) = until_end.on_offsets_read(rows, &self.partitions, is_joined) else { return };
+
+        self.status_logger.reached(&outcome);
+        self.until_end = None;
+        self.stop_as(outcome);
     }
 
-    pub(super) fn withdraw(&mut self) {
-        self.stopping = Some(StopPhase::Withdrawing { until: Instant::now() + WITHDRAW_MAX });
-        self.step(PartitionEvent::DrainOverdue);
+    pub(super) fn stop_as(&mut self, outcome: SinkOutcome) {
+        self.row_notes.remember_fences(&self.partitions);
+        self.ending.begin_draining(self.settings.drain);
+        self.step(PartitionEvent::Shutdown);
+        self.ending.set_outcome(outcome);
+    }
+
+    pub(super) fn enforce_stop_deadline(&mut self) {
+        match self.ending.overdue_phase() {
+            Some(StopPhase::Draining) => {
+                self.ending.begin_withdrawing();
+                self.step(PartitionEvent::DrainOverdue);
+            }
+            Some(StopPhase::Withdrawing) => self.ending.end_sink(SinkOutcome::DrainPassed),
+            None => {}
+        }
     }
 
     /// Ends the writers and then closes the client, because their queues must be gone before the client
     /// closes.
-    pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::ConsumerEvent>) -> SessionEnd {
-        self.watchers.iter().for_each(tokio::task::AbortHandle::abort);
-        for writer in &self.writers {
-            let _ = writer.instructions.send(WriterInstruction::End);
+    pub(super) async fn close(mut self, events: &mut UnboundedReceiver<kafka::ConsumerEvent>) -> SessionEnd {
+        self.background.abort();
+        self.threads.end_writers();
+
+        if self.row_notes.needs_membership() {
+            self.row_notes.finish_halts().await;
         }
-        if self.store.seat().is_some() {
-            // If the offsets are kept in Kafka, only a group member can store why a partition stopped.
-            self.finish_halts().await;
+        if let (Some(mirror), Some(SessionEnd::Ended(_))) = (&self.mirror, self.ending.session_end()) {
+            mirror.finish(&self.settings.group).await;
         }
-        self.mirror_last().await;
-        self.consumer.send(ConsumerCommand::Stop { deadline: CLOSE_MAX });
-        let stopped = async {
-            while let Some(event) = events.recv().await {
-                if matches!(event, kafka::ConsumerEvent::Stopped { .. }) {
-                    return;
-                }
+        self.threads.stop_consumer(events).await;
+
+        self.row_notes.finish_halts().await;
+        match self.ending.session_end() {
+            Some(SessionEnd::Ended(SinkOutcome::Stopped | SinkOutcome::Reached | SinkOutcome::Short(_))) => {
+                self.row_notes.store_release(None).await
             }
-        };
-        if tokio::time::timeout(CLOSE_MAX + WITHDRAW_MAX, stopped).await.is_err() {
-            tracing::warn!("the Kafka client did not close in time and is abandoned");
+            Some(SessionEnd::Ended(SinkOutcome::Fatal(failure))) => {
+                self.row_notes.store_release(Some(&failure.to_string())).await
+            }
+            // The sink continues with another client, or has a COMMIT in doubt.
+            _ => {}
         }
-        self.finish_halts().await;
-        self.store_release().await;
+
         self.live.set_joined(false);
         self.live.clear_heartbeat();
         self.live.partitions().clear();
-        match self.session_end.take() {
-            Some(SessionEnd::Ended(SinkOutcome::Stopped)) => {
-                self.status_logger.ended();
-                SessionEnd::Ended(self.status_logger.ending.take().unwrap_or(SinkOutcome::Stopped))
-            }
-            Some(session_end) => session_end,
-            None => SessionEnd::ClientLost,
+        if matches!(self.ending.session_end(), Some(SessionEnd::Ended(SinkOutcome::Stopped))) {
+            self.status_logger.ended();
         }
-    }
 
-    /// Remembers the fences of our rows before the shutdown removes their partitions. Halted partitions are
-    /// left out, so that their rows keep their state.
-    pub(super) fn remember_fences(&mut self) {
-        if !self.held.is_empty() {
-            return;
-        }
-        let running = self.partitions.iter().filter(|(_, partition)| !partition.is_halted());
-        self.held =
-            running.filter_map(|(place, partition)| Some((place.clone(), partition.fence?))).collect();
-    }
-
-    /// Updates a remembered fence, because settling a transaction during the shutdown raises it. Before the
-    /// shutdown, no fences are remembered and this does nothing.
-    pub(super) fn update_remembered_fence(&mut self, place: &TopicPartition, fence: Fence) {
-        if let Some(held) = self.held.get_mut(place) {
-            *held = fence;
-        }
-    }
-
-    /// Waits until the state of recently halted partitions is stored. Otherwise `resume` and `status` would
-    /// not know that they stopped.
-    pub(super) async fn finish_halts(&mut self) {
-        let finished = async { while self.halts.join_next().await.is_some() {} };
-        if tokio::time::timeout(LET_GO_MAX, finished).await.is_err() {
-            tracing::debug!("the reason why a partition stopped could not be stored in time");
-        }
-    }
-
-    /// Stores that the partitions were released. Call it after the writers have ended and the client has left
-    /// the group.
-    pub(super) async fn store_release(&mut self) {
-        let why = match &self.session_end {
-            Some(SessionEnd::Ended(SinkOutcome::Stopped | SinkOutcome::Reached | SinkOutcome::Short(_))) => {
-                None
-            }
-            Some(SessionEnd::Ended(SinkOutcome::Fatal(failure))) => Some(failure.to_string()),
-            // The sink continues with another client, or has a COMMIT in doubt.
-            _ => return,
-        };
-
-        let mut held: Vec<(TopicPartition, Fence)> = std::mem::take(&mut self.held).into_iter().collect();
-        if held.is_empty() {
-            return;
-        }
-        held.sort_by(|(a, _), (b, _)| a.cmp(b));
-
-        let noted = async {
-            loop {
-                match self.store.let_go(&held, why.as_deref()).await {
-                    // The server may still be rolling back what a writer had open.
-                    Err(failure) if failure.class == Class::SickObject => tokio::time::sleep(PAUSE).await,
-                    ended => return ended,
-                }
-            }
-        };
-
-        // An offset that passed a final transaction marker has no leader epoch, and no later check will add
-        // it.
-        let completed = async {
-            let places: Vec<TopicPartition> = held.iter().map(|(place, _)| place.clone()).collect();
-            if let Ok(mut rows) = self.store.rows(&places).await {
-                rows.retain(|row| held.contains(&(row.place.clone(), row.fence)));
-                epochs::complete(&*self.store, &self.claimer.monitor, rows).await;
-            }
-        };
-
-        let (noted, _) = tokio::join!(
-            tokio::time::timeout(LET_GO_MAX, noted),
-            tokio::time::timeout(LET_GO_MAX, completed)
-        );
-        match noted {
-            Ok(Ok(())) => {}
-            Ok(Err(failure)) => {
-                tracing::debug!("the release of the partitions could not be stored: {failure}")
-            }
-            Err(_) => tracing::debug!("the release of the partitions could not be stored in time"),
-        }
+        self.ending.finish()
     }
 }
 

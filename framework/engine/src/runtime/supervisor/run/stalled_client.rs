@@ -1,12 +1,19 @@
-//! Tells the [`Watchdog`] what the consumer fails to do, and replaces the consumer when that is overdue.
+//! Tells the [`Watchdog`] what the consumer fails to do, and returns the activity that is overdue.
 //!
 //! Invariant: every check follows a response to the monitor, so an outage of Kafka replaces no client. A
 //! partition counts only while its writer has room for records, so a slow database replaces none either.
 
-use super::*;
-use crate::clients::kafka::watchdog::{Activity, RECONNECTS_WITHIN, Watchdog};
-use crate::clients::kafka::{ConsumerSettings, GroupProtocol, PartitionBounds, TopicFacts};
-use crate::util::partition_log::log_partition;
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::threads::Threads;
+use crate::clients::kafka::watchdog::{Activity, Overdue, RECONNECTS_WITHIN, Watchdog};
+use crate::clients::kafka::{ConsumerSettings, PartitionBounds, TopicFacts, TopicState};
+use crate::model::record::TopicPartition;
+use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
+use crate::runtime::supervisor::state::PartitionMachine;
 
 /// A writer whose queue was empty within this time had room for the records that arrived since the previous
 /// check.
@@ -21,8 +28,8 @@ const RESPONSE_GAP_MAX: Duration = Duration::from_secs(10);
 const THROTTLED_WAIT_MAX: Duration = Duration::from_secs(10);
 const QUOTA_WARNING_EVERY: Duration = Duration::from_secs(300);
 
-const THROTTLED: &str = "Kafka throttles the sink, because a quota for its user or its client.id is used up. \
-                         Raise that quota, or reduce the load of the clients that share it";
+pub(super) const THROTTLED: &str = "Kafka throttles the sink, because a quota for its user or its client.id is \
+                                    used up. Raise that quota, or reduce the load of the clients that share it";
 
 /// The watchdog of one consumer, with its time limits.
 pub(super) struct ConsumerProgress {
@@ -35,7 +42,7 @@ pub(super) struct ConsumerProgress {
     has_topic: bool,
     /// The topics that were deleted and created again. Their leader epochs start at 0, and librdkafka ignores
     /// leaders whose epochs are below those that it knows. Waiting for its retry is then pointless.
-    pub(super) recreated: HashSet<Arc<str>>,
+    recreated: HashSet<Arc<str>>,
 }
 
 impl ConsumerProgress {
@@ -53,102 +60,95 @@ impl ConsumerProgress {
             recreated: HashSet::new(),
         }
     }
-}
 
-impl<S: Store> Supervisor<S> {
-    /// Checks that the partitions with lag receive records.
-    pub(super) fn watch_fetches(&mut self, ends: &[(TopicPartition, Option<i64>, PartitionBounds)]) {
-        let starved = ends.iter().filter(|(place, stored, ends)| {
-            let Some(partition) = self.partitions.get(place) else { return false };
-            let writer = partition.writer().and_then(|writer| self.writers.get(writer));
-            partition.state() == "running"
-                && partition.stored == *stored
-                && stored.is_some_and(|stored| stored < ends.last_stable)
-                && !self.live.holds(place)
-                && writer.is_some_and(|writer| writer.full_for() < FULL_MAX)
-        });
-        let mut starved: HashSet<&TopicPartition> = starved.map(|(place, ..)| place).collect();
-
-        // A new client would pass over the same aborted records again, so no partition replaces it meanwhile.
-        if self.consumer.take_skipping().iter().any(|place| starved.contains(place)) {
-            starved.clear();
-        }
-
-        self.progress
-            .watchdog
-            .excuse(|activity| matches!(activity, Activity::Fetch(place) if !starved.contains(place)));
-        if self.consumer.is_throttled() {
-            self.report_throttling(&starved);
-        }
-
-        for place in starved {
-            let is_recreated = self.progress.recreated.contains(&place.topic);
-            let limit = if is_recreated { FETCH_LIMIT_MIN } else { self.progress.fetch_limit };
-            self.observe_activity(Activity::Fetch(place.clone()), true, limit);
-        }
+    pub(super) fn on_recreated(&mut self, topic: &Arc<str>) {
+        self.recreated.insert(Arc::clone(topic));
     }
 
     /// Names the quota in the log, and as the reason for each partition that has long received nothing.
-    fn report_throttling(&mut self, starved: &HashSet<&TopicPartition>) {
+    pub(super) fn report_throttling(&mut self, starved: &HashSet<&TopicPartition>, sink_name: &str, live: &LiveSink) {
         let now = Instant::now();
-        if self.progress.last_quota_warning.is_none_or(|last| now >= last + QUOTA_WARNING_EVERY) {
-            self.progress.last_quota_warning = Some(now);
-            tracing::warn!("{}: {THROTTLED}", self.settings.name);
+        if self.last_quota_warning.is_none_or(|last| now >= last + QUOTA_WARNING_EVERY) {
+            self.last_quota_warning = Some(now);
+            tracing::warn!("{sink_name}: {THROTTLED}");
         }
 
         for &place in starved {
-            let waited = self.progress.watchdog.stalled_for(&Activity::Fetch(place.clone()), now);
-            if waited >= THROTTLED_WAIT_MAX {
-                let mut stalls = self.live.stall_table();
-                stalls.raise_expiring_stall(
-                    RESPONSE_GAP_MAX,
-                    place.into(),
-                    StallCause::Kafka,
-                    "",
-                    THROTTLED,
-                    now,
-                );
+            if self.watchdog.stalled_for(&Activity::Fetch(place.clone()), now) >= THROTTLED_WAIT_MAX {
+                let mut stalls = live.stall_table();
+                stalls.raise_expiring_stall(RESPONSE_GAP_MAX, place.into(), StallCause::Kafka, "", THROTTLED, now);
             }
         }
     }
 
-    /// Checks that a join ends. Only the classic protocol reports a join that yields no partitions.
-    pub(super) fn watch_join(&mut self, topics: &[TopicFacts]) {
-        self.progress.has_topic = topics.iter().any(|topic| matches!(topic.state, TopicState::Exists { .. }));
-        let is_joining =
-            (!self.joined || self.was_evicted) && self.settings.protocol == GroupProtocol::Cooperative;
-        self.observe_activity(Activity::Join, is_joining && self.can_join(), self.progress.join_limit);
+    /// Checks that no partition stays starved.
+    pub(super) fn watch_fetches(&mut self, starved: &HashSet<&TopicPartition>) -> Option<Overdue> {
+        self.watchdog
+            .excuse(|activity| matches!(activity, Activity::Fetch(place) if !starved.contains(place)));
+
+        starved.iter().find_map(|&place| {
+            let limit =
+                if self.recreated.contains(&place.topic) { FETCH_LIMIT_MIN } else { self.fetch_limit };
+            self.observe(Activity::Fetch(place.clone()), true, limit)
+        })
+    }
+
+    /// Checks that a join ends.
+    pub(super) fn watch_join(
+        &mut self,
+        topics: &[TopicFacts],
+        is_joining: bool,
+        live: &LiveSink,
+    ) -> Option<Overdue> {
+        self.has_topic = topics.iter().any(|topic| matches!(topic.state, TopicState::Exists { .. }));
+        self.observe(Activity::Join, is_joining && self.can_join(live), self.join_limit)
     }
 
     /// Checks that the group does not stay empty. This also finds a client that has not noticed its eviction.
-    pub(super) fn watch_membership(&mut self, is_group_empty: bool) {
-        self.observe_activity(Activity::JoinEmptyGroup, is_group_empty && self.can_join(), RECONNECTS_WITHIN);
+    pub(super) fn watch_membership(&mut self, is_group_empty: bool, live: &LiveSink) -> Option<Overdue> {
+        self.observe(Activity::JoinEmptyGroup, is_group_empty && self.can_join(live), RECONNECTS_WITHIN)
     }
 
     /// Returns false if the brokers have given a reason that would keep a new client out as well.
-    fn can_join(&self) -> bool {
-        let stall_table = self.live.stall_table();
-        self.progress.has_topic
+    fn can_join(&self, live: &LiveSink) -> bool {
+        let stall_table = live.stall_table();
+        self.has_topic
             && !stall_table.is_logged(&StallScope::Sink, StallCause::Group)
             && !stall_table.holds(&StallScope::Sink, StallCause::Login)
     }
 
-    fn observe_activity(&mut self, activity: Activity, is_stalled: bool, limit: Duration) {
-        if self.stopping.is_some() || self.session_end.is_some() {
-            return;
-        }
+    fn observe(&mut self, activity: Activity, is_stalled: bool, limit: Duration) -> Option<Overdue> {
         let now = Instant::now();
-        if now > std::mem::replace(&mut self.progress.last_response, now) + RESPONSE_GAP_MAX {
-            self.progress.watchdog.excuse(|_| true);
+        if now > std::mem::replace(&mut self.last_response, now) + RESPONSE_GAP_MAX {
+            self.watchdog.excuse(|_| true);
         }
-        let Some(overdue) = self.progress.watchdog.observe(activity, is_stalled, limit, now) else { return };
-        if let Activity::Fetch(place) = &overdue.activity {
-            let cause = if self.consumer.is_throttled() { format!(". {THROTTLED}") } else { String::new() };
-            log_partition!(error, place, "{}: {overdue}{cause}", self.settings.name);
-            self.replace_client("starved");
-        } else {
-            tracing::error!("{}: {overdue}", self.settings.name);
-            self.replace_client("join");
-        }
+
+        self.watchdog.observe(activity, is_stalled, limit, now)
     }
+}
+
+/// Returns the partitions that have lag and receive no records, although their writers have room.
+pub(super) fn starved_partitions<'e>(
+    ends: &'e [(TopicPartition, Option<i64>, PartitionBounds)],
+    partitions: &PartitionMachine,
+    threads: &Threads,
+    live: &LiveSink,
+) -> HashSet<&'e TopicPartition> {
+    let starved = ends.iter().filter(|(place, stored, ends)| {
+        let Some(partition) = partitions.get(place) else { return false };
+        let writer = partition.writer().and_then(|writer| threads.writers().get(writer));
+        partition.state() == "running"
+            && partition.stored == *stored
+            && stored.is_some_and(|stored| stored < ends.last_stable)
+            && !live.holds(place)
+            && writer.is_some_and(|writer| writer.full_for() < FULL_MAX)
+    });
+    let mut starved: HashSet<&TopicPartition> = starved.map(|(place, ..)| place).collect();
+
+    // A new client would pass over the same aborted records again, so no partition replaces it meanwhile.
+    if threads.consumer().take_skipping().iter().any(|place| starved.contains(place)) {
+        starved.clear();
+    }
+
+    starved
 }

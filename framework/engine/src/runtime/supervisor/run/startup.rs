@@ -1,12 +1,27 @@
 //! Starts a supervisor session: the Kafka client, its writers and the background tasks.
 
+use std::collections::BTreeMap;
+
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+
 use super::*;
+use crate::runtime::supervisor::claimer::{Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits};
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
+use crate::runtime::supervisor::new_topics::NewTopicWatcher;
 use crate::runtime::supervisor::preflight::empty_target_check;
 use crate::runtime::supervisor::refused_topics::RefusedTopicWatcher;
+use crate::runtime::supervisor::watch::{SharedWatchList, watch};
 use crate::runtime::supervisor::{handover, lag_ages};
+use crate::runtime::writer::{self, WriterHandle, WriterSettings};
 
-impl<S: Store> Supervisor<S> {
+/// A supervisor whose threads have started, with what its event loop needs.
+pub(super) struct Session<S: Store> {
+    supervisor: Supervisor<S>,
+    channels: SupervisorChannels,
+    after_commit: Arc<AfterCommitQueue>,
+}
+
+impl<S: Store> Session<S> {
     /// Starts the Kafka client, the writers and the background tasks.
     ///
     /// # Errors
@@ -18,109 +33,76 @@ impl<S: Store> Supervisor<S> {
         config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
         checked: &Arc<StartupCheckReport>,
-        shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
         let with_whole_budget = settings;
         let settings = &share.map_or_else(|| settings.clone(), |share| share.smallest(settings));
+        let inputs = SessionInputs::<S, K> { settings, store, config, live, checked };
 
-        let (events, kafka) = unbounded_channel();
-        let (claim_results_tx, claim_results) = unbounded_channel();
-        let (writer_messages_tx, writer_messages) = unbounded_channel();
-        let (seen_tx, seen) = unbounded_channel();
+        let (from_consumer, kafka) = unbounded_channel();
+        let (from_writers, writers) = unbounded_channel();
+        let (from_claimer, claims) = unbounded_channel();
+        let (from_tasks, observations) = unbounded_channel();
+        let channels = SupervisorChannels { kafka, writers, claims, observations };
 
         let partitions = checked.partitions.values().map(|count| usize::try_from(*count).unwrap_or(0)).sum();
-        let subscription = checked.subscription.clone();
-        let topics = subscription.topics();
-        let no_topic_yet = topics.is_empty();
+        let topics = checked.subscription.topics();
         let properties = settings.properties().map_err(Failure::fatal)?;
-        let credentials = ClientCredentials::new(properties.clone());
         let mut consumer = settings.consumer(&topics, partitions, &properties);
         consumer.use_fetch_share_of(&with_whole_budget.consumer(&topics, partitions, &properties));
-        let progress = stalled_client::ConsumerProgress::new(&consumer);
+        let client = ClientWatchers {
+            login: Login::new(properties.clone()),
+            progress: ConsumerProgress::new(&consumer),
+            unread: UnreadPartitions::default(),
+            oversized: OversizedBatchSearch::new(
+                checked.monitor.clone(),
+                Arc::clone(&settings.group),
+                from_tasks.clone(),
+            ),
+        };
+
         let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
-            kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
+            kafka::start_mirrored(&consumer, settings.writers, from_consumer, store.seat(), mirror.clone())
                 .map_err(|error| Failure::fatal(error.to_string()))?;
 
-        let session =
-            SessionInputs::<S, K> { settings, store, config, live, checked, subscription: &subscription };
-        let writer_settings = session.writer_settings(share);
-        let writers = session.start_writers(queues, &writer_settings, &writer_messages_tx)?;
+        let writer_settings = inputs.writer_settings(share);
+        let writers = inputs.start_writers(queues, &writer_settings, &from_writers)?;
         live.set_topics(topics.len());
         live.set_buffered(writers.iter().map(|writer| Arc::clone(&writer.buffered)).collect());
 
-        let claimer = Arc::new(session.claimer(claim_results_tx)?);
+        let claimer = inputs.claimer(from_claimer)?;
         let watch_list = SharedWatchList::default();
-        let watchers = session.spawn_watchers(&claimer, &properties, &watch_list, &seen_tx);
+        let tasks = inputs.spawn_watchers(&claimer, &properties, &watch_list, &from_tasks);
 
-        let mut status_logger = StatusLogger::new(settings, checked, live);
-        if no_topic_yet {
-            status_logger.joined();
-        }
-        if no_topic_yet && checked.targets.is_empty() {
-            tracing::info!(
-                "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
-                 beginning",
-                settings.name,
-                settings.topics.join(", ")
-            );
-        }
-
-        Ok(Self {
-            store: Arc::clone(store),
-            live: Arc::clone(live),
-            shutdown,
-            channels: Some(SupervisorChannels {
-                kafka,
-                writers: writer_messages,
-                claims: claim_results,
-                observations: seen,
-            }),
-            observations: seen_tx,
-            consumer,
-            mirror,
-            partitions: PartitionMachine::new(writers.len()),
-            writers,
-            claimer,
-            watch_list,
-            watchers,
-            completing: None,
-            subscription,
-            no_topic_yet,
-            has_withheld_topics: topics.len() < checked.targets.len(),
-            active: HashSet::new(),
-            topic_ids: HashMap::new(),
-            foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
-            after_commit: writer_settings.after_commit,
-            outside_changes: ExternalChangeDetector::default(),
-            awaited: HashMap::new(),
-            revoke: None,
-            search: None,
-            rebalance_stalls: RebalanceStallTimer::default(),
-            progress,
-            silent_leaders: Streaks::default(),
-            missed_assignments: Streaks::default(),
-            joined: no_topic_yet,
-            was_evicted: false,
-            stopping: None,
-            session_end: None,
-            held: HashMap::new(),
-            status_logger,
-            began: Instant::now(),
-            ends: checked.ends.clone(),
-            left_out: checked.left_out.keys().cloned().collect(),
-            confirmed: HashMap::new(),
-            obstacles: until_end::Obstacles::default(),
-            reading_ends: false,
-            noting: None,
-            dirty: false,
-            credentials,
-            claims: BTreeMap::new(),
-            starts: Vec::new(),
-            halts: tokio::task::JoinSet::new(),
-            unassigns: Vec::new(),
+        let supervisor = Supervisor {
             settings: settings.clone(),
-        })
+            live: Arc::clone(live),
+            status_logger: inputs.status_logger(topics.len()),
+            began: Instant::now(),
+            partitions: PartitionMachine::new(writers.len()),
+            has_unpublished_changes: false,
+            threads: Threads::new(consumer, writers),
+            background: BackgroundTasks::new(tasks, watch_list),
+            membership: Membership::new(settings, live, topics.len(), checked.targets.len()),
+            topics: SubscribedTopics::new(claimer.topics.clone(), checked.subscription.clone()),
+            ending: Ending::default(),
+            until_end: settings.until_end.then(|| UntilEnd::new(&claimer, checked, from_tasks.clone())),
+            mirror: mirror.map(|offsets| OffsetMirror::new(store, offsets)),
+            row_notes: RowNotes::new(&claimer, from_tasks),
+            claims: ClaimQueue::new(claimer),
+            client,
+            foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
+            unknown_schemas: UnknownSchemas::default(),
+            outside_changes: ExternalChangeDetector::default(),
+        };
+        Ok(Self { supervisor, channels, after_commit: writer_settings.after_commit })
+    }
+
+    /// Runs the event loop until the session ends, and then finishes the work that followed its commits.
+    pub(super) async fn run(self, shutdown: Receiver<bool>) -> SessionEnd {
+        let session_end = self.supervisor.run(self.channels, shutdown).await;
+        self.after_commit.finish().await;
+        session_end
     }
 }
 
@@ -131,7 +113,6 @@ struct SessionInputs<'s, S: Store, K: Sink<S>> {
     config: &'s ConfigSource<K::Config>,
     live: &'s Arc<LiveSink>,
     checked: &'s Arc<StartupCheckReport>,
-    subscription: &'s Subscription,
 }
 
 impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
@@ -160,6 +141,26 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         }
     }
 
+    /// Creates the logger of the sink's state, for a client that subscribes to this many topics.
+    fn status_logger(&self, topics: usize) -> StatusLogger {
+        let Self { settings, live, checked, .. } = *self;
+
+        let mut status_logger = StatusLogger::new(settings, checked, live);
+        if topics == 0 {
+            status_logger.joined();
+        }
+
+        if topics == 0 && checked.targets.is_empty() {
+            tracing::info!(
+                "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
+                 beginning",
+                settings.name,
+                settings.topics.join(", ")
+            );
+        }
+        status_logger
+    }
+
     /// Starts one writer for each queue.
     fn start_writers(
         &self,
@@ -183,7 +184,9 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
 
     /// Creates the claimer, which sends its results to `claim_results`.
     fn claimer(&self, claim_results: UnboundedSender<ClaimResult>) -> Result<Claimer<S>, Failure> {
-        let Self { settings, store, config, live, checked, subscription } = *self;
+        let Self { settings, store, config, live, checked } = *self;
+        let subscription = &checked.subscription;
+
         Ok(Claimer {
             store: Arc::clone(store),
             monitor: checked.monitor.clone(),
@@ -214,7 +217,9 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         watch_list: &SharedWatchList,
         to_supervisor: &UnboundedSender<BackgroundTaskResult>,
     ) -> Vec<tokio::task::AbortHandle> {
-        let Self { settings, store, config, live, checked, subscription } = *self;
+        let Self { settings, store, config, live, checked } = *self;
+        let subscription = &checked.subscription;
+
         let watcher = watch(
             Arc::clone(store),
             checked.monitor.clone(),

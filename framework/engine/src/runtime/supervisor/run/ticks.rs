@@ -5,82 +5,83 @@ use super::*;
 impl<S: Store> Supervisor<S> {
     pub(super) fn tick(&mut self) {
         self.step(PartitionEvent::Tick(self.began.elapsed()));
-        self.look_for_oversized();
+
+        self.client.oversized.probe(&self.partitions, &self.live, |place| self.background.is_active(place));
         self.resume_with_new_schemas();
         self.watch_login();
         self.update_watch_list();
+
         self.live.log_lasting_stalls();
-        self.note();
+        self.store_stalls();
         self.watch_threads();
         self.status_logger.tick();
-        if self.settings.until_end && !self.reading_ends && self.stopping.is_none() {
-            self.read_ends();
+
+        if let Some(until_end) = &mut self.until_end
+            && !self.ending.is_stopping()
+        {
+            until_end.read_offsets();
         }
-        let now = Instant::now();
-        match self.stopping {
-            Some(StopPhase::Draining { until }) if until <= now => self.withdraw(),
-            Some(StopPhase::Withdrawing { until }) if until <= now => {
-                self.session_end = Some(SessionEnd::Ended(SinkOutcome::DrainPassed));
+
+        self.enforce_stop_deadline();
+    }
+
+    fn resume_with_new_schemas(&mut self) {
+        for place in self.unknown_schemas.take_arrived(&self.partitions) {
+            tracing::info!("{place}: the schema registry now has the missing schema; resuming");
+            self.step(PartitionEvent::RowChangedExternally(place));
+        }
+    }
+
+    fn watch_login(&mut self) {
+        self.client.login.report_missing_token(self.threads.consumer(), &self.live);
+
+        if !self.ending.has_begun() && self.client.login.check_secrets(&self.settings) {
+            self.replace_client("login");
+        }
+    }
+
+    fn update_watch_list(&mut self) {
+        for (place, _) in self.partitions.iter() {
+            if self.background.is_active(place) {
+                self.client.unread.on_leader_seen(place);
             }
-            _ => {}
+        }
+
+        let fences =
+            self.partitions.iter().filter_map(|(place, partition)| Some((place.clone(), partition.fence?)));
+        self.live.own_fences().extend(fences);
+
+        self.background.update_watch_list(self.topics.subscription().topics(), &self.partitions);
+    }
+
+    pub(super) fn store_stalls(&mut self) {
+        if !self.ending.is_stopping() {
+            self.row_notes.store_stalls(&self.live, &self.partitions);
         }
     }
 
     fn watch_threads(&mut self) {
-        let slowest =
-            self.writers.iter().map(WriterHandle::idle_for).fold(self.consumer.last_tick(), Duration::max);
-        self.live.beat(slowest);
-        if self.writers.iter().any(WriterHandle::is_finished) && self.session_end.is_none() {
-            self.remember_fences();
+        self.live.beat(self.threads.longest_silence());
+
+        if self.threads.has_finished_writer() && self.ending.session_end().is_none() {
+            self.row_notes.remember_fences(&self.partitions);
             let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
-            self.session_end = Some(SessionEnd::Ended(SinkOutcome::Fatal(failure)));
+            self.ending.end_sink(SinkOutcome::Fatal(failure));
         }
     }
 
     /// Publishes the current partition states to the metrics and health checks.
     pub(super) fn publish_state(&mut self) {
-        if !std::mem::take(&mut self.dirty) {
+        if !std::mem::take(&mut self.has_unpublished_changes) {
             return;
         }
-        let here = |partition: &AssignedPartition| !partition.is_leaving();
-        let halted =
-            |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
-        // The partitions of a withheld topic are reported by its watcher, although they are not assigned.
-        let is_here = |place: &TopicPartition| match self.partitions.get(place) {
-            Some(partition) => here(partition),
-            None => !self.subscription.contains(&place.topic),
-        };
-        self.live.stall_table().tidy(Instant::now(), is_here, halted);
-        let leaderless: HashSet<_> =
-            self.live.stall_table().partitions_with(StallCause::Leader).into_iter().collect();
-        let mut shown = self.live.partitions();
-        shown.retain(|place, shown| is_here(place) || shown.state == ASSIGNED_ELSEWHERE);
-        for (place, partition) in self.partitions.iter().filter(|(_, partition)| here(partition)) {
-            let ends = shown.get(place).and_then(|shown| shown.ends);
-            let state = if leaderless.contains(place) { "blocked" } else { partition.state() };
-            shown.insert(place.clone(), PartitionView { state, stored: partition.stored, ends });
-        }
-        drop(shown);
-        self.live.set_joined(self.joined);
-        // A process whose only topics are withheld has not asked the group yet.
-        let has_joined = self.joined && !(self.no_topic_yet && self.has_withheld_topics);
-        self.live.rollout().is_admitted |= has_joined || self.consumer.was_member();
-        let first = self
-            .partitions
-            .iter()
-            .next()
-            .filter(|(_, first)| matches!(first.lifecycle, PartitionState::Running { .. }));
-        self.live
-            .held
-            .send_replace(first.and_then(|(_, first)| {
-                Some(RunningPartition { fence: first.fence?, stored: first.stored? })
-            }));
-        let has_settled =
-            |place: &TopicPartition| self.partitions.get(place).is_none_or(AssignedPartition::is_settled);
-        for (kind, lasted) in self.rebalance_stalls.settled(has_settled, Instant::now()) {
-            emit::stall(&self.settings.group, kind, lasted);
-        }
-        let settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
-        self.status_logger.settled(settled, &self.partitions);
+
+        publishing::publish_partitions(&self.partitions, self.topics.subscription(), &self.live);
+        self.membership.publish(self.threads.consumer().was_member());
+        publishing::publish_first_partition(&self.partitions, &self.live);
+        self.membership.publish_ended_rebalances(&self.partitions);
+
+        let is_settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
+        self.status_logger.settled(is_settled, &self.partitions);
     }
 }

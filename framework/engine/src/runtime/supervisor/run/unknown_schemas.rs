@@ -2,25 +2,28 @@
 //!
 //! Invariant: the partition resumes through a new claim, so an operator's pause, skip or reset is respected.
 
-use super::*;
+use std::collections::HashMap;
+
 use crate::clients::schemas::AwaitedSchemas;
+use crate::model::record::TopicPartition;
+use crate::runtime::supervisor::state::{AssignedPartition, PartitionHalt, PartitionMachine, PartitionState};
 use crate::util::units::show_duration;
 
-fn is_at_bad_record(partition: &AssignedPartition) -> bool {
-    matches!(partition.lifecycle, PartitionState::Halted(PartitionHalt { bad_record: true, .. }))
-}
+/// The schemas that stopped partitions wait for.
+#[derive(Default)]
+pub(super) struct UnknownSchemas(HashMap<TopicPartition, AwaitedSchemas>);
 
-impl<S: Store> Supervisor<S> {
-    pub(super) fn await_schemas(&mut self, place: TopicPartition, schemas: Option<AwaitedSchemas>) {
+impl UnknownSchemas {
+    pub(super) fn set(&mut self, place: TopicPartition, schemas: Option<AwaitedSchemas>) {
         match schemas {
-            Some(schemas) => self.awaited.insert(place, schemas),
-            None => self.awaited.remove(&place),
+            Some(schemas) => self.0.insert(place, schemas),
+            None => self.0.remove(&place),
         };
     }
 
     /// Follows the log line about a stop, which only names the commands for an operator.
-    pub(super) fn log_awaited_schemas(&self, place: &TopicPartition) {
-        if self.awaited.contains_key(place) && self.partitions.get(place).is_some_and(is_at_bad_record) {
+    pub(super) fn log_wait(&self, place: &TopicPartition, partitions: &PartitionMachine) {
+        if self.0.contains_key(place) && partitions.get(place).is_some_and(is_at_bad_record) {
             tracing::info!(
                 "{place}: asking the schema registry again every {}. The partition resumes by itself when the \
                  schema is there",
@@ -29,17 +32,17 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    pub(super) fn resume_with_new_schemas(&mut self) {
-        let mut arrived = Vec::new();
-        self.awaited.retain(|place, schemas| {
-            let Some(partition) = self.partitions.get(place) else { return false };
-            let has_arrived = is_at_bad_record(partition) && schemas.has_arrived();
-            arrived.extend(has_arrived.then(|| place.clone()));
-            !has_arrived
+    /// Returns the stopped partitions whose schemas have arrived, and forgets them.
+    pub(super) fn take_arrived(&mut self, partitions: &PartitionMachine) -> Vec<TopicPartition> {
+        self.0.retain(|place, _| partitions.get(place).is_some());
+
+        let arrived = self.0.extract_if(|place, schemas| {
+            partitions.get(place).is_some_and(is_at_bad_record) && schemas.has_arrived()
         });
-        for place in arrived {
-            tracing::info!("{place}: the schema registry now has the missing schema; resuming");
-            self.step(PartitionEvent::RowChangedExternally(place));
-        }
+        arrived.map(|(place, _)| place).collect()
     }
+}
+
+fn is_at_bad_record(partition: &AssignedPartition) -> bool {
+    matches!(partition.lifecycle, PartitionState::Halted(PartitionHalt { bad_record: true, .. }))
 }

@@ -1,50 +1,140 @@
 //! Decides when a run with `until_end` is over: each partition has reached its end, or needs an operator.
 
-use super::*;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use crate::clients::kafka::ClaimNumber;
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+use crate::model::store::{Row, Store};
 use crate::model::tables;
+use crate::runtime::supervisor::claimer::Claimer;
+use crate::runtime::supervisor::live::{ASSIGNED_ELSEWHERE, LiveSink};
+use crate::runtime::supervisor::preflight::StartupCheckReport;
+use crate::runtime::supervisor::sinks::SinkOutcome;
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
+use crate::runtime::supervisor::state::{AssignedPartition, PartitionMachine, PartitionState};
+use crate::runtime::supervisor::watch::BackgroundTaskResult;
+use crate::runtime::writer::GiveUpReason;
 
 /// How long a run keeps trying once only failures that need an operator are left. It is enough for a table
 /// to be swapped, and for the reasons to be stored for `status`.
 const GIVES_UP_AFTER: Duration = Duration::from_secs(10);
+/// The timeout for reading the stored offsets.
+const READ_MAX: Duration = Duration::from_secs(10);
 
-/// What is known about the partitions that will not reach their end by waiting.
-#[derive(Default)]
-pub(super) struct Obstacles {
+/// The progress of a run with `until_end`.
+pub(super) struct UntilEnd<S: Store> {
+    store: Arc<S>,
+    live: Arc<LiveSink>,
+    to_supervisor: UnboundedSender<BackgroundTaskResult>,
+    /// The end offsets that the run has to reach.
+    ends: BTreeMap<TopicPartition, i64>,
+    /// The topics that the configuration names, and does not only match.
+    named_topics: Vec<Arc<str>>,
+    /// The matched topics that could not be written at the start. Their ends are not in `ends`.
+    left_out: Vec<Arc<str>>,
+    /// The claim under which each partition has stored records or seen the end of its log. Until then, the
+    /// log may differ from the one that its stored offset belongs to.
+    confirmed: HashMap<TopicPartition, ClaimNumber>,
+    is_reading_offsets: bool,
     /// Whether the latest failure of each partition needs an operator.
     needs_operator: HashMap<TopicPartition, bool>,
-    pub(super) halted_elsewhere: HashSet<TopicPartition>,
+    halted_elsewhere: HashSet<TopicPartition>,
     /// Since when every unfinished partition has had an obstacle.
-    since: Option<Instant>,
+    obstructed_since: Option<Instant>,
 }
 
-impl Obstacles {
-    pub(super) fn table_failed(&mut self, place: &TopicPartition, sql_state: Option<&str>) {
+impl<S: Store> UntilEnd<S> {
+    pub(super) fn new(
+        claimer: &Claimer<S>,
+        checked: &StartupCheckReport,
+        to_supervisor: UnboundedSender<BackgroundTaskResult>,
+    ) -> Self {
+        Self {
+            store: Arc::clone(&claimer.store),
+            live: Arc::clone(&claimer.live),
+            to_supervisor,
+            ends: checked.ends.clone(),
+            named_topics: claimer.topics.names().to_vec(),
+            left_out: checked.left_out.keys().cloned().collect(),
+            confirmed: HashMap::new(),
+            is_reading_offsets: false,
+            needs_operator: HashMap::new(),
+            halted_elsewhere: HashSet::new(),
+            obstructed_since: None,
+        }
+    }
+
+    /// Records that a partition has stored records or has seen the end of its log.
+    pub(super) fn confirm(&mut self, place: &TopicPartition, claim: ClaimNumber) {
+        self.confirmed.insert(place.clone(), claim);
+    }
+
+    pub(super) fn on_table_failed(&mut self, place: &TopicPartition, sql_state: Option<&str>) {
         self.needs_operator.insert(place.clone(), tables::needs_operator(sql_state));
     }
 
-    /// Notes that a partition has left its writer. A record that the database keeps rejecting needs an
+    /// Records that a partition has left its writer. A record that the database keeps rejecting needs an
     /// operator, whereas a sink that asks for a retry expects its problem to end.
-    pub(super) fn given_up(&mut self, place: &TopicPartition, why: &GiveUpReason) {
-        let needs_operator = match why {
+    pub(super) fn on_given_up(&mut self, place: &TopicPartition, reason: &GiveUpReason) {
+        let needs_operator = match reason {
             GiveUpReason::Waiting { bad } => bad.sql_state.is_some(),
             GiveUpReason::MissingParentRow { .. } => false,
             _ => return,
         };
         self.needs_operator.insert(place.clone(), needs_operator);
     }
-}
 
-impl<S: Store> Supervisor<S> {
-    /// Reads the stored offsets in the background. They decide whether `until_end` is reached, whichever
-    /// process wrote them.
-    pub(super) fn read_ends(&mut self) {
-        self.reading_ends = true;
+    pub(super) fn set_halted_elsewhere(&mut self, places: HashSet<TopicPartition>) {
+        self.halted_elsewhere = places;
+    }
+
+    /// Reads the stored offsets in the background, unless a read is in progress. They decide whether the end
+    /// is reached, whichever process wrote them.
+    pub(super) fn read_offsets(&mut self) {
+        if self.is_reading_offsets {
+            return;
+        }
+        self.is_reading_offsets = true;
+
         let places: Vec<TopicPartition> = self.ends.keys().cloned().collect();
-        let (store, seen) = (Arc::clone(&self.store), self.observations.clone());
+        let store = Arc::clone(&self.store);
+        let to_supervisor = self.to_supervisor.clone();
         tokio::spawn(async move {
-            let rows = tokio::time::timeout(NOTE_MAX, store.rows(&places)).await;
-            let _ = seen.send(BackgroundTaskResult::Reached(rows.ok().and_then(Result::ok)));
+            let rows = tokio::time::timeout(READ_MAX, store.rows(&places)).await;
+            let _ = to_supervisor.send(BackgroundTaskResult::Reached(rows.ok().and_then(Result::ok)));
         });
+    }
+
+    /// Takes the result of [`Self::read_offsets`], and returns the outcome of the run if it is over.
+    pub(super) fn on_offsets_read(
+        &mut self,
+        rows: Option<Vec<Row>>,
+        partitions: &PartitionMachine,
+        is_joined: bool,
+    ) -> Option<SinkOutcome> {
+        self.is_reading_offsets = false;
+
+        let stored: HashMap<TopicPartition, i64> =
+            rows?.into_iter().map(|row| (row.place, row.offset)).collect();
+        let is_finished = |place: &TopicPartition, end: i64| {
+            let is_far_enough = end == 0 || stored.get(place).is_some_and(|offset| *offset >= end);
+            is_far_enough && self.is_offset_trusted(place, partitions, is_joined)
+        };
+        let unfinished = self.ends.iter().filter(|(place, end)| !is_finished(place, **end));
+        let unfinished: Vec<TopicPartition> = unfinished.map(|(place, _)| place.clone()).collect();
+
+        if unfinished.is_empty() {
+            Some(self.outcome_at_end())
+        } else if self.is_waiting_pointless(&unfinished, partitions) {
+            Some(SinkOutcome::Short(unfinished))
+        } else {
+            None
+        }
     }
 
     /// Returns whether a partition's stored offset can be trusted for `until_end`.
@@ -53,9 +143,14 @@ impl<S: Store> Supervisor<S> {
     /// log reaches the offset. Otherwise the topic may have been recreated or truncated, and its current
     /// records would count as stored. Another process's partition is left to that process, once we have
     /// joined the group.
-    fn is_offset_trusted(&self, place: &TopicPartition) -> bool {
-        match self.partitions.get(place) {
-            None => self.joined,
+    fn is_offset_trusted(
+        &self,
+        place: &TopicPartition,
+        partitions: &PartitionMachine,
+        is_joined: bool,
+    ) -> bool {
+        match partitions.get(place) {
+            None => is_joined,
             Some(AssignedPartition { lifecycle: PartitionState::Halted(halt), .. }) => halt.in_place,
             Some(partition) => self.confirmed.get(place) == Some(&partition.claim),
         }
@@ -63,74 +158,48 @@ impl<S: Store> Supervisor<S> {
 
     /// Returns the result of a run that has reached all its end offsets. It is an error if a named topic is
     /// missing or a matched topic was left out.
-    fn end_of_all(&self) -> SinkOutcome {
+    fn outcome_at_end(&self) -> SinkOutcome {
         let stall_table = self.live.stall_table();
-        let absent =
+        let is_missing =
             |name: &&Arc<str>| stall_table.holds(&StallScope::Topic(Arc::clone(name)), StallCause::Topic);
-        let absent: Vec<&str> = self
-            .claimer
-            .topics
-            .names()
-            .iter()
-            .filter(absent)
-            .chain(&self.left_out)
-            .map(|name| &**name)
-            .collect();
-        if absent.is_empty() {
+        let unread: Vec<&str> =
+            self.named_topics.iter().filter(is_missing).chain(&self.left_out).map(|name| &**name).collect();
+        if unread.is_empty() {
             return SinkOutcome::Reached;
         }
-        let plural = if absent.len() == 1 { "topic" } else { "topics" };
+
+        let plural = if unread.len() == 1 { "topic" } else { "topics" };
         SinkOutcome::Fatal(Failure::fatal(format!(
             "the end of all available topics was reached, but {plural} {} cannot be read",
-            absent.join(", ")
+            unread.join(", ")
         )))
     }
 
-    fn is_waiting_pointless(&mut self, unfinished: &[TopicPartition]) -> bool {
+    fn is_waiting_pointless(&mut self, unfinished: &[TopicPartition], partitions: &PartitionMachine) -> bool {
         let is_halted =
-            |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
+            |place: &TopicPartition| partitions.get(place).is_some_and(AssignedPartition::is_halted);
         if unfinished.iter().all(is_halted) {
             return true;
         }
-        let are_obstructed = unfinished.iter().all(|place| is_halted(place) || self.has_obstacle(place));
-        self.obstacles.since = are_obstructed.then(|| self.obstacles.since.unwrap_or_else(Instant::now));
-        self.obstacles.since.is_some_and(|since| since.elapsed() >= GIVES_UP_AFTER)
+
+        if !unfinished.iter().all(|place| is_halted(place) || self.has_obstacle(place)) {
+            self.obstructed_since = None;
+            return false;
+        }
+
+        self.obstructed_since.get_or_insert_with(Instant::now).elapsed() >= GIVES_UP_AFTER
     }
 
     fn has_obstacle(&self, place: &TopicPartition) -> bool {
         let is_foreign =
             self.live.partitions().get(place).is_some_and(|view| view.state == ASSIGNED_ELSEWHERE);
         let stall_table = self.live.stall_table();
-        let table_needs_operator = self.obstacles.needs_operator.get(place) == Some(&true)
+        let table_needs_operator = self.needs_operator.get(place) == Some(&true)
             && stall_table.holds(&place.into(), StallCause::Table);
+
         is_foreign
             || table_needs_operator
-            || self.obstacles.halted_elsewhere.contains(place)
+            || self.halted_elsewhere.contains(place)
             || stall_table.holds(&StallScope::Topic(Arc::clone(&place.topic)), StallCause::Topic)
-    }
-
-    pub(super) fn reached(&mut self, rows: &[Row]) {
-        self.reading_ends = false;
-        let stored: HashMap<&TopicPartition, i64> = rows.iter().map(|row| (&row.place, row.offset)).collect();
-        let far_enough = |place: &TopicPartition, end: i64| {
-            end == 0 || stored.get(place).is_some_and(|offset| *offset >= end)
-        };
-        let short: Vec<TopicPartition> = self
-            .ends
-            .iter()
-            .filter(|(place, end)| !far_enough(place, **end) || !self.is_offset_trusted(place))
-            .map(|(place, _)| place.clone())
-            .collect();
-        let ended = if short.is_empty() {
-            self.end_of_all()
-        } else if self.is_waiting_pointless(&short) {
-            SinkOutcome::Short(short)
-        } else {
-            return;
-        };
-        self.status_logger.reached(&ended);
-        self.ends.clear();
-        self.settings.base.until_end = false;
-        self.stop_as(ended);
     }
 }

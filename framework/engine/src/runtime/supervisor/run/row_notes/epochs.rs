@@ -8,24 +8,29 @@
 //! diverged.
 
 use super::*;
-use crate::clients::kafka::{Monitor, PartitionBounds};
+use crate::clients::kafka::PartitionBounds;
+use crate::model::store::Row;
+use crate::runtime::supervisor::watch::KnownRow;
 
-impl<S: Store> Supervisor<S> {
+impl<S: Store> RowNotes<S> {
     /// Fills in the missing epochs of idle running partitions. It works in the background, one round at a
     /// time.
-    pub(super) fn complete_epochs(&mut self, rows: Vec<(Row, KnownRow)>) {
-        if self.completing.as_ref().is_some_and(|round| !round.is_finished()) {
+    pub(crate) fn store_epochs(&mut self, rows: Vec<(Row, KnownRow)>, partitions: &PartitionMachine) {
+        if is_running(self.epoch_task.as_ref()) {
             return;
         }
+
         let runs = |row: &Row, known: &KnownRow| {
             known.fence == Some(row.fence)
-                && self.partitions.get(&row.place).is_some_and(|partition| partition.state() == "running")
+                && partitions.get(&row.place).is_some_and(|partition| partition.state() == "running")
         };
         let rows: Vec<Row> =
             rows.into_iter().filter(|(row, known)| runs(row, known)).map(|(row, _)| row).collect();
-        let (store, monitor) = (Arc::clone(&self.store), self.claimer.monitor.clone());
+
+        let store = Arc::clone(&self.store);
+        let monitor = self.monitor.clone();
         let round = async move { complete(&*store, &monitor, rows).await };
-        self.completing = Some(tokio::spawn(tokio::time::timeout(NOTE_MAX, round)).abort_handle());
+        self.epoch_task = Some(tokio::spawn(tokio::time::timeout(NOTE_MAX, round)).abort_handle());
     }
 }
 
