@@ -236,14 +236,14 @@ impl ModelProcess {
         let (to_writer, to_consumer) = (&mut self.channels.to_writer, &mut self.channels.to_consumer);
         match effect {
             partitions::PartitionEffect::Claim { place, claim, .. } => self.claims[at(&place)] = Some(claim),
-            partitions::PartitionEffect::HandOver { place, claim, fence, start, alone, .. } => {
+            partitions::PartitionEffect::HandOver { place, claim, fence, start, is_isolated, .. } => {
                 let (start, waited) = (start.offset, 0);
                 to_writer.push_back(writing::WriterEvent::HandedOver {
                     place,
                     claim,
                     fence,
                     start,
-                    alone,
+                    is_isolated,
                     waited,
                     dead_letter_until: 0,
                 });
@@ -339,13 +339,15 @@ impl ModelProcess {
                 partitions::PartitionEvent::Refenced { place, claim, fence }
             }
             writing::WriterEffect::Report(WriterReport::Gone {
-                place, why: GiveUpReason::NotMine, ..
+                place,
+                reason: GiveUpReason::NotMine,
+                ..
             }) if loop_bugs.fenced_gives_up => {
                 let halt = PartitionHalt::stopped("fenced");
                 partitions::PartitionEvent::Halt { place, halt }
             }
-            writing::WriterEffect::Report(WriterReport::Gone { place, claim, why }) => {
-                partitions::PartitionEvent::Gone { place, claim, why }
+            writing::WriterEffect::Report(WriterReport::Gone { place, claim, reason }) => {
+                partitions::PartitionEvent::Gone { place, claim, reason }
             }
             writing::WriterEffect::Report(WriterReport::Fatal) => {
                 outputs.push(ProcessOutput::Fatal);

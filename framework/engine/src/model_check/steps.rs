@@ -208,11 +208,11 @@ impl ModelWorld {
             };
             if next < self.log_start[partition] {
                 self.owners[owner].consumer.fetching[partition] = None;
-                let why = ReadInterruption::OutOfRange;
+                let reason = ReadInterruption::OutOfRange;
                 return self.write(
                     scenario,
                     owner,
-                    writing::WriterEvent::Broken { place: place(partition), why },
+                    writing::WriterEvent::Broken { place: place(partition), reason },
                 );
             }
             let record = (next..end).find(|offset| symbol_at(scenario, partition, *offset) != b'.');

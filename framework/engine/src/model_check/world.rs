@@ -273,7 +273,7 @@ impl ModelWorld {
         let Some(known) = self.owners[owner].machine.get(&place) else { return false };
         let Some(row) = self.stored.twin.look(&place) else { return false };
         let went_back = known.stored.is_some_and(|stored| row.offset < stored);
-        known.is_settled() && (known.seen != Some(row.fence) || went_back)
+        known.is_settled() && (known.seen_fence != Some(row.fence) || went_back)
     }
 
     /// Returns whether every record below the stored offset is in the target exactly once, and no later

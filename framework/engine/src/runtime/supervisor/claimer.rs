@@ -1,6 +1,9 @@
 //! Claims partitions in the background, while the consumer keeps polling. It identifies the topic, creates
 //! missing offset rows, claims the rows, and checks that their positions are valid.
 //!
+//! To *claim* a partition is to write this process's fence into its offset row. The previous owner can then no
+//! longer commit, and the row's offset is where reading starts.
+//!
 //! Invariants:
 //! - A claim is retried for as long as the partition waits for exactly this claim, and no longer.
 //! - An unreachable server is waited for. An invalid position is reported to the supervisor, which decides
@@ -130,9 +133,10 @@ pub(crate) struct Claimer<S> {
     pub(crate) empty_target_check: Option<EmptyTargetCheck>,
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
-    pub(crate) waiting: LockWaitPermits,
-    /// Held during a query that follows a claim, so that a burst of claims does not open a connection each.
-    pub(crate) reading: tokio::sync::Mutex<()>,
+    pub(crate) lock_waits: LockWaitPermits,
+    /// Locked during a query that follows a claim, so that a burst of claims does not open a connection each.
+    pub(crate) query_turn: tokio::sync::Mutex<()>,
+    /// The offsets up to which `resume --dead-letter` applies.
     pub(crate) ranges: DeadLetterRangeCache,
     pub(crate) current: CurrentClaims,
     /// The sink's status, which shows what each claim is waiting for.
@@ -142,158 +146,212 @@ pub(crate) struct Claimer<S> {
     pub(crate) call_max: Duration,
 }
 
-type NumberedClaim = (TopicPartition, ClaimNumber);
-type ClaimedRow = (Wanted, ClaimNumber, Claimed);
+/// A partition that the supervisor wants claimed, with the number of that claim.
+#[derive(Clone)]
+pub(crate) struct ClaimRequest {
+    pub(crate) place: TopicPartition,
+    pub(crate) claim: ClaimNumber,
+}
+
+/// A requested claim whose topic has been identified.
+struct IdentifiedRequest {
+    want: Wanted,
+    claim: ClaimNumber,
+}
+
+/// An offset row that is ours, and whose position has not been checked yet.
+struct ClaimedRow {
+    want: Wanted,
+    claim: ClaimNumber,
+    row: Claimed,
+}
 
 /// The partitions that an attempt to claim several at once could not claim.
+#[derive(Default)]
 struct UnclaimedPartitions {
     /// The rows that other transactions have locked.
-    busy: Vec<(Wanted, ClaimNumber)>,
-    /// The partitions whose topics could not be registered or currently have no id. `why` has the reason.
-    waiting: Vec<NumberedClaim>,
-    why: Option<Failure>,
+    locked: Vec<IdentifiedRequest>,
+    /// The partitions whose topics could not be registered or currently have no id.
+    unidentified: Vec<ClaimRequest>,
+    /// Why the first of those topics could not be identified.
+    failure: Option<Failure>,
+}
+
+/// The result of registering the topics of several claims.
+#[derive(Default)]
+struct RegisteredTopics {
+    identities: BTreeMap<Arc<str>, TopicIdentity>,
+    /// The topics that were claimed before, and of which the store has no record now.
+    lost: BTreeSet<Arc<str>>,
+    /// Why the first of the remaining topics could not be registered.
+    failure: Option<Failure>,
 }
 
 impl<S: Store> Claimer<S> {
     /// Claims these partitions. All unlocked rows are claimed in one transaction, and the others one by one.
-    pub(crate) async fn claim(self: Arc<Self>, mut wanted: Vec<NumberedClaim>, attempts: u32) {
+    /// `attempts` counts their earlier failures, and determines the delay before the first try.
+    pub(crate) async fn claim(self: Arc<Self>, mut requests: Vec<ClaimRequest>, attempts: u32) {
         let began = Instant::now();
         if attempts > 0 {
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
         }
+
         let mut failures = 0;
         loop {
-            wanted.retain(|(place, claim)| self.current.is(place, *claim));
-            if wanted.is_empty() {
+            requests.retain(|request| self.current.is(&request.place, request.claim));
+            if requests.is_empty() {
                 return;
             }
-            let failure = match self.attempt(&wanted).await {
-                Ok(left) => {
+
+            let failure = match self.claim_together(&requests).await {
+                Ok(unclaimed) => {
                     emit::claim(&self.identity.group, began.elapsed());
-                    for (want, claim) in left.busy {
-                        tokio::spawn(Arc::clone(&self).claim_alone(want, claim, began));
+                    for request in unclaimed.locked {
+                        tokio::spawn(Arc::clone(&self).claim_locked_row(request, began));
                     }
-                    wanted = left.waiting;
-                    left.why
+
+                    let Some(failure) = unclaimed.failure else { return };
+                    requests = unclaimed.unidentified;
+                    failure
                 }
-                Err(failure) => Some(failure),
+                Err(failure) => failure,
             };
-            let Some(failure) = failure else { return };
+
+            self.report_failure(&requests, &failure);
             failures += 1;
-            let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
-            let places = wanted.iter().map(|(place, _)| place);
-            // A problem with the topic has already been logged as such.
-            let is_logged = wanted.iter().all(|(place, _)| {
-                self.live.stall_table().holds(&StallScope::Topic(Arc::clone(&place.topic)), StallCause::Topic)
-            });
-            if self.report_stall(places, &kind, &format!("claim: {failure}")) && !is_logged {
-                tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
-            }
             tokio::time::sleep(back_off(AGAIN_AFTER, failures)).await;
         }
     }
 
-    /// Records why these claims are stalled. Returns whether the reason is new for any of them, and so should
-    /// be logged.
+    /// Records a failed attempt as the stall of these claims, and logs it if it is new.
+    fn report_failure(&self, requests: &[ClaimRequest], failure: &Failure) {
+        // A problem with the topic has already been logged as such.
+        let is_logged = requests.iter().all(|request| {
+            let topic = StallScope::Topic(Arc::clone(&request.place.topic));
+            self.live.stall_table().holds(&topic, StallCause::Topic)
+        });
+
+        let places = requests.iter().map(|request| &request.place);
+        if self.report_stall(places, &kind_of(failure), &format!("claim: {failure}")) && !is_logged {
+            tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
+        }
+    }
+
+    /// Records why these claims are stalled. Returns whether the stall is of a new `kind` for any of them, and
+    /// so should be logged.
     fn report_stall<'p>(
         &self,
-        places: impl Iterator<Item = &'p TopicPartition>,
+        places: impl IntoIterator<Item = &'p TopicPartition>,
         kind: &str,
-        why: &str,
+        reason: &str,
     ) -> bool {
-        let (mut stall_table, now) = (self.live.stall_table(), Instant::now());
+        let mut stall_table = self.live.stall_table();
+        let now = Instant::now();
+
         let mut is_new = false;
         for place in places {
             self.live.retry_waits.forget(place);
-            is_new |= stall_table.raise_stall(place.into(), StallCause::Claim, kind, why, now);
+            is_new |= stall_table.raise_stall(place.into(), StallCause::Claim, kind, reason, now);
         }
         is_new
     }
 
     /// Restarts a claim from the beginning, because the row or its topic may have changed.
     fn restart_claim(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
+        // The future is boxed, because the call is recursive.
         let again: Pin<Box<dyn Future<Output = ()> + Send>> =
-            Box::pin(Arc::clone(self).claim(vec![(place, claim)], 1));
+            Box::pin(Arc::clone(self).claim(vec![ClaimRequest { place, claim }], 1));
         tokio::spawn(again);
     }
 
     /// Makes one attempt to claim all these partitions. A problem with one topic does not hold back the
     /// others.
-    async fn attempt(self: &Arc<Self>, wanted: &[NumberedClaim]) -> Result<UnclaimedPartitions, Failure> {
-        let (topics, mut why) = self.registered(wanted).await?;
-        let mut known: Vec<(Wanted, ClaimNumber)> = Vec::new();
-        let (mut waiting, mut lost) = (Vec::new(), Vec::new());
-        for (place, claim) in wanted {
-            match topics.get(&place.topic) {
-                Some(Some(topic)) => {
-                    known.push((Wanted { place: place.clone(), topic: topic.clone() }, *claim));
-                }
-                Some(None) => lost.push((place.clone(), *claim)),
-                None => waiting.push((place.clone(), *claim)),
+    async fn claim_together(
+        self: &Arc<Self>,
+        requests: &[ClaimRequest],
+    ) -> Result<UnclaimedPartitions, Failure> {
+        let topics = self.register_topics(requests).await?;
+        let mut unclaimed = UnclaimedPartitions { failure: topics.failure, ..UnclaimedPartitions::default() };
+
+        let mut identified = Vec::new();
+        let mut lost = Vec::new();
+        for request in requests {
+            if let Some(topic) = topics.identities.get(&request.place.topic) {
+                let want = Wanted { place: request.place.clone(), topic: topic.clone() };
+                identified.push(IdentifiedRequest { want, claim: request.claim });
+            } else if topics.lost.contains(&request.place.topic) {
+                lost.push(request.clone());
+            } else {
+                unclaimed.unidentified.push(request.clone());
             }
         }
+
         self.handle_lost_topics(&lost).await?;
-        if known.is_empty() {
-            return Ok(UnclaimedPartitions { busy: Vec::new(), waiting, why });
+        if identified.is_empty() {
+            return Ok(unclaimed);
         }
-        let rows: Vec<Wanted> = known.iter().map(|(want, _)| want.clone()).collect();
+
+        let rows: Vec<Wanted> = identified.iter().map(|request| request.want.clone()).collect();
         let answers = self.with_timeout("claim", self.store.claim(&self.identity, &rows)).await?;
-        let mut busy = Vec::new();
+
         let mut claimed = Vec::new();
-        for ((want, claim), answer) in known.into_iter().zip(answers) {
+        for (IdentifiedRequest { want, claim }, answer) in identified.into_iter().zip(answers) {
             match answer {
-                Claim::Claimed(row) => claimed.push((want, claim, row)),
-                Claim::Busy => busy.push((want, claim)),
+                Claim::Claimed(row) => claimed.push(ClaimedRow { want, claim, row }),
+                Claim::Busy => unclaimed.locked.push(IdentifiedRequest { want, claim }),
                 Claim::Refused(refusal) if refusal.is_unknown() => {
-                    why.get_or_insert_with(|| unknown_id_failure(&want.place, &refusal));
-                    waiting.push((want.place, claim));
+                    unclaimed.failure.get_or_insert_with(|| unknown_id_failure(&want.place, &refusal));
+                    unclaimed.unidentified.push(ClaimRequest { place: want.place, claim });
                 }
-                other => self.halted(&want.place, claim, other),
+                other => self.send_halt(&want.place, claim, other),
             }
         }
+
         tokio::spawn(Arc::clone(self).check(claimed));
-        Ok(UnclaimedPartitions { busy, waiting, why })
+        Ok(unclaimed)
     }
 
     /// Claims a row that another transaction has locked, in a transaction of its own that waits for the lock.
     /// A session of our own group that still blocks it after five seconds is terminated as frozen.
-    async fn claim_alone(self: Arc<Self>, want: Wanted, claim: ClaimNumber, began: Instant) {
+    async fn claim_locked_row(self: Arc<Self>, request: IdentifiedRequest, began: Instant) {
+        let IdentifiedRequest { want, claim } = request;
         let mut attempts = 0;
+
         loop {
             // The semaphore is never closed. The permit is released before the back-off, so that every row
             // gets a turn.
-            let permit = self.waiting.0.acquire().await;
+            let permit = self.lock_waits.0.acquire().await;
             if !self.current.is(&want.place, claim) {
                 return;
             }
 
-            let end_frozen = began.elapsed() >= FROZEN_AFTER;
-            if end_frozen {
-                let held = format!(
+            let is_owner_frozen = began.elapsed() >= FROZEN_AFTER;
+            if is_owner_frozen {
+                let reason = format!(
                     "its offset row has been locked by another transaction for {} s",
                     FROZEN_AFTER.as_secs()
                 );
-                if self.report_stall([&want.place].into_iter(), "held", &held) {
-                    log_partition!(warn, want.place, "{}: {held}", want.place);
+                if self.report_stall([&want.place], "locked", &reason) {
+                    log_partition!(warn, want.place, "{}: {reason}", want.place);
                 }
             }
 
-            let waiting = self.store.claim_waiting(&self.identity, &want, end_frozen);
+            let waiting = self.store.claim_waiting(&self.identity, &want, is_owner_frozen);
             let answer = self.with_timeout("claim", waiting).await;
             drop(permit);
+
             match answer {
                 Ok(Claim::Claimed(row)) => {
                     emit::claim(&self.identity.group, began.elapsed());
-                    return self.check(vec![(want, claim, row)]).await;
+                    return self.check(vec![ClaimedRow { want, claim, row }]).await;
                 }
                 Ok(Claim::Busy) => {}
                 Ok(Claim::Refused(refusal)) if refusal.is_unknown() => {
                     return self.restart_claim(want.place, claim);
                 }
-                Ok(other) => return self.halted(&want.place, claim, other),
+                Ok(other) => return self.send_halt(&want.place, claim, other),
                 Err(failure) => {
-                    let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
-                    if self.report_stall([&want.place].into_iter(), &kind, &format!("claim: {failure}")) {
+                    if self.report_stall([&want.place], &kind_of(&failure), &format!("claim: {failure}")) {
                         log_partition!(warn, want.place, "{}: claim: {failure}; trying again", want.place);
                     }
                 }
@@ -327,11 +385,12 @@ impl<S: Store> Claimer<S> {
         doing: &str,
         query: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        let _turn = self.reading.lock().await;
+        let _turn = self.query_turn.lock().await;
         self.with_timeout(doing, query).await
     }
 
-    fn halted(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
+    /// Tells the supervisor that a partition cannot run, because its row is refused or missing.
+    fn send_halt(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
         let (halt, found) = match answer {
             Claim::Refused(refusal) => {
                 (PartitionHalt::for_refusal(&refusal), ClaimFinding::OtherIdentity(refusal.fence))
@@ -360,33 +419,34 @@ impl<S: Store> Claimer<S> {
         let _ = self.claim_results.send(result);
     }
 
-    /// Registers the topics of these partitions, so that each partition has an offset row. Returns the
-    /// identity of each topic, or `None` if its record has been deleted from the store. Topics that cannot be
-    /// registered are left out, and the first failure is returned too.
-    async fn registered(
-        &self,
-        wanted: &[NumberedClaim],
-    ) -> Result<(BTreeMap<Arc<str>, Option<TopicIdentity>>, Option<Failure>), Failure> {
-        let mut names: Vec<Arc<str>> = wanted.iter().map(|(place, _)| Arc::clone(&place.topic)).collect();
+    /// Registers the topics of these partitions, so that each partition has an offset row.
+    async fn register_topics(&self, requests: &[ClaimRequest]) -> Result<RegisteredTopics, Failure> {
+        let mut names: Vec<Arc<str>> =
+            requests.iter().map(|request| Arc::clone(&request.place.topic)).collect();
         names.sort();
         names.dedup();
+
         let facts = self.monitor.topics(&names).await.map_err(starts::from_kafka)?;
         let recorded = self.with_timeout("topics", self.store.recorded(&names)).await?;
-        let (mut topics, mut why) = (BTreeMap::new(), None);
+
+        let mut topics = RegisteredTopics::default();
         for (facts, recorded) in facts.into_iter().zip(recorded) {
             if recorded.is_none() && self.claimed_topics.contains(&facts.name) {
-                topics.insert(facts.name, None);
+                topics.lost.insert(facts.name);
                 continue;
             }
+
             match self.register(&facts, recorded).await {
-                Ok(topic) => {
+                Ok(identity) => {
                     self.claimed_topics.insert(&facts.name);
-                    topics.insert(facts.name, Some(topic));
+                    topics.identities.insert(facts.name, identity);
                 }
-                Err(failure) => drop(why.get_or_insert(failure)),
+                Err(failure) => {
+                    topics.failure.get_or_insert(failure);
+                }
             }
         }
-        Ok((topics, why))
+        Ok(topics)
     }
 
     /// Returns the start policy for a topic without offsets. A named topic follows the configured policy. A
@@ -396,10 +456,10 @@ impl<S: Store> Claimer<S> {
         if self.topics.is_named(topic) { self.start } else { StartPolicy::Earliest }
     }
 
-    /// Creates the missing offset rows of one topic, and returns its identity.
+    /// Creates the missing offset rows of one topic, and returns its identity. `recorded` is the number of
+    /// partitions that have rows already, or `None` for a topic that the store does not know.
     async fn register(&self, facts: &TopicFacts, recorded: Option<i32>) -> Result<TopicIdentity, Failure> {
         let name = &facts.name;
-        let scope = || StallScope::Topic(Arc::clone(name));
         let (id, partitions) = match &facts.state {
             TopicState::Exists { id, partitions } => (id, *partitions),
             // An unknown topic is no proof that it was deleted, so the claim is retried.
@@ -409,19 +469,23 @@ impl<S: Store> Claimer<S> {
                 return Err(Failure::new(Class::Transient, message));
             }
             TopicState::Error(reason) => {
-                self.live.raise_stall(scope(), StallCause::Topic, REFUSED, reason, "");
+                let scope = StallScope::Topic(Arc::clone(name));
+                self.live.raise_stall(scope, StallCause::Topic, REFUSED, reason, "");
                 return Err(Failure::new(Class::Transient, format!("topic {name:?}: {reason}")));
             }
         };
+
         if id.is_none() && self.topics_without_id.insert(name) {
             tracing::warn!(
                 "topic {name:?}: the brokers report no topic ids (Kafka before 2.8 has none), so the sink \
                  cannot detect when the topic is deleted and created again"
             );
         }
+
         let target = self.subscription.target(name).unwrap_or_else(|| Arc::clone(&self.identity.sink));
         let id = id.as_deref().unwrap_or_default().into();
         let topic = TopicIdentity { name: Arc::clone(name), id, target };
+
         if recorded.is_none_or(|recorded| recorded < partitions) {
             let policy = self.policy(name);
             let starts =
@@ -431,6 +495,11 @@ impl<S: Store> Claimer<S> {
         }
         Ok(topic)
     }
+}
+
+/// Returns a text that is equal for failures of the same kind, so that each kind is logged once.
+fn kind_of(failure: &Failure) -> String {
+    format!("{:?} {:?}", failure.class, failure.sql_state)
 }
 
 /// Returns a transient failure for a stored id that cannot be compared, because the brokers currently report

@@ -159,7 +159,7 @@ async fn finish_batch_job<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
     checked: &Arc<StartupCheckReport>,
-    samples: BackgroundSamples,
+    mut samples: BackgroundSamples,
     shutdown: &mut Receiver<bool>,
 ) {
     shutdown::note_complete(&**store, checked).await;

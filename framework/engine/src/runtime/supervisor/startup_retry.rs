@@ -36,6 +36,22 @@ pub(crate) struct StartupRetry<'l> {
 }
 
 impl StartupRetry<'_> {
+    /// Repeats a check that waits for the brokers. See [`Self::wait`].
+    pub(crate) async fn kafka<T, F>(self, attempt: impl FnMut() -> F) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        self.wait(AwaitedService::Kafka, attempt).await
+    }
+
+    /// Repeats a check that waits for the database. See [`Self::wait`].
+    pub(crate) async fn database<T, F>(self, attempt: impl FnMut() -> F) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        self.wait(AwaitedService::Database, attempt).await
+    }
+
     /// Repeats a check until it succeeds. An error that only a change of the configuration can fix is
     /// returned at once.
     pub(crate) async fn wait<T, F>(

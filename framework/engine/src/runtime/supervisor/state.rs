@@ -1,6 +1,10 @@
 //! The state machine of the partitions that the consumer group assigns to this process.
 //!
-//! It uses no clock, I/O or randomness. Invariants:
+//! A partition is claimed in the database, handed over to a writer, and then assigned to the Kafka client at
+//! the stored offset. After a failure, it is released and claimed again, or it is halted. [`PartitionState`]
+//! describes each stage.
+//!
+//! The machine uses no clock, I/O or randomness. Invariants:
 //! - A partition is assigned only at the offset that its latest claim returned, and only after its writer has
 //!   acknowledged the hand-over.
 //! - The results of older claims are dropped.
@@ -28,34 +32,37 @@ use crate::runtime::writer::{GiveUpReason, ReadInterruption};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct AssignedPartition {
     pub(crate) lifecycle: PartitionState,
+    /// The number of the latest claim. Events that carry another number are outdated.
     pub(crate) claim: ClaimNumber,
-    /// The group assignment under which the partition is here. The consumer refuses to start it under an
+    /// The group assignment that gave this process the partition. The consumer refuses to start it under an
     /// earlier one.
     tenure: AssignmentEpoch,
-    /// The number of failures since the last committed transaction, which determines the back-off.
-    attempts: u32,
-    /// Whether the partition has failed, and so gets transactions of its own until one commits.
-    alone: bool,
-    /// The last fence that was known to be ours.
+
+    /// The last fence of the offset row that was known to be ours.
     pub(crate) fence: Option<Fence>,
     /// The last fence that the row was known to have, whether ours or not. It is `None` if there is no row or
     /// it was never read. Any other fence shows that somebody else changed the row.
-    pub(crate) seen: Option<Fence>,
+    pub(crate) seen_fence: Option<Fence>,
     /// The last known stored offset.
     pub(crate) stored: Option<i64>,
     /// The offset at which the latest claim started.
-    started: Option<i64>,
+    start_offset: Option<i64>,
+    /// The last other process that owned the row, for use in messages.
+    other_owner: Option<String>,
+
+    /// The number of failures since the last committed transaction, which determines the back-off.
+    attempts: u32,
+    /// Whether the partition has failed, and so gets transactions of its own until one commits.
+    is_isolated: bool,
     /// The offset of a record that bypassed its writer. The next claim must find the stored offset at or
     /// below it.
-    stray: Option<i64>,
+    stray_offset: Option<i64>,
     /// The offset at which the log was truncated. The next claim must find the stored offset at or below it.
-    intact: Option<i64>,
+    intact_until: Option<i64>,
     /// Since when the partition's queue has delivered errors instead of records, without progress.
     broken_since: Option<Duration>,
     /// The recent times at which a transaction failed because the row was not ours.
-    fenced: Vec<Duration>,
-    /// The last other process that owned the row, for use in messages.
-    other: Option<String>,
+    fenced_at: Vec<Duration>,
 }
 
 /// What a claim found out about an offset row.
@@ -80,7 +87,7 @@ impl AssignedPartition {
             }) => "stopped",
             PartitionState::Halted(PartitionHalt { state: HaltCategory::Refused, .. }) => "refused",
             PartitionState::Halted(PartitionHalt { state: HaltCategory::Paused, .. }) => "paused",
-            _ if self.alone => "blocked",
+            _ if self.is_isolated => "blocked",
             _ => "claiming",
         }
     }
@@ -111,17 +118,40 @@ impl AssignedPartition {
     /// Returns a halt if an earlier truncation or bypassed record means that the partition must not continue
     /// at the `stored` offset.
     fn invalid_position(&mut self, stored: i64) -> Option<PartitionHalt> {
-        let intact = self.intact.take().filter(|intact| *intact < stored);
-        let stray = self.stray.take().filter(|offset| *offset < stored);
-        if let Some(from) = intact {
+        let intact_until = self.intact_until.take();
+        let stray_offset = self.stray_offset.take();
+
+        if let Some(from) = intact_until
+            && from < stored
+        {
             return Some(PartitionHalt::truncated(Some(Interval { from, to: stored })));
         }
-        stray.map(|offset| {
-            PartitionHalt::in_place(format!(
+
+        if let Some(offset) = stray_offset
+            && offset < stored
+        {
+            return Some(PartitionHalt::in_place(format!(
                 "the record at offset {offset} bypassed its writer and may be missing from the target; \
                  check for it, and reset to {offset} if it is missing"
-            ))
-        })
+            )));
+        }
+
+        None
+    }
+
+    /// Records that the offset row is ours, and has this fence.
+    fn set_own_fence(&mut self, fence: Fence) {
+        self.fence = Some(fence);
+        self.seen_fence = Some(fence);
+    }
+
+    /// Records a committed transaction, which ends any series of failures.
+    fn on_stored(&mut self, offset: i64, fence: Fence) {
+        self.attempts = 0;
+        self.is_isolated = false;
+        self.broken_since = None;
+        self.stored = Some(offset);
+        self.set_own_fence(fence);
     }
 
     /// Returns the writer that has the partition and has not been asked to release it.
@@ -138,17 +168,23 @@ impl AssignedPartition {
 /// The state machine of all partitions that are assigned to a sink in this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct PartitionMachine {
-    map: BTreeMap<TopicPartition, AssignedPartition>,
+    partitions: BTreeMap<TopicPartition, AssignedPartition>,
+    /// The number of writer threads.
     writers: usize,
+    /// The number of the latest claim of any partition.
     last_claim: u64,
-    revoking: Option<PendingRevoke>,
-    ending: bool,
+    pending_revoke: Option<PendingRevoke>,
+    /// Whether the sink is stopping, and so accepts no more partitions.
+    is_ending: bool,
+    /// The time of the latest tick.
     now: Duration,
 }
 
+/// A revoke that has not been answered yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct PendingRevoke {
     places: Vec<TopicPartition>,
+    /// The revoked partitions that their writers have not released yet.
     waiting: BTreeSet<TopicPartition>,
 }
 
@@ -160,41 +196,48 @@ impl PartitionMachine {
 
     /// Iterates over the partitions that the group has assigned to this process.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &AssignedPartition)> {
-        self.map.iter()
+        self.partitions.iter()
     }
 
-    /// One partition.
+    /// Returns a partition, if it is assigned to this process.
     pub(crate) fn get(&self, place: &TopicPartition) -> Option<&AssignedPartition> {
-        self.map.get(place)
+        self.partitions.get(place)
     }
 
     /// Records what a claim found, whether or not the partition can run. Later reads of the row are compared
     /// with it, and only a row that is ours may be written.
     pub(crate) fn learn(&mut self, place: &TopicPartition, claim: ClaimNumber, found: ClaimFinding) {
         let Some(partition) = self.current(place, claim) else { return };
+
         match found {
             ClaimFinding::Ours { fence, offset } => {
                 if partition.stored != Some(offset) {
                     partition.broken_since = None;
                 }
-                (partition.fence, partition.seen) = (Some(fence), Some(fence));
+                partition.set_own_fence(fence);
                 partition.stored = Some(offset);
             }
-            ClaimFinding::OtherIdentity(fence) => (partition.seen, partition.stored) = (fence, None),
-            ClaimFinding::NoRow => (partition.seen, partition.stored) = (None, None),
+            ClaimFinding::OtherIdentity(fence) => {
+                partition.seen_fence = fence;
+                partition.stored = None;
+            }
+            ClaimFinding::NoRow => {
+                partition.seen_fence = None;
+                partition.stored = None;
+            }
         }
     }
 
     /// Records the other process that owned the row before this claim.
     pub(crate) fn record_other_owner(&mut self, place: &TopicPartition, other: Option<&str>) {
-        if let (Some(partition), Some(other)) = (self.map.get_mut(place), other) {
-            partition.other = Some(other.to_owned());
+        if let (Some(partition), Some(other)) = (self.partitions.get_mut(place), other) {
+            partition.other_owner = Some(other.to_owned());
         }
     }
 
     /// Returns whether a claim is still the partition's latest.
     pub(crate) fn is_current(&self, place: &TopicPartition, claim: ClaimNumber) -> bool {
-        self.map.get(place).is_some_and(|partition| partition.claim == claim)
+        self.partitions.get(place).is_some_and(|partition| partition.claim == claim)
     }
 
     /// Applies an event, and returns the effects that the event loop must carry out.
@@ -206,9 +249,9 @@ impl PartitionMachine {
             PartitionEvent::Revoked(places) => self.revoked(places, &mut effects),
             PartitionEvent::Lost(places) => self.lost(&places, &mut effects),
             PartitionEvent::ClientLost => {
-                let all: Vec<TopicPartition> = self.map.keys().cloned().collect();
+                let all: Vec<TopicPartition> = self.partitions.keys().cloned().collect();
                 self.lost(&all, &mut effects);
-                self.revoking = None;
+                self.pending_revoke = None;
             }
             PartitionEvent::RevokeOverdue => self.answer_revoke(&mut effects),
 
@@ -219,15 +262,7 @@ impl PartitionMachine {
             PartitionEvent::ClaimHalted { place, claim, halt } => {
                 self.claim_halted(place, claim, halt, &mut effects)
             }
-            PartitionEvent::HandedOver { place, claim } => {
-                if let Some(partition) = self.current(&place, claim)
-                    && let PartitionState::HandingOver { writer, start } = partition.lifecycle
-                {
-                    partition.lifecycle = PartitionState::Positioning { writer };
-                    let tenure = partition.tenure;
-                    effects.push(PartitionEffect::Assign { writer, place, tenure, claim, start });
-                }
-            }
+            PartitionEvent::HandedOver { place, claim } => self.handed_over(place, claim, &mut effects),
             PartitionEvent::Positioned { place, claim } => {
                 if let Some(partition) = self.current(&place, claim)
                     && let PartitionState::Positioning { writer } = partition.lifecycle
@@ -249,23 +284,17 @@ impl PartitionMachine {
             // A writer makes progress.
             PartitionEvent::Stored { place, claim, offset, fence } => {
                 if let Some(partition) = self.current(&place, claim) {
-                    partition.attempts = 0;
-                    partition.alone = false;
-                    partition.broken_since = None;
-                    partition.stored = Some(offset);
-                    partition.fence = Some(fence);
-                    partition.seen = Some(fence);
+                    partition.on_stored(offset, fence);
                 }
             }
             PartitionEvent::Refenced { place, claim, fence } => {
                 if let Some(partition) = self.current(&place, claim) {
-                    partition.fence = Some(fence);
-                    partition.seen = Some(fence);
+                    partition.set_own_fence(fence);
                 }
             }
 
             // A partition cannot continue.
-            PartitionEvent::Gone { place, claim, why } => self.gone(&place, claim, why, &mut effects),
+            PartitionEvent::Gone { place, claim, reason } => self.gone(&place, claim, reason, &mut effects),
             PartitionEvent::Stray { place, offset } => self.stray(&place, offset, &mut effects),
             PartitionEvent::RowChangedExternally(place) => {
                 self.take_out(&place, AfterRelease::Claim, &mut effects)
@@ -282,6 +311,17 @@ impl PartitionMachine {
         effects
     }
 
+    /// Lets the Kafka client read a partition that its writer has accepted.
+    fn handed_over(&mut self, place: TopicPartition, claim: ClaimNumber, effects: &mut Vec<PartitionEffect>) {
+        if let Some(partition) = self.current(&place, claim)
+            && let PartitionState::HandingOver { writer, start } = partition.lifecycle
+        {
+            partition.lifecycle = PartitionState::Positioning { writer };
+            let tenure = partition.tenure;
+            effects.push(PartitionEffect::Assign { writer, place, tenure, claim, start });
+        }
+    }
+
     /// Halts a partition whose current claim has found that it must not run.
     fn claim_halted(
         &mut self,
@@ -295,7 +335,7 @@ impl PartitionMachine {
         {
             if halt.state == HaltCategory::Paused {
                 // The pause fenced this process. That is no sign of a second owner.
-                partition.fenced.clear();
+                partition.fenced_at.clear();
             }
             partition.lifecycle = PartitionState::Halted(halt.clone());
             effects.push(PartitionEffect::Halted { place, halt });
@@ -304,7 +344,7 @@ impl PartitionMachine {
 
     /// Tells the writers to release the leaving partitions without finishing their records.
     fn drain_overdue(&self, effects: &mut Vec<PartitionEffect>) {
-        for (place, partition) in &self.map {
+        for (place, partition) in &self.partitions {
             if let PartitionState::Leaving { writer } = partition.lifecycle {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
@@ -312,8 +352,9 @@ impl PartitionMachine {
         }
     }
 
+    /// Returns a partition if this claim is still its latest.
     fn current(&mut self, place: &TopicPartition, claim: ClaimNumber) -> Option<&mut AssignedPartition> {
-        self.map.get_mut(place).filter(|partition| partition.claim == claim)
+        self.partitions.get_mut(place).filter(|partition| partition.claim == claim)
     }
 }
 

@@ -6,6 +6,7 @@
 //! separate task, and only its gate or its timeouts can interrupt it.
 
 mod attempts;
+mod counting;
 mod outcome;
 mod records;
 mod sizing;
@@ -71,7 +72,7 @@ pub(crate) enum WriterInstruction {
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
-        alone: bool,
+        is_isolated: bool,
         waited: i64,
         dead_letter_until: i64,
     },
@@ -227,7 +228,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 WriterWakeup::Instruction(Some(instruction)) => self.instruct(instruction),
                 WriterWakeup::Ended(ended) => {
                     self.inform_pacer((*ended).as_ref().ok());
-                    self.ended(*ended);
+                    self.on_attempt_ended(*ended);
                 }
                 WriterWakeup::Examined(examined) => self.examined(*examined),
                 WriterWakeup::Settled(answer) => self.settled(answer),
@@ -301,7 +302,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     fn instruct(&mut self, instruction: WriterInstruction) {
         match instruction {
-            WriterInstruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
+            WriterInstruction::HandOver {
+                place,
+                claim,
+                fence,
+                start,
+                is_isolated,
+                waited,
+                dead_letter_until,
+            } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
                 self.meter(&place.topic);
                 let begins = place.clone();
@@ -310,7 +319,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     claim,
                     fence,
                     start,
-                    alone,
+                    is_isolated,
                     waited,
                     dead_letter_until,
                 });
@@ -428,7 +437,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.wake_at = Some(Instant::now() + back_off(AGAIN_AFTER, attempts))
             }
             WriterEffect::Settle { steps } => self.settle(steps),
-            WriterEffect::Verdict(verdict) => self.verdict(verdict),
+            WriterEffect::Verdict(verdict) => self.count_settled(verdict),
             WriterEffect::Report(report) => self.report(report),
         }
     }
@@ -447,7 +456,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             WriterReport::Stored { place, offset, records, .. } => {
                 self.buffered_counts.stored(place, *offset, *records);
             }
-            WriterReport::Gone { place, why: GiveUpReason::TableFailed, .. } => {
+            WriterReport::Gone { place, reason: GiveUpReason::TableFailed, .. } => {
                 let (reason, sql_state) =
                     (self.last_object_error.clone(), self.last_object_sql_state.clone());
                 self.send_message(WriterMessage::PartitionFailed { place: place.clone(), reason, sql_state });

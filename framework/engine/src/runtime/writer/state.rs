@@ -1,12 +1,16 @@
 //! The writer's state machine. It tracks the writer's partitions and pending transactions, and decides what
 //! each outcome means.
 //!
-//! It uses no clock, I/O or randomness. Time, tokens and everything else arrive as events. Its invariants
-//! are:
+//! A *part* is a range of records from one partition, and a transaction writes one part for each of its
+//! partitions. Transactions wait in a queue, and only the first of them runs. One that fails is retried, split,
+//! or given up together with its partitions.
+//!
+//! The machine uses no clock, I/O or randomness. Time, tokens and everything else arrive as events. Its
+//! invariants are:
 //! - A record is accepted only for a partition that was handed over and not released since, and only at or
 //!   above the partition's next offset.
 //! - The parts of a partition are written in offset order, and none is written after one whose outcome is
-//!   open.
+//!   unknown.
 //! - The parts of a partition follow each other without a gap. After a gap, no further part is written.
 //! - A record's offset is committed only with its part, in which the record is either written or marked as
 //!   bad. It is marked as bad only because of an error in that record itself.
@@ -14,26 +18,26 @@
 //! - A commit in doubt is resolved before anything else of its partitions is written.
 
 mod bad;
-mod outcomes;
-use bad::BadRecordStreak;
+mod events;
 mod in_doubt;
 mod locks;
 mod named_failures;
+mod outcomes;
 mod rejections;
-use rejections::RecordPosition;
 mod size;
-pub(crate) use size::{TransactionSize, WriteTiming};
 mod suspect;
 mod transactions;
-use transactions::{ClaimedPart, PendingTransaction, split};
-mod events;
-pub(crate) use events::{
-    DataErrorDescription, ExaminationFinding, GiveUpReason, OtherRecordsEvidence, ReadInterruption,
-    RecordAcceptance, SettleOutcome, SuspectError, WriterEffect, WriterEvent, WriterPhase, WriterReport,
-};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use self::bad::BadRecordStreak;
+pub(crate) use self::events::{
+    DataErrorDescription, ExaminationFinding, GiveUpReason, OtherRecordsEvidence, ReadInterruption,
+    RecordAcceptance, SettleOutcome, SuspectError, WriterEffect, WriterEvent, WriterPhase, WriterReport,
+};
+use self::rejections::RecordPosition;
+pub(crate) use self::size::{TransactionSize, WriteTiming};
+use self::transactions::{ClaimedPart, PendingTransaction, split};
 use crate::clients::kafka::ClaimNumber;
 use crate::model::batch::Part;
 use crate::model::error::Class;
@@ -51,18 +55,21 @@ const OVERDUE_MAX: u32 = 2;
 struct WriterPartition {
     claim: ClaimNumber,
     fence: Fence,
-    /// The next offset to accept from the queue.
-    next: i64,
-    /// The end of the last part that was put into a transaction. The next part must begin there.
-    gathered: i64,
-    /// Whether the partition gets its own transactions until it has committed once, because it failed before.
-    alone: bool,
-    /// Whether records are accepted. A queue error closes the partition until it is handed over again.
-    open: bool,
+
     /// The offset that has been committed so far.
     stored: i64,
+    /// The end of the last part that was put into a transaction. The next part must begin there.
+    queued_until: i64,
+    /// The next offset to accept from the Kafka client.
+    next_offset: i64,
+
+    /// Whether records are accepted. A read error closes the partition until it is handed over again.
+    is_open: bool,
     /// Why the partition was closed. This is reported once all records accepted before are committed.
     broken: Option<ReadInterruption>,
+    /// Whether the partition gets its own transactions until it has committed once, because it failed before.
+    is_isolated: bool,
+
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
     waited: i64,
     /// Bad records before this offset are saved as dead letters, whatever the policy is.
@@ -78,13 +85,16 @@ pub(crate) struct WriterState {
     policy: OnBadRecord,
     /// The number of bad records at which a partition stops, because they indicate an outage.
     bad_records_max: Option<BadRecordsMax>,
-    partition_states: BTreeMap<TopicPartition, WriterPartition>,
+    partitions: BTreeMap<TopicPartition, WriterPartition>,
+    /// The transactions that have not committed yet, in the order in which they run.
     queue: VecDeque<PendingTransaction>,
+    /// What the first of them is doing.
     phase: WriterPhase,
     /// The releases to acknowledge when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
     pub(super) size: TransactionSize,
-    /// The bad records of the current batch that were judged on top of uncommitted records.
+    /// The bad records of the current batch that the database rejected after earlier, uncommitted records. If
+    /// those are dropped, these records are tried again.
     provisional: BTreeSet<RecordPosition>,
     /// The first partition whose uncommitted records were dropped since the last transaction began.
     dropped: Option<TopicPartition>,
@@ -113,20 +123,39 @@ impl WriterState {
 
     /// During a back-off, returns the parts that will be retried after it.
     pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
-        let run = self.queue.front().filter(|_| self.phase == WriterPhase::BackingOff)?;
-        Some(run.held.iter().map(|held| held.part.clone()).collect())
+        if self.phase != WriterPhase::BackingOff {
+            return None;
+        }
+
+        self.queue
+            .front()
+            .map(|transaction| transaction.parts.iter().map(|claimed| claimed.part.clone()).collect())
     }
 
-    /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a slice
-    /// that begins with this record starts.
+    /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a part
+    /// that begins with this record starts. Offsets can have gaps, so that may be lower than `offset`.
     pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> RecordAcceptance {
-        match self.partition_states.get_mut(place) {
-            Some(partition_state) if partition_state.open && offset >= partition_state.next => {
-                let from = partition_state.next;
-                partition_state.next = after(offset);
+        match self.partitions.get_mut(place) {
+            Some(partition) if partition.is_open && offset >= partition.next_offset => {
+                let from = partition.next_offset;
+                partition.next_offset = after(offset);
                 RecordAcceptance::From(from)
             }
-            Some(partition_state) if partition_state.open => RecordAcceptance::Below,
+            Some(partition) if partition.is_open => RecordAcceptance::Below,
+            _ => RecordAcceptance::Unwanted,
+        }
+    }
+
+    /// Advances to `end`, the end of the partition, without a record. The result is as for
+    /// [`WriterState::take`].
+    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> RecordAcceptance {
+        match self.partitions.get_mut(place) {
+            Some(partition) if partition.is_open && end > partition.next_offset => {
+                let from = partition.next_offset;
+                partition.next_offset = end;
+                RecordAcceptance::From(from)
+            }
+            Some(partition) if partition.is_open => RecordAcceptance::Below,
             _ => RecordAcceptance::Unwanted,
         }
     }
@@ -134,66 +163,59 @@ impl WriterState {
     /// Returns the claim under which the partition's records are accepted, or `None` if they are not
     /// accepted.
     pub(crate) fn claim(&self, place: &TopicPartition) -> Option<ClaimNumber> {
-        self.partition_states
-            .get(place)
-            .filter(|partition_state| partition_state.open)
-            .map(|partition_state| partition_state.claim)
-    }
-
-    /// Advances to `end`, the end of the partition, without a record. The result is as for
-    /// [`WriterState::take`].
-    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> RecordAcceptance {
-        match self.partition_states.get_mut(place) {
-            Some(partition_state) if partition_state.open && end > partition_state.next => {
-                let from = partition_state.next;
-                partition_state.next = end;
-                RecordAcceptance::From(from)
-            }
-            Some(partition_state) if partition_state.open => RecordAcceptance::Below,
-            _ => RecordAcceptance::Unwanted,
-        }
+        let partition = self.partitions.get(place)?;
+        partition.is_open.then_some(partition.claim)
     }
 
     /// Returns the offset up to which the records of a partition have been read.
     pub(crate) fn read_until(&self, place: &TopicPartition) -> Option<i64> {
-        self.partition_states.get(place).map(|partition_state| partition_state.next)
+        self.partitions.get(place).map(|partition| partition.next_offset)
     }
 
     /// Handles one event, and returns the effects that the writer's loop must carry out.
     pub(crate) fn step(&mut self, event: WriterEvent) -> Vec<WriterEffect> {
         let mut effects = Vec::new();
+
         match event {
-            WriterEvent::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
+            WriterEvent::HandedOver {
+                place,
+                claim,
+                fence,
+                start,
+                is_isolated,
+                waited,
+                dead_letter_until,
+            } => {
                 effects.push(WriterEffect::Discard { place: place.clone() });
                 effects.push(WriterEffect::AcknowledgeHandOver { place: place.clone(), claim });
-                let (next, gathered, stored) = (start, start, start);
-                let partition_state = WriterPartition {
+
+                let partition = WriterPartition {
                     claim,
                     fence,
-                    next,
-                    gathered,
-                    alone,
-                    open: true,
-                    stored,
+                    stored: start,
+                    queued_until: start,
+                    next_offset: start,
+                    is_open: true,
                     broken: None,
+                    is_isolated,
                     waited,
                     dead_letter_until,
                     streak: BadRecordStreak::default(),
                 };
-                self.partition_states.insert(place, partition_state);
+                self.partitions.insert(place, partition);
             }
             WriterEvent::Released { place, claim, finish } => {
                 self.release(&place, claim, finish, &mut effects)
             }
-            WriterEvent::Broken { place, why } => self.broken(place, why, &mut effects),
-            WriterEvent::Gathered { parts } => self.gathered(parts, &mut effects),
-            WriterEvent::BackedOff
-                if matches!(self.phase, WriterPhase::BackingOff | WriterPhase::SettleBackingOff) =>
-            {
-                self.start_next(&mut effects);
+            WriterEvent::Broken { place, reason } => self.close_partition(place, reason, &mut effects),
+            WriterEvent::Gathered { parts } => self.queue_batch(parts, &mut effects),
+
+            WriterEvent::BackedOff => {
+                // In any other phase, the back-off is obsolete.
+                if matches!(self.phase, WriterPhase::BackingOff | WriterPhase::SettleBackingOff) {
+                    self.start_next(&mut effects);
+                }
             }
-            // This back-off is obsolete.
-            WriterEvent::BackedOff => {}
             WriterEvent::Settled { verdicts } => self.settled(&verdicts, &mut effects),
             WriterEvent::SettleFailed => self.settle_failed(&mut effects),
             outcome => self.outcome(outcome, &mut effects),
@@ -202,6 +224,8 @@ impl WriterState {
         effects
     }
 
+    /// Gives a partition back to the supervisor. If the running transaction writes it, the acknowledgement
+    /// waits for the end of that transaction, which is withdrawn unless it may `finish`.
     fn release(
         &mut self,
         place: &TopicPartition,
@@ -209,134 +233,156 @@ impl WriterState {
         finish: bool,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if self.partition_states.get(place).is_some_and(|partition_state| partition_state.claim == claim) {
-            self.partition_states.remove(place);
+        if self.partitions.get(place).is_some_and(|partition| partition.claim == claim) {
+            self.partitions.remove(place);
             effects.push(WriterEffect::Discard { place: place.clone() });
         }
         self.note_dropped(place);
-        let mut in_transaction = false;
-        for (index, run) in self.queue.iter_mut().enumerate() {
-            let answer_pending =
-                index == 0 && matches!(self.phase, WriterPhase::Running | WriterPhase::Settling);
-            if !answer_pending {
-                run.held.retain(|held| held.claim != claim || held.place() != place);
-                continue;
-            }
-            // Keep the part until the result arrives, because the result lists the parts by position.
-            for held in run.held.iter_mut().filter(|held| held.claim == claim && held.place() == place) {
-                held.released = true;
-                in_transaction = self.phase == WriterPhase::Running;
-            }
-        }
-        if !in_transaction {
+
+        let is_being_written = self.release_parts(place, claim);
+        if !is_being_written {
             // If a commit is in doubt, the next owner's claim finds out its outcome.
             effects.push(WriterEffect::AcknowledgeRelease { place: place.clone(), claim });
             return;
         }
+
         self.leaving.insert((place.clone(), claim));
         if !finish {
             effects.push(WriterEffect::Withdraw);
         }
     }
 
+    /// Takes a partition's parts out of the queue. Returns whether the running transaction has one of them.
+    fn release_parts(&mut self, place: &TopicPartition, claim: ClaimNumber) -> bool {
+        let is_released = |claimed: &ClaimedPart| claimed.claim == claim && claimed.place() == place;
+        let mut is_being_written = false;
+
+        for (index, transaction) in self.queue.iter_mut().enumerate() {
+            let awaits_result =
+                index == 0 && matches!(self.phase, WriterPhase::Running | WriterPhase::Settling);
+            if !awaits_result {
+                transaction.parts.retain(|claimed| !is_released(claimed));
+                continue;
+            }
+
+            // Keep the part until the result arrives, because the result lists the parts by position.
+            for claimed in transaction.parts.iter_mut().filter(|claimed| is_released(claimed)) {
+                claimed.released = true;
+                is_being_written = self.phase == WriterPhase::Running;
+            }
+        }
+
+        is_being_written
+    }
+
     /// Stops accepting records of a partition. The records before a damaged batch are good and are committed
     /// first, because they would otherwise be read and dropped forever. If the log itself has changed, the
     /// records already read are dropped.
-    fn broken(&mut self, place: TopicPartition, why: ReadInterruption, effects: &mut Vec<WriterEffect>) {
-        if let Some(partition_state) =
-            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.open)
-        {
-            partition_state.open = false;
-            if why == ReadInterruption::Error && partition_state.stored < partition_state.next {
-                partition_state.broken = Some(why);
-                return;
-            }
-            let claim = partition_state.claim;
-            effects.push(WriterEffect::Report(WriterReport::Gone {
-                place,
-                claim,
-                why: GiveUpReason::Broken(why),
-            }));
+    fn close_partition(
+        &mut self,
+        place: TopicPartition,
+        reason: ReadInterruption,
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        let Some(partition) = self.partitions.get_mut(&place) else { return };
+        if !partition.is_open {
+            return;
         }
+        partition.is_open = false;
+
+        if reason == ReadInterruption::Error && partition.stored < partition.next_offset {
+            partition.broken = Some(reason);
+            return;
+        }
+
+        let claim = partition.claim;
+        let reason = GiveUpReason::Broken(reason);
+        effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
     }
 
-    fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
+    /// Queues the parts of a new batch. They share one transaction, which runs first. Each isolated partition
+    /// gets a transaction of its own.
+    fn queue_batch(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
         self.size.ceiling.begin_batch();
         self.provisional.clear();
-        let mut together = Vec::new();
-        let mut separate = Vec::new();
+
+        let mut shared = Vec::new();
+        let mut isolated = Vec::new();
         for mut part in parts {
-            let Some(partition_state) = self.partition_states.get_mut(part.topic_partition()) else {
-                continue;
-            };
-            let WriterPartition { claim, fence, alone, waited, gathered, .. } = *partition_state;
+            let Some(partition) = self.partitions.get_mut(part.topic_partition()) else { continue };
+            let WriterPartition { claim, fence, is_isolated, waited, queued_until, .. } = *partition;
             let Interval { from, to } = part.interval();
-            partition_state.gathered = to;
-            // A part after the range stays equal to the one that was encoded ahead.
-            if from < partition_state.dead_letter_until {
-                part.dead_letter_until(partition_state.dead_letter_until);
+            partition.queued_until = to;
+
+            // A part beyond the dead-letter range is left unchanged, so that its earlier encoding stays valid.
+            if from < partition.dead_letter_until {
+                part.dead_letter_until(partition.dead_letter_until);
             }
-            let held = ClaimedPart { part, claim, fence, leave_reason: None, waited, released: false };
-            if from != gathered {
-                self.give_up(
-                    held,
-                    GiveUpReason::Broken(ReadInterruption::Missing { from: gathered, to: from }),
-                    effects,
-                );
+
+            let claimed = ClaimedPart { part, claim, fence, leave_reason: None, waited, released: false };
+            if from != queued_until {
+                let gap = ReadInterruption::Missing { from: queued_until, to: from };
+                self.give_up(claimed, GiveUpReason::Broken(gap), effects);
                 continue;
             }
-            if alone {
-                separate.push(held);
+
+            if is_isolated {
+                isolated.push(claimed);
             } else {
-                together.push(held);
+                shared.push(claimed);
             }
         }
-        separate.sort_by_key(|held| held.claim);
-        self.queue.extend(separate.into_iter().map(|held| PendingTransaction::new(vec![held])));
-        if !together.is_empty() {
-            together.sort_by(|a, b| a.place().cmp(b.place()));
-            self.queue.push_front(PendingTransaction::new(together));
+
+        isolated.sort_by_key(|claimed| claimed.claim);
+        self.queue.extend(isolated.into_iter().map(|claimed| PendingTransaction::new(vec![claimed])));
+        if !shared.is_empty() {
+            shared.sort_by(|a, b| a.place().cmp(b.place()));
+            self.queue.push_front(PendingTransaction::new(shared));
         }
+
         self.start_next(effects);
     }
 
     /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
     fn start_next(&mut self, effects: &mut Vec<WriterEffect>) {
-        while self.queue.front().is_some_and(|run| run.held.is_empty()) {
+        while self.queue.front().is_some_and(|transaction| transaction.parts.is_empty()) {
             // All partitions of the waiting or doubtful transaction have left, so the next one starts from
             // scratch.
             self.queue.pop_front();
             self.phase = WriterPhase::Idle;
         }
+
         if self.phase != WriterPhase::SettleBackingOff {
             self.retract_after_dropped();
             self.apply_size_limit();
         }
-        let Some(run) = self.queue.front() else {
+
+        let Some(transaction) = self.queue.front() else {
             self.phase = WriterPhase::Idle;
             return;
         };
-        let steps = run.held.iter().map(ClaimedPart::step).collect();
+
+        let steps = transaction.parts.iter().map(ClaimedPart::step).collect();
         if self.phase == WriterPhase::SettleBackingOff {
             self.phase = WriterPhase::Settling;
             effects.push(WriterEffect::Settle { steps });
         } else {
             self.phase = WriterPhase::Running;
-            let parts = run.held.iter().map(|held| held.part.clone()).collect();
-            effects.push(WriterEffect::Run { parts, steps, suspected: run.reopened });
+            let parts = transaction.parts.iter().map(|claimed| claimed.part.clone()).collect();
+            effects.push(WriterEffect::Run { parts, steps, suspected: transaction.reopened });
         }
     }
 
     /// Cuts the next transaction down to the size limit.
     fn apply_size_limit(&mut self) {
-        let Some(mut run) = self.queue.pop_front() else { return };
-        let limit = self.size.records(run.held.iter().map(|held| &held.part));
-        let rest = run.split_off(limit);
+        let Some(mut transaction) = self.queue.pop_front() else { return };
+        let limit = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));
+        let rest = transaction.split_off(limit);
         if rest.is_some() && self.size.ceiling.records().is_some() {
             // Larger transactions have failed before, so one timeout is enough to halve this one.
-            run.overdue = run.overdue.max(OVERDUE_MAX - 1);
+            transaction.overdue = transaction.overdue.max(OVERDUE_MAX - 1);
         }
-        self.requeue(run, rest);
+        self.requeue(transaction, rest);
     }
 
     /// Puts a transaction at the front of the queue, followed by the rest that was split from it.

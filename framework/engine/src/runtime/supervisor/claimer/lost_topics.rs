@@ -4,11 +4,11 @@ use super::*;
 
 impl<S: Store> Claimer<S> {
     /// Has the sink start over if its data was lost together with the offsets, and stops the partitions otherwise.
-    pub(super) async fn handle_lost_topics(&self, lost: &[NumberedClaim]) -> Result<(), Failure> {
+    pub(super) async fn handle_lost_topics(&self, lost: &[ClaimRequest]) -> Result<(), Failure> {
         if lost.is_empty() {
             return Ok(());
         }
-        let places = Vec::from_iter(lost.iter().map(|(place, _)| place.clone()));
+        let places: Vec<TopicPartition> = lost.iter().map(|request| request.place.clone()).collect();
         if let Some(is_empty) = &self.empty_target_check
             && self.read("reading the offsets", self.store.rows(&places)).await?.is_empty()
             && self.read("searching for the sink's data", is_empty()).await?
@@ -16,9 +16,9 @@ impl<S: Store> Claimer<S> {
             self.send_result(ClaimResult::TargetEmptied);
             return Ok(());
         }
-        for (place, claim) in lost.iter().cloned() {
+        for ClaimRequest { place, claim } in lost.iter().cloned() {
             if self.store.seat().is_some() {
-                self.halted(&place, claim, Claim::Missing);
+                self.send_halt(&place, claim, Claim::Missing);
                 continue;
             }
             let reason = "its offset row is missing, and so is the record of its topic, although the topic was \

@@ -17,7 +17,7 @@ impl<S: Store> Claimer<S> {
     pub(super) async fn check(self: Arc<Self>, claimed: Vec<ClaimedRow>) {
         self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
-        self.with_ends(claimed, |(want, claim, row), ends| {
+        self.with_ends(claimed, |ClaimedRow { want, claim, row }, ends| {
             if row.paused {
                 tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
             } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
@@ -46,17 +46,19 @@ impl<S: Store> Claimer<S> {
     async fn read_by_others(&self, claimed: &[ClaimedRow]) -> BTreeMap<TopicPartition, i64> {
         let mut attempts = 0;
         loop {
-            let wanted = claimed.iter().filter(|(want, claim, _)| self.current.is(&want.place, *claim));
-            let places: Vec<TopicPartition> = wanted.map(|(want, ..)| want.place.clone()).collect();
+            let wanted =
+                claimed.iter().filter(|ClaimedRow { want, claim, .. }| self.current.is(&want.place, *claim));
+            let places: Vec<TopicPartition> =
+                wanted.map(|ClaimedRow { want, .. }| want.place.clone()).collect();
             let Some(group) = self.mirror.as_ref().filter(|_| !places.is_empty()) else {
                 return BTreeMap::new();
             };
-            let why = match group.foreign_offsets(&places).await {
+            let reason = match group.foreign_offsets(&places).await {
                 Ok(others) => return others,
                 Err(failure) => format!("claim: {failure}"),
             };
-            if self.report_stall(places.iter(), "mirror", &why) {
-                tracing::warn!("{why}; trying again");
+            if self.report_stall(places.iter(), "mirror", &reason) {
+                tracing::warn!("{reason}; trying again");
             }
             attempts += 1;
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
@@ -93,12 +95,13 @@ impl<S: Store> Claimer<S> {
         let (began, mut is_logged) = (Instant::now(), false);
         let mut attempts = 0;
         loop {
-            claimed.retain(|(want, claim, _)| self.current.is(&want.place, *claim));
+            claimed.retain(|ClaimedRow { want, claim, .. }| self.current.is(&want.place, *claim));
             if claimed.is_empty() {
                 return;
             }
 
-            let places: Vec<TopicPartition> = claimed.iter().map(|(want, ..)| want.place.clone()).collect();
+            let places: Vec<TopicPartition> =
+                claimed.iter().map(|ClaimedRow { want, .. }| want.place.clone()).collect();
             match self.monitor.ends(&places).await {
                 Ok(answers) => {
                     for (row, answer) in std::mem::take(&mut claimed).into_iter().zip(answers) {
@@ -106,15 +109,13 @@ impl<S: Store> Claimer<S> {
                             Ok(ends) => hand_out(row, ends),
                             Err(reason) => {
                                 if began.elapsed() >= SILENT_AFTER {
-                                    let why = format!(
+                                    let reason = format!(
                                         "it is claimed, and is waiting for Kafka to return its start and \
                                          end offsets: {reason}"
                                     );
-                                    if self.report_stall([&row.0.place].into_iter(), "ends", &why)
-                                        && !is_logged
-                                    {
+                                    if self.report_stall([&row.want.place], "ends", &reason) && !is_logged {
                                         is_logged = true;
-                                        log_partition!(warn, row.0.place, "{}: {why}", row.0.place);
+                                        log_partition!(warn, row.want.place, "{}: {reason}", row.want.place);
                                     }
                                 }
                                 claimed.push(row);
@@ -125,7 +126,7 @@ impl<S: Store> Claimer<S> {
                 // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
                 Err(error) if began.elapsed() >= SILENT_AFTER => {
                     self.report_stall(
-                        claimed.iter().map(|(want, ..)| &want.place),
+                        claimed.iter().map(|ClaimedRow { want, .. }| &want.place),
                         "kafka",
                         &error.to_string(),
                     );
@@ -145,7 +146,10 @@ impl<S: Store> Claimer<S> {
     async fn confirm(self: Arc<Self>, want: Wanted, claim: ClaimNumber, row: Claimed) {
         tokio::time::sleep(CONFIRM_AFTER).await;
         let mut found = None;
-        self.with_ends(vec![(want.clone(), claim, row.clone())], |_, ends| found = Some(ends)).await;
+        self.with_ends(vec![ClaimedRow { want: want.clone(), claim, row: row.clone() }], |_, ends| {
+            found = Some(ends)
+        })
+        .await;
         let Some(ends) = found else { return };
         let place = want.place.clone();
         let reason = match PositionValidity::new(row.offset, &ends) {

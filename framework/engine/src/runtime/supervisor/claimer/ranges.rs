@@ -36,7 +36,7 @@ impl<S: Store> Claimer<S> {
         let mut attempts = 0;
         loop {
             // A row that was never claimed cannot have been resumed.
-            let rows = Vec::from_iter(claimed.iter().filter(|(want, claim, row)| {
+            let rows = Vec::from_iter(claimed.iter().filter(|ClaimedRow { want, claim, row }| {
                 row.previous.epoch > 0 && !row.paused && self.current.is(&want.place, *claim)
             }));
             if rows.is_empty() {
@@ -45,9 +45,13 @@ impl<S: Store> Claimer<S> {
             match self.read("reading the events", source.dead_letter_ranges()).await {
                 Ok(found) => return self.remember_ranges(&rows, &found),
                 Err(failure) => {
-                    let why = format!("claim: {failure}");
-                    if self.report_stall(rows.iter().map(|(want, ..)| &want.place), "events", &why) {
-                        tracing::warn!("{why}; trying again");
+                    let reason = format!("claim: {failure}");
+                    if self.report_stall(
+                        rows.iter().map(|ClaimedRow { want, .. }| &want.place),
+                        "events",
+                        &reason,
+                    ) {
+                        tracing::warn!("{reason}; trying again");
                     }
                 }
             }
@@ -59,7 +63,9 @@ impl<S: Store> Claimer<S> {
     fn remember_ranges(&self, rows: &[&ClaimedRow], found: &HashMap<TopicPartition, i64>) {
         let mut ends = self.ranges.ends.lock().unwrap_or_else(PoisonError::into_inner);
         // A later claim may have read newer ranges in the meantime.
-        for (Wanted { place, .. }, _, row) in rows.iter().filter(|row| self.current.is(&row.0.place, row.1)) {
+        for ClaimedRow { want: Wanted { place, .. }, row, .. } in
+            rows.iter().filter(|row| self.current.is(&row.want.place, row.claim))
+        {
             let Some(&end) = found.get(place).filter(|end| **end > row.offset) else {
                 ends.remove(place);
                 continue;

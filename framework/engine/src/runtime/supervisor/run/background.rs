@@ -39,7 +39,7 @@ impl BackgroundTasks {
             list.places.insert(place.clone(), partition.stored);
 
             if !self.is_active(place) && partition.is_settled() {
-                let known = KnownRow { fence: partition.seen, stored: partition.stored };
+                let known = KnownRow { fence: partition.seen_fence, stored: partition.stored };
                 list.quiet.insert(place.clone(), known);
             }
         }

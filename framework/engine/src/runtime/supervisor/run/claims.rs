@@ -6,14 +6,14 @@ use std::sync::Arc;
 use crate::clients::kafka::ClaimNumber;
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
-use crate::runtime::supervisor::claimer::{Claimer, DeadLetterRangeCache};
+use crate::runtime::supervisor::claimer::{ClaimRequest, Claimer, DeadLetterRangeCache};
 use crate::runtime::supervisor::state::PartitionMachine;
 
 pub(super) struct ClaimQueue<S: Store> {
     claimer: Arc<Claimer<S>>,
     /// The claims to start, by their number of attempts. The claims from one burst of events share a
     /// transaction.
-    pending: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
+    pending: BTreeMap<u32, Vec<ClaimRequest>>,
 }
 
 impl<S: Store> ClaimQueue<S> {
@@ -23,7 +23,7 @@ impl<S: Store> ClaimQueue<S> {
 
     pub(super) fn push(&mut self, place: TopicPartition, claim: ClaimNumber, attempts: u32) {
         self.claimer.current.set(&place, claim);
-        self.pending.entry(attempts).or_default().push((place, claim));
+        self.pending.entry(attempts).or_default().push(ClaimRequest { place, claim });
     }
 
     pub(super) fn start_pending(&mut self) {

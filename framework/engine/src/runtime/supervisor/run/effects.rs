@@ -36,7 +36,7 @@ impl<S: Store> Supervisor<S> {
     fn carry_out(&mut self, effect: PartitionEffect) {
         match effect {
             PartitionEffect::Claim { place, claim, attempts } => self.claims.push(place, claim, attempts),
-            PartitionEffect::HandOver { writer, place, claim, fence, start, alone } => {
+            PartitionEffect::HandOver { writer, place, claim, fence, start, is_isolated } => {
                 let waited = self.foreign_key_waits.waited(&place, Instant::now());
                 let dead_letter_until = self.claims.dead_letter_ranges().end(&place);
                 let hand_over = WriterInstruction::HandOver {
@@ -44,7 +44,7 @@ impl<S: Store> Supervisor<S> {
                     claim,
                     fence,
                     start: start.offset,
-                    alone,
+                    is_isolated,
                     waited,
                     dead_letter_until,
                 };

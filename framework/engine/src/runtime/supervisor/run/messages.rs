@@ -122,9 +122,9 @@ impl<S: Store> Supervisor<S> {
                 self.row_notes.update_fence(&place, fence);
                 self.step(PartitionEvent::Refenced { place, claim, fence });
             }
-            WriterReport::Gone { place, claim, why } => {
-                self.on_partition_given_up(&place, &why);
-                self.step(PartitionEvent::Gone { place, claim, why });
+            WriterReport::Gone { place, claim, reason } => {
+                self.on_partition_given_up(&place, &reason);
+                self.step(PartitionEvent::Gone { place, claim, reason });
             }
             // The error was already sent as `WriterMessage::Fatal`.
             WriterReport::Fatal => {}

@@ -168,7 +168,7 @@ impl<S: Store> Supervisor<S> {
     fn on_missing_offset_row(&mut self, place: &TopicPartition, known: KnownRow) {
         let Some(partition) = self.partitions.get(place) else { return };
 
-        if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
+        if known.fence.is_some() && partition.seen_fence == known.fence && partition.is_settled() {
             log_partition!(info, place, "{place}: its offset row is gone; claiming again");
             self.step(PartitionEvent::RowChangedExternally(place.clone()));
         }

@@ -9,11 +9,11 @@ impl PartitionMachine {
         tenure: AssignmentEpoch,
         effects: &mut Vec<PartitionEffect>,
     ) {
-        if self.ending {
+        if self.is_ending {
             return;
         }
         for place in places {
-            if let Some(partition) = self.map.get_mut(&place) {
+            if let Some(partition) = self.partitions.get_mut(&place) {
                 partition.tenure = tenure;
                 self.take_out(&place, AfterRelease::Claim, effects);
                 continue;
@@ -24,18 +24,18 @@ impl PartitionMachine {
                 claim,
                 tenure,
                 attempts: 0,
-                alone: false,
+                is_isolated: false,
                 fence: None,
-                seen: None,
+                seen_fence: None,
                 stored: None,
-                started: None,
-                stray: None,
-                intact: None,
+                start_offset: None,
+                stray_offset: None,
+                intact_until: None,
                 broken_since: None,
-                fenced: Vec::new(),
-                other: None,
+                fenced_at: Vec::new(),
+                other_owner: None,
             };
-            self.map.insert(place.clone(), partition);
+            self.partitions.insert(place.clone(), partition);
             effects.push(PartitionEffect::Claim { place, claim, attempts: 0 });
         }
     }
@@ -59,31 +59,31 @@ impl PartitionMachine {
         if partition.lifecycle != PartitionState::Claiming {
             return;
         }
-        partition.started = Some(start.offset);
+        partition.start_offset = Some(start.offset);
         if let Some(halt) = partition.invalid_position(start.offset) {
             partition.lifecycle = PartitionState::Halted(halt.clone());
             effects.push(PartitionEffect::Halted { place, halt });
             return;
         }
         partition.lifecycle = PartitionState::HandingOver { writer, start };
-        let alone = partition.alone;
-        effects.push(PartitionEffect::HandOver { writer, place, claim, fence, start, alone });
+        let is_isolated = partition.is_isolated;
+        effects.push(PartitionEffect::HandOver { writer, place, claim, fence, start, is_isolated });
     }
 
     /// Claims a partition again after a record bypassed its writer, so that the record is read again. A
     /// record below the claim's start is left over from an earlier claim, and is ignored.
     pub(super) fn stray(&mut self, place: &TopicPartition, offset: i64, effects: &mut Vec<PartitionEffect>) {
-        let Some(partition) = self.map.get_mut(place) else { return };
-        if partition.started.is_none_or(|started| offset < started) {
+        let Some(partition) = self.partitions.get_mut(place) else { return };
+        if partition.start_offset.is_none_or(|started| offset < started) {
             return;
         }
-        partition.stray = Some(partition.stray.map_or(offset, |known| known.min(offset)));
+        partition.stray_offset = Some(partition.stray_offset.map_or(offset, |known| known.min(offset)));
         self.take_out(place, AfterRelease::Claim, effects);
     }
 
     fn least_loaded(&self) -> usize {
         let mut loads = vec![0_usize; self.writers.max(1)];
-        for writer in self.map.values().filter_map(AssignedPartition::writer) {
+        for writer in self.partitions.values().filter_map(AssignedPartition::writer) {
             if let Some(load) = loads.get_mut(writer) {
                 *load += 1;
             }

@@ -290,7 +290,7 @@ pub(crate) enum PartitionEvent {
     Gone {
         place: TopicPartition,
         claim: ClaimNumber,
-        why: GiveUpReason,
+        reason: GiveUpReason,
     },
     /// A record of the partition bypassed its writer.
     Stray {
@@ -327,7 +327,7 @@ pub(crate) enum PartitionEffect {
         claim: ClaimNumber,
         fence: Fence,
         start: StartPosition,
-        alone: bool,
+        is_isolated: bool,
     },
     Release {
         writer: usize,

@@ -17,24 +17,24 @@ impl PartitionMachine {
         &mut self,
         place: &TopicPartition,
         claim: ClaimNumber,
-        why: GiveUpReason,
+        reason: GiveUpReason,
         effects: &mut Vec<PartitionEffect>,
     ) {
         let now = self.now;
         let Some(partition) = self.current(place, claim) else { return };
         partition.attempts = partition.attempts.saturating_add(1);
-        if matches!(why, GiveUpReason::Broken(_)) {
+        if matches!(reason, GiveUpReason::Broken(_)) {
             partition.broken_since.get_or_insert(now);
         }
 
-        let then = match why {
+        let then = match reason {
             // Someone else has locked or changed the offset row.
             GiveUpReason::NotMine => {
-                partition.fenced.retain(|at| now.saturating_sub(*at) < FENCED_WITHIN);
-                partition.fenced.push(now);
-                if partition.fenced.len() > FENCED_MAX {
-                    partition.fenced.clear();
-                    let other = partition.other.as_deref().unwrap_or("another process");
+                partition.fenced_at.retain(|at| now.saturating_sub(*at) < FENCED_WITHIN);
+                partition.fenced_at.push(now);
+                if partition.fenced_at.len() > FENCED_MAX {
+                    partition.fenced_at.clear();
+                    let other = partition.other_owner.as_deref().unwrap_or("another process");
                     AfterRelease::Halt(PartitionHalt::in_place(format!(
                         "fenced more than {FENCED_MAX} times within a minute, by {other}: two processes are \
                          competing for this partition"
@@ -54,7 +54,7 @@ impl PartitionMachine {
             GiveUpReason::TableFailed
             | GiveUpReason::MissingParentRow { .. }
             | GiveUpReason::Waiting { .. } => {
-                partition.alone = true;
+                partition.is_isolated = true;
                 AfterRelease::Claim
             }
 
@@ -65,7 +65,7 @@ impl PartitionMachine {
             // The next claim finds out whether any truncated records were stored. If they were only read, the
             // partition continues.
             GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(intact) }) => {
-                partition.intact = Some(intact);
+                partition.intact_until = Some(intact);
                 AfterRelease::Claim
             }
             GiveUpReason::Broken(ReadInterruption::Missing { from, to }) => {
@@ -96,7 +96,7 @@ impl PartitionMachine {
         self.now = now;
         let overdue = |since: Duration| now.saturating_sub(since) >= NO_PROGRESS_MAX;
         let stuck: Vec<TopicPartition> = self
-            .map
+            .partitions
             .iter_mut()
             .filter(|(_, partition)| partition.broken_since.is_some_and(overdue))
             .map(|(place, partition)| {
@@ -105,7 +105,7 @@ impl PartitionMachine {
             })
             .collect();
         for place in stuck {
-            let at = self.map.get(&place).and_then(|partition| partition.stored);
+            let at = self.partitions.get(&place).and_then(|partition| partition.stored);
             let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
             let halt = PartitionHalt::in_place(format!(
                 "nothing could be read at {at} for {} minutes: the broker returns something other than \

@@ -9,12 +9,12 @@ impl PartitionMachine {
     /// resets the time and the failure counters.
     pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
         self.now = Duration::ZERO;
-        for (place, partition) in &mut self.map {
-            (partition.attempts, partition.broken_since, partition.other) = (0, None, None);
-            partition.fenced.clear();
+        for (place, partition) in &mut self.partitions {
+            (partition.attempts, partition.broken_since, partition.other_owner) = (0, None, None);
+            partition.fenced_at.clear();
             show(CounterOrFenceRef::Claim(&mut partition.claim));
             show(CounterOrFenceRef::Tenure(&mut partition.tenure));
-            for fence in [&mut partition.fence, &mut partition.seen].into_iter().flatten() {
+            for fence in [&mut partition.fence, &mut partition.seen_fence].into_iter().flatten() {
                 show(CounterOrFenceRef::Fence(place, fence));
             }
         }

@@ -6,7 +6,7 @@ impl PartitionMachine {
     pub(super) fn revoked(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
         let mut waiting = BTreeSet::new();
         for place in &places {
-            let Some(partition) = self.map.get_mut(place) else { continue };
+            let Some(partition) = self.partitions.get_mut(place) else { continue };
             // The release is also sent during a shutdown, so that the writer stops waiting for its
             // transaction to finish.
             let is_releasing = matches!(partition.lifecycle, PartitionState::Releasing { .. });
@@ -20,25 +20,25 @@ impl PartitionMachine {
                     waiting.insert(place.clone());
                 }
                 None => {
-                    self.map.remove(place);
+                    self.partitions.remove(place);
                 }
             }
         }
-        self.revoking = Some(PendingRevoke { places, waiting });
+        self.pending_revoke = Some(PendingRevoke { places, waiting });
         effects.push(PartitionEffect::AwaitRevoke);
         self.answer_revoke_if_released(effects);
     }
 
     fn answer_revoke_if_released(&mut self, effects: &mut Vec<PartitionEffect>) {
-        if self.revoking.as_ref().is_some_and(|revoke| revoke.waiting.is_empty()) {
+        if self.pending_revoke.as_ref().is_some_and(|revoke| revoke.waiting.is_empty()) {
             self.answer_revoke(effects);
         }
     }
 
     pub(super) fn answer_revoke(&mut self, effects: &mut Vec<PartitionEffect>) {
-        let Some(revoke) = self.revoking.take() else { return };
+        let Some(revoke) = self.pending_revoke.take() else { return };
         for place in &revoke.waiting {
-            self.map.remove(place);
+            self.partitions.remove(place);
         }
         effects.push(PartitionEffect::AnswerRevoke { places: revoke.places });
         self.drained_when_empty(effects);
@@ -46,7 +46,7 @@ impl PartitionMachine {
 
     pub(super) fn lost(&mut self, places: &[TopicPartition], effects: &mut Vec<PartitionEffect>) {
         for place in places {
-            let Some(partition) = self.map.remove(place) else { continue };
+            let Some(partition) = self.partitions.remove(place) else { continue };
             if let Some(writer) = partition.writer() {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
@@ -68,8 +68,8 @@ impl PartitionMachine {
                 effects.push(PartitionEffect::Unassign { place: place.clone() });
             }
             PartitionState::Leaving { .. } => {
-                self.map.remove(place);
-                if let Some(revoke) = &mut self.revoking {
+                self.partitions.remove(place);
+                if let Some(revoke) = &mut self.pending_revoke {
                     revoke.waiting.remove(place);
                 }
                 self.answer_revoke_if_released(effects);
@@ -82,7 +82,7 @@ impl PartitionMachine {
     pub(super) fn unassigned(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
         for place in places {
             let claim = ClaimNumber(self.last_claim + 1);
-            let Some(partition) = self.map.get_mut(&place) else { continue };
+            let Some(partition) = self.partitions.get_mut(&place) else { continue };
             let PartitionState::Unassigning { then } = &partition.lifecycle else { continue };
             match then.clone() {
                 AfterRelease::Claim => {
@@ -107,7 +107,7 @@ impl PartitionMachine {
         effects: &mut Vec<PartitionEffect>,
     ) {
         let claim = ClaimNumber(self.last_claim + 1);
-        let Some(partition) = self.map.get_mut(place) else { return };
+        let Some(partition) = self.partitions.get_mut(place) else { return };
 
         match &mut partition.lifecycle {
             PartitionState::HandingOver { writer, .. }
@@ -151,8 +151,8 @@ impl PartitionMachine {
     }
 
     pub(super) fn shutdown(&mut self, effects: &mut Vec<PartitionEffect>) {
-        self.ending = true;
-        self.map.retain(|place, partition| {
+        self.is_ending = true;
+        self.partitions.retain(|place, partition| {
             if let Some(writer) = partition.writer() {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: true });
@@ -167,7 +167,7 @@ impl PartitionMachine {
     }
 
     fn drained_when_empty(&self, effects: &mut Vec<PartitionEffect>) {
-        if self.ending && self.map.is_empty() && !effects.contains(&PartitionEffect::Drained) {
+        if self.is_ending && self.partitions.is_empty() && !effects.contains(&PartitionEffect::Drained) {
             effects.push(PartitionEffect::Drained);
         }
     }

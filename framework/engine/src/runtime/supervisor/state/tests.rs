@@ -123,7 +123,7 @@ fn events_of_an_older_claim_are_ignored() {
     machine.step(PartitionEvent::Gone {
         place: topic_partition(0),
         claim: claims[0],
-        why: GiveUpReason::NotMine,
+        reason: GiveUpReason::NotMine,
     });
     machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });
     let effects = machine.step(PartitionEvent::Unassigned(vec![topic_partition(0)]));
@@ -141,7 +141,11 @@ fn events_of_an_older_claim_are_ignored() {
         },
         PartitionEvent::HandedOver { place: topic_partition(0), claim: claims[0] },
         PartitionEvent::Positioned { place: topic_partition(0), claim: claims[0] },
-        PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], why: GiveUpReason::TableFailed },
+        PartitionEvent::Gone {
+            place: topic_partition(0),
+            claim: claims[0],
+            reason: GiveUpReason::TableFailed,
+        },
         PartitionEvent::Stored { place: topic_partition(0), claim: claims[0], offset: 99, fence: fence(1) },
         PartitionEvent::Released { place: topic_partition(0), claim: claims[0] },
     ] {
@@ -159,7 +163,7 @@ fn fenced_partition_is_claimed_again() {
         let effects = machine.step(PartitionEvent::Gone {
             place: topic_partition(0),
             claim: claims[0],
-            why: GiveUpReason::NotMine,
+            reason: GiveUpReason::NotMine,
         });
         assert!(
             matches!(effects.as_slice(), [PartitionEffect::Release { finish: false, .. }]),
@@ -262,8 +266,8 @@ fn bad_record_stops_its_partition_until_the_row_is_changed() {
         table: None,
         column: None,
     };
-    let why = GiveUpReason::Stopped { bad, leader_epoch: Some(3) };
-    machine.step(PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], why });
+    let reason = GiveUpReason::Stopped { bad, leader_epoch: Some(3) };
+    machine.step(PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], reason });
     machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });
     let effects = machine.step(PartitionEvent::Unassigned(vec![topic_partition(0)]));
     assert!(
@@ -352,7 +356,7 @@ fn late_claim_result_does_not_hide_an_external_change() {
     assert_eq!(effects, []);
 
     // The next read of the row finds an unexpected fence, so the change is noticed.
-    assert_eq!(machine.get(&topic_partition(0)).and_then(|partition| partition.seen), Some(fence(1)));
+    assert_eq!(machine.get(&topic_partition(0)).and_then(|partition| partition.seen_fence), Some(fence(1)));
 
     let effects = machine.step(PartitionEvent::RowChangedExternally(topic_partition(0)));
     assert!(matches!(effects.as_slice(), [PartitionEffect::Claim { .. }]), "{effects:?}");
@@ -415,7 +419,7 @@ fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
     let broken = |claim| PartitionEvent::Gone {
         place: topic_partition(0),
         claim,
-        why: GiveUpReason::Broken(ReadInterruption::Error),
+        reason: GiveUpReason::Broken(ReadInterruption::Error),
     };
     let (mut machine, claims) = machine_with_running(2);
     machine.step(minutes(1));
@@ -444,8 +448,8 @@ fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
 /// offset 60.
 fn truncated_at_60(stored: i64) -> Vec<PartitionEffect> {
     let (mut machine, claims) = machine_with_running(1);
-    let why = GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(60) });
-    machine.step(PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], why });
+    let reason = GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(60) });
+    machine.step(PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], reason });
     machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });
     let effects = machine.step(PartitionEvent::Unassigned(vec![topic_partition(0)]));
     let [PartitionEffect::Claim { claim, .. }] = effects.as_slice() else { panic!("{effects:?}") };
@@ -472,7 +476,11 @@ fn partition_stops_if_fenced_more_than_ten_times_a_minute() {
     let fenced = |machine: &mut PartitionMachine, seconds: u64| {
         machine.step(PartitionEvent::Tick(Duration::from_secs(seconds)));
         let claim = machine.get(&topic_partition(0)).expect("the partition is assigned").claim;
-        machine.step(PartitionEvent::Gone { place: topic_partition(0), claim, why: GiveUpReason::NotMine });
+        machine.step(PartitionEvent::Gone {
+            place: topic_partition(0),
+            claim,
+            reason: GiveUpReason::NotMine,
+        });
         machine.step(PartitionEvent::Released { place: topic_partition(0), claim });
         let effects = machine.step(PartitionEvent::Unassigned(vec![topic_partition(0)]));
         let claim = machine.get(&topic_partition(0)).expect("the partition is assigned").claim;
@@ -506,7 +514,7 @@ fn claim_remembers_the_fence_but_owns_only_its_own_row() {
     machine.learn(&topic_partition(1), claims[1], ClaimFinding::Ours { fence: fence(3), offset: 100 });
     machine.learn(&topic_partition(2), ClaimNumber(99), ClaimFinding::Ours { fence: fence(3), offset: 100 });
     let known = |partition| {
-        machine.get(&topic_partition(partition)).map(|known| (known.fence, known.seen, known.stored))
+        machine.get(&topic_partition(partition)).map(|known| (known.fence, known.seen_fence, known.stored))
     };
     assert_eq!(known(0), Some((None, Some(fence(8)), None)));
     assert_eq!(known(1), Some((Some(fence(3)), Some(fence(3)), Some(100))));
@@ -623,13 +631,13 @@ impl SimulatedGroup {
 
     fn writer_removes(&mut self, partition: i32, choice: u8) {
         let Some(claim) = self.accepting.remove(&partition) else { return };
-        let why = match choice % 4 {
+        let reason = match choice % 4 {
             0 => GiveUpReason::NotMine,
             1 => GiveUpReason::TableFailed,
             2 => GiveUpReason::Contended,
             _ => GiveUpReason::Broken(ReadInterruption::Error),
         };
-        self.step(PartitionEvent::Gone { place: topic_partition(partition), claim, why });
+        self.step(PartitionEvent::Gone { place: topic_partition(partition), claim, reason });
     }
 }
 

@@ -47,7 +47,7 @@ impl ExternalChangeDetector {
         row: &Row,
     ) -> bool {
         // The partition has been claimed or has stored records since this row was read.
-        if partition.seen != known.fence || !partition.is_settled() {
+        if partition.seen_fence != known.fence || !partition.is_settled() {
             return false;
         }
         if known.fence == Some(row.fence) {

@@ -1,14 +1,8 @@
-//! Handles the outcome of an attempt: updates the metrics, logs it, and turns it into an event for the state
-//! machine.
-
-use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+//! Turns the outcome of a write attempt into an event for the state machine, and logs its failure.
 
 use super::*;
-use crate::Account;
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::FailureCause;
-use crate::model::record::Record;
 
 /// A commit conflict is normal, so only a longer series of them is reported as a failure of the database.
 const UNREPORTED_CONFLICTS: u32 = 5;
@@ -16,27 +10,36 @@ const UNREPORTED_CONFLICTS: u32 = 5;
 const UNREPORTED_SERIALIZATION_FAILURES: u32 = 10;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
-    pub(super) fn ended(&mut self, ended: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
+    /// Handles the result of the task that ran a write attempt.
+    pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
         self.attempt = None;
-        let (attempt, connection, mut outcome) = match ended {
+        let (attempt, connection, mut outcome) = match result {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
                 tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
                 return self.step(WriterEvent::InDoubt);
             }
-            Err(error) => return self.panicked(&error),
+            Err(error) => return self.on_connector_panic(&error),
         };
+
         self.keep_connection(connection);
         if attempt.sink.is_some() {
             self.sink = attempt.sink;
         }
+
         let batch = attempt.batch;
         if let Some(bad) = self.retried_too_long(&outcome, &batch) {
             outcome = TransactionOutcome::Bad(vec![bad]);
         }
+
         self.explain_slow_sink(&mut outcome, &batch, attempt.took.write);
         self.adapt_size(&outcome, &batch, &attempt.took);
         self.count_outcome(&outcome, &batch, &attempt.took);
+        self.pass_outcome_on(outcome, batch);
+    }
+
+    /// Passes an outcome to the state machine.
+    fn pass_outcome_on(&mut self, outcome: TransactionOutcome, batch: Batch) {
         let event = match outcome {
             TransactionOutcome::InDoubt(failure, topic_counts) => {
                 tracing::warn!(
@@ -46,14 +49,17 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 WriterEvent::InDoubt
             }
             TransactionOutcome::Bad(records) => {
-                let event = self.bad(records, &batch);
+                let event = self.event_for_bad_records(records, &batch);
+
                 // If the same parts are tried again, only their bad records have to be confirmed.
-                self.next = Some(batch).filter(|batch| matches!(batch.encoded_by, Some((_, Err(_)))));
+                let has_failed_encoding = matches!(batch.encoded_by, Some((_, Err(_))));
+                self.next = has_failed_encoding.then_some(batch);
                 event
             }
             TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
             outcome => self.event_of(outcome),
         };
+
         self.step(event);
         self.next = None;
     }
@@ -71,7 +77,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Ends the sink because the task that ran the connector has failed.
-    pub(super) fn panicked(&mut self, error: &tokio::task::JoinError) {
+    pub(super) fn on_connector_panic(&mut self, error: &tokio::task::JoinError) {
         self.fatal(Failure::fatal(format!(
             "the connector {:?} panicked or was cancelled: {error}",
             K::kind_on(&self.store)
@@ -83,158 +89,35 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn wait_for_schemas(&mut self) {
         self.step(WriterEvent::RolledBack { class: Class::Transient });
         if let Some(parts) = self.state.backing_off() {
-            (self.schema_wait, self.wake_at) = (Some(SchemaWait::new(parts)), Some(Instant::now()));
-        }
-    }
-
-    /// Returns the first bad record of each part at which the policy stops its partition.
-    fn stopping_records(&self, batch: &Batch, records: &[BadRecord]) -> Vec<BadRecord> {
-        let first_of = |part: &crate::Part| {
-            let own = records.iter().filter(|bad| bad.place == *part.topic_partition());
-            own.filter(|bad| part.policy_at(bad.offset, self.settings.policy) == OnBadRecord::Stop)
-                .min_by_key(|bad| bad.offset)
-        };
-        batch.parts().iter().filter_map(first_of).cloned().collect()
-    }
-
-    /// Tells the supervisor which partitions can continue by themselves once the registry has their schema.
-    fn report_unknown_schemas(&self, batch: &Batch, records: &[BadRecord]) {
-        for part in batch.parts() {
-            let place = part.topic_partition();
-            let first = records.iter().filter(|bad| bad.place == *place).min_by_key(|bad| bad.offset);
-            if let Some(first) = first {
-                let schemas = AwaitedSchemas::of(&self.settings.schemas, part)
-                    .filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
-                self.send_message(WriterMessage::AwaitsSchemas { place: place.clone(), schemas });
-            }
-        }
-    }
-
-    pub(super) fn count_outcome(
-        &mut self,
-        outcome: &TransactionOutcome,
-        batch: &Batch,
-        took: &PhaseDurations,
-    ) {
-        let group = Arc::clone(&self.settings.group);
-        match outcome {
-            TransactionOutcome::Committed(topic_counts) => {
-                emit::transaction(&group, "committed");
-                for (phase, lasted) in took.phases() {
-                    emit::took(&group, phase, lasted);
-                }
-                self.count_written(batch, topic_counts);
-            }
-            TransactionOutcome::SchemasMissing => {}
-            TransactionOutcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
-            TransactionOutcome::Bad(records) => {
-                emit::transaction(&group, "rolled_back");
-                let stopping = self.stopping_records(batch, records);
-                if !stopping.is_empty() {
-                    self.report_unknown_schemas(batch, &stopping);
-                    self.buffered_counts.bad(batch.parts(), &stopping);
-                    self.publish();
-                }
-            }
-            TransactionOutcome::DeadLetterTooLarge(records) => {
-                emit::transaction(&group, "rolled_back");
-                self.buffered_counts.bad(batch.parts(), records);
-                self.publish();
-            }
-            _ => emit::transaction(&group, "rolled_back"),
-        }
-    }
-
-    pub(super) fn count_written(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
-        self.settings.after_commit.start(batch);
-        emit::batch(&self.settings.group, batch);
-        self.count_records(batch, topic_counts);
-        let now = Instant::now();
-        for part in batch.parts() {
-            self.settings.retry_waits.stored(part.topic_partition(), part.interval().to);
-            for (_, bad) in part.bad_records() {
-                let policy = part.policy_at(bad.offset, self.settings.policy);
-                self.settings.bad_record_log.log_bad_records(policy, std::iter::once(bad), now);
-            }
-        }
-        self.account(batch);
-        self.conflicts = 0;
-        self.report_database_up();
-    }
-
-    /// Periodically compares a batch's records with the configured field paths, and logs missing and unmapped
-    /// fields. Such fields do not make a record bad, so they would otherwise go unnoticed.
-    fn account(&self, batch: &Batch) {
-        /// A field that is missing from fewer records than this is not reported.
-        const RECORDS_MIN: usize = 10;
-        const RECORDS_MAX: usize = 1_000;
-        let Some(opened) = &self.sink else { return };
-        if !self.settings.bad_record_log.is_sample_due(batch.len() >= RECORDS_MIN, Instant::now()) {
-            return;
-        }
-        let mut topics: BTreeMap<&str, Vec<Record<'_>>> = BTreeMap::new();
-        for part in batch.parts() {
-            let records = topics.entry(&part.topic_partition().topic).or_default();
-            records.extend(part.records().take(RECORDS_MAX.saturating_sub(records.len())));
-        }
-        for (topic, records) in topics.iter().filter(|(_, records)| !records.is_empty()) {
-            let account = AssertUnwindSafe(|| opened.sink.account(topic, records));
-            let mut account = catch_unwind(account).ok().flatten().unwrap_or_default();
-            if are_unfetched(batch.parts()) {
-                return;
-            }
-            if records.len() < RECORDS_MIN {
-                let Account { left_out, envelope_warnings, .. } = account;
-                account = Account { left_out, envelope_warnings, ..Account::default() };
-            }
-            account.left_out.retain(|field| self.settings.bad_record_log.is_new_field(topic, field));
-            for (name, text) in account.remarks() {
-                self.settings.bad_record_log.remark(topic, &name, &text);
-            }
-        }
-    }
-
-    pub(super) fn verdict(&mut self, verdict: SettleOutcome) {
-        emit::settled(&self.settings.group, verdict.label());
-        tracing::info!("settled: {}", verdict.label().replace('_', " "));
-        if let Some((batch, topic_counts)) = self.in_doubt_batch.take()
-            && verdict == SettleOutcome::Applied
-        {
-            self.count_written(&batch, &topic_counts);
-        }
-    }
-
-    /// Adds a committed batch to the metrics of its topics.
-    pub(super) fn count_records(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
-        for part in batch.parts() {
-            self.meter(&part.topic_partition().topic).latency(part);
-        }
-        for of_topic in topic_counts {
-            self.meter(&of_topic.topic).committed(of_topic);
+            self.schema_wait = Some(SchemaWait::new(parts));
+            self.wake_at = Some(Instant::now());
         }
     }
 
     /// Turns a connector's bad records into an event. The sink ends if none of them is in the batch, because
     /// the writer would otherwise search for them forever.
-    pub(super) fn bad(&mut self, records: Vec<BadRecord>, batch: &Batch) -> WriterEvent {
-        let known = |bad: &BadRecord| {
+    fn event_for_bad_records(&mut self, records: Vec<BadRecord>, batch: &Batch) -> WriterEvent {
+        let is_in_batch = |bad: &BadRecord| {
             batch.parts().iter().any(|part| *part.topic_partition() == bad.place && part.holds(bad.offset))
         };
-        if records.iter().any(known) {
-            // The verdicts of encoding and of reading event ids depend only on the record itself.
-            let is_encoded = matches!(batch.encoded_by, Some((_, Ok(()))));
-            if !is_encoded || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
-                return WriterEvent::Bad { records };
-            }
-            let is_partial = !K::is_built_in_on(&self.store) && records.len() == 1;
-            return WriterEvent::Rejected { records, is_partial };
+        if !records.iter().any(is_in_batch) {
+            let first = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
+            self.fatal(Failure::fatal(format!(
+                "the connector {:?} reported bad records that are not in its batch: {first}",
+                K::kind_on(&self.store)
+            )));
+            return WriterEvent::RolledBack { class: Class::Fatal };
         }
-        let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
-        self.fatal(Failure::fatal(format!(
-            "the connector {:?} reported bad records that are not in its batch: {named}",
-            K::kind_on(&self.store)
-        )));
-        WriterEvent::RolledBack { class: Class::Fatal }
+
+        // A record that cannot be encoded, or has no event id, is bad whatever records precede it.
+        let is_encoded = matches!(batch.encoded_by, Some((_, Ok(()))));
+        if !is_encoded || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
+            return WriterEvent::Bad { records };
+        }
+
+        // A custom sink that names one record may not have looked at the later ones.
+        let is_partial = !K::is_built_in_on(&self.store) && records.len() == 1;
+        WriterEvent::Rejected { records, is_partial }
     }
 
     pub(super) fn event_of(&mut self, outcome: TransactionOutcome) -> WriterEvent {
@@ -245,15 +128,16 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             TransactionOutcome::Bad(records) => WriterEvent::Bad { records },
             TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
             TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
-            TransactionOutcome::DuplicateId => self.rolled_back(crate::model::inbox::overtaken()),
+            TransactionOutcome::DuplicateId => self.event_for_rollback(crate::model::inbox::overtaken()),
             // The caller handles this outcome, because it needs the batch.
             TransactionOutcome::InDoubt(..) => WriterEvent::InDoubt,
             TransactionOutcome::SchemasMissing => WriterEvent::RolledBack { class: Class::Transient },
-            TransactionOutcome::RolledBack(failure) => self.rolled_back(failure),
+            TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure),
         }
     }
 
-    pub(super) fn rolled_back(&mut self, failure: Failure) -> WriterEvent {
+    /// Counts and logs a failure that has rolled a transaction back, and returns its event.
+    fn event_for_rollback(&mut self, failure: Failure) -> WriterEvent {
         let class = failure.class;
         if class != Class::Fatal {
             emit::retry(&self.settings.group, class);

@@ -34,13 +34,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     topic, partition, out_of_range, truncated, intact, reason, ..
                 }) => {
                     let place = self.batch_builder.place(&topic, partition);
-                    let why = match (truncated, out_of_range) {
+                    let interruption = match (truncated, out_of_range) {
                         (true, _) => ReadInterruption::Truncated { intact },
                         (false, true) => ReadInterruption::OutOfRange,
                         (false, false) => ReadInterruption::Error,
                     };
                     tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
-                    self.step(WriterEvent::Broken { place, why });
+                    self.step(WriterEvent::Broken { place, reason: interruption });
                 }
                 Some(QueueItem::Other) => {}
             }
@@ -95,6 +95,6 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Reports that records were lost between the queue and the batch. The records before the gap are
     /// complete, and no later record is accepted.
     fn missing(&mut self, place: TopicPartition, from: i64, to: i64) {
-        self.step(WriterEvent::Broken { place, why: ReadInterruption::Missing { from, to } });
+        self.step(WriterEvent::Broken { place, reason: ReadInterruption::Missing { from, to } });
     }
 }

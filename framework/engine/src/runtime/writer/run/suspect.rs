@@ -45,7 +45,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.keep_connection(connection);
                 self.step(WriterEvent::Examined { findings });
             }
-            Err(error) => self.panicked(&error),
+            Err(error) => self.on_connector_panic(&error),
         }
     }
 

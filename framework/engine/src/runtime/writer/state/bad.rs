@@ -16,21 +16,21 @@ impl WriterState {
     /// the report is trusted.
     pub(super) fn bad(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !run.reopened {
-            return self.reopen(run, WriterEffect::Reread, effects);
+        if !transaction.reopened {
+            return self.reopen(transaction, WriterEffect::Reread, effects);
         }
-        self.retract_after_first(&mut run, &records);
-        self.decide_all(run, records, effects);
+        self.retract_after_first(&mut transaction, &records);
+        self.decide_all(transaction, records, effects);
     }
 
     /// Applies the policy to the reported records, and queues what remains of the transaction.
     pub(super) fn decide_all(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) {
@@ -39,16 +39,16 @@ impl WriterState {
             of_place.entry(bad.place.clone()).or_default().push(bad);
         }
         let mut is_news = false;
-        for held in std::mem::take(&mut run.held) {
-            let bad = of_place.remove(held.place()).unwrap_or_default();
-            is_news |= bad.iter().any(|bad| held.part.holds(bad.offset));
-            run.held.extend(self.decide(held, bad, effects));
+        for claimed in std::mem::take(&mut transaction.parts) {
+            let bad = of_place.remove(claimed.place()).unwrap_or_default();
+            is_news |= bad.iter().any(|bad| claimed.part.holds(bad.offset));
+            transaction.parts.extend(self.decide(claimed, bad, effects));
         }
         if is_news {
-            self.queue.push_front(run);
+            self.queue.push_front(transaction);
         } else {
             // The report names no record of this transaction, so a retry would fail in the same way forever.
-            self.split_by_partition(run, effects);
+            self.split_by_partition(transaction, effects);
         }
     }
 
@@ -57,54 +57,54 @@ impl WriterState {
     /// new connection, because the server's size limit is fixed when a connection is made.
     pub(super) fn on_dead_letter_too_large(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         mut records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !run.renewed {
-            run.renewed = true;
-            self.queue.push_front(run);
+        if !transaction.renewed {
+            transaction.renewed = true;
+            self.queue.push_front(transaction);
             return;
         }
         records.sort_by_key(|bad| bad.offset);
-        for held in std::mem::take(&mut run.held) {
-            match records.iter().find(|bad| bad.place == *held.place()) {
+        for claimed in std::mem::take(&mut transaction.parts) {
+            match records.iter().find(|bad| bad.place == *claimed.place()) {
                 Some(bad) => {
-                    run.held.extend(self.stop_before(held, bad.clone(), effects));
+                    transaction.parts.extend(self.stop_before(claimed, bad.clone(), effects));
                 }
-                None => run.held.push(held),
+                None => transaction.parts.push(claimed),
             }
         }
-        self.queue.push_front(run);
+        self.queue.push_front(transaction);
     }
 
     /// Bisects a transaction that contains an unidentified bad record. The left half runs first, until a
     /// single record fails after all earlier ones are written.
     pub(super) fn search(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         description: DataErrorDescription,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !run.reopened {
-            return self.reopen(run, WriterEffect::Reread, effects);
+        if !transaction.reopened {
+            return self.reopen(transaction, WriterEffect::Reread, effects);
         }
-        if let Some((left, right)) = split(&run) {
+        if let Some((left, right)) = split(&transaction) {
             self.queue.push_front(right);
             self.queue.push_front(left);
             return;
         }
-        let Some(held) = run.held.pop() else { return };
-        let only = held.part.records().next().map(|record| record.offset());
+        let Some(claimed) = transaction.parts.pop() else { return };
+        let only = claimed.part.records().next().map(|record| record.offset());
         match only {
             Some(offset) => {
-                let bad = description.of(held.place().clone(), offset);
-                self.retract_after(held.place(), offset);
-                run.held.extend(self.decide(held, vec![bad], effects));
-                self.queue.push_front(run);
+                let bad = description.of(claimed.place().clone(), offset);
+                self.retract_after(claimed.place(), offset);
+                transaction.parts.extend(self.decide(claimed, vec![bad], effects));
+                self.queue.push_front(transaction);
             }
             // The transaction has no record to write, so the error comes from our own tables.
-            None => self.give_up(held, GiveUpReason::TableFailed, effects),
+            None => self.give_up(claimed, GiveUpReason::TableFailed, effects),
         }
     }
 
@@ -113,73 +113,70 @@ impl WriterState {
     /// policy says so, or if a record still has to wait for the row that its foreign key refers to.
     pub(super) fn decide(
         &mut self,
-        mut held: ClaimedPart,
+        mut claimed: ClaimedPart,
         mut records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) -> Option<ClaimedPart> {
         records.sort_by_key(|bad| bad.offset);
         for bad in records {
             let offset = bad.offset;
-            if !held.part.holds(offset) {
+            if !claimed.part.holds(offset) {
                 continue;
             }
-            if bad.reason == Reason::ForeignKey && offset >= held.waited {
-                let read = self.waits_with(&held, offset);
+            if bad.reason == Reason::ForeignKey && offset >= claimed.waited {
+                let read = self.waits_with(&claimed, offset);
                 return self.leave_before(
-                    held,
+                    claimed,
                     offset,
                     GiveUpReason::MissingParentRow { bad, read },
                     effects,
                 );
             }
 
-            match held.part.policy_at(offset, self.policy) {
+            match claimed.part.policy_at(offset, self.policy) {
                 OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
                     let message =
                         format!("{}. The record is not skipped, because it may be valid", bad.message);
-                    return self.stop_before(held, BadRecord { message, ..bad }, effects);
+                    return self.stop_before(claimed, BadRecord { message, ..bad }, effects);
                 }
-                OnBadRecord::Stop => return self.stop_before(held, bad, effects),
+                OnBadRecord::Stop => return self.stop_before(claimed, bad, effects),
                 // `holds` has shown that the record is not marked yet, so this cannot fail.
                 OnBadRecord::DeadLetter | OnBadRecord::Skip => {
-                    let _ = held.part.set_aside(bad);
+                    let _ = claimed.part.set_aside(bad);
                 }
             }
         }
 
-        match self.exceeds_bad_records_max(&held) {
-            Some((bad, records)) => {
-                self.leave_before(held, bad.offset, GiveUpReason::TooManyBadRecords { bad, records }, effects)
-            }
-            None => Some(held),
+        match self.exceeds_bad_records_max(&claimed) {
+            Some((bad, records)) => self.leave_before(
+                claimed,
+                bad.offset,
+                GiveUpReason::TooManyBadRecords { bad, records },
+                effects,
+            ),
+            None => Some(claimed),
         }
     }
 
     /// Checks whether the bad records of a part, together with those directly before it, indicate an outage.
     /// If so, returns the first of them in this part and their total number.
-    fn exceeds_bad_records_max(&self, held: &ClaimedPart) -> Option<(BadRecord, u64)> {
-        let partition_state = self
-            .partition_states
-            .get(held.place())
-            .filter(|partition_state| partition_state.claim == held.claim);
-        let mut streak =
-            partition_state.map(|partition_state| partition_state.streak.clone()).unwrap_or_default();
-        let first = streak.pass(&held.part, self.bad_records_max)?.clone();
+    fn exceeds_bad_records_max(&self, claimed: &ClaimedPart) -> Option<(BadRecord, u64)> {
+        let partition =
+            self.partitions.get(claimed.place()).filter(|partition| partition.claim == claimed.claim);
+        let mut streak = partition.map(|partition| partition.streak.clone()).unwrap_or_default();
+        let first = streak.pass(&claimed.part, self.bad_records_max)?.clone();
         Some((first, streak.bad))
     }
 
     /// Returns the end offset of the records that share the foreign-key wait of the record at `offset`. All
     /// records read so far will have waited equally long when that wait ends, so a partition with many such
     /// records waits only once. If a bad record would stop the partition, each record gets its own wait.
-    fn waits_with(&self, held: &ClaimedPart, offset: i64) -> i64 {
-        let read = self
-            .partition_states
-            .get(held.place())
-            .filter(|partition_state| partition_state.claim == held.claim);
-        match held.part.policy_at(offset, self.policy) {
+    fn waits_with(&self, claimed: &ClaimedPart, offset: i64) -> i64 {
+        let read = self.partitions.get(claimed.place()).filter(|partition| partition.claim == claimed.claim);
+        match claimed.part.policy_at(offset, self.policy) {
             OnBadRecord::Stop => after(offset),
             OnBadRecord::DeadLetter | OnBadRecord::Skip => {
-                read.map_or_else(|| held.part.interval().to, |partition_state| partition_state.next)
+                read.map_or_else(|| claimed.part.interval().to, |partition| partition.next_offset)
             }
         }
     }
@@ -187,31 +184,31 @@ impl WriterState {
     /// Stops the partition at this record until an operator acts. All earlier records are committed first.
     pub(super) fn stop_before(
         &mut self,
-        held: ClaimedPart,
+        claimed: ClaimedPart,
         bad: BadRecord,
         effects: &mut Vec<WriterEffect>,
     ) -> Option<ClaimedPart> {
-        let (offset, leader_epoch) = (bad.offset, held.part.leader_epoch(bad.offset));
-        self.leave_before(held, offset, GiveUpReason::Stopped { bad, leader_epoch }, effects)
+        let (offset, leader_epoch) = (bad.offset, claimed.part.leader_epoch(bad.offset));
+        self.leave_before(claimed, offset, GiveUpReason::Stopped { bad, leader_epoch }, effects)
     }
 
     /// Cuts a part before the record at which its partition leaves the writer. Returns the piece that must
     /// still be written, if any.
     pub(super) fn leave_before(
         &mut self,
-        held: ClaimedPart,
+        claimed: ClaimedPart,
         offset: i64,
-        why: GiveUpReason,
+        reason: GiveUpReason,
         effects: &mut Vec<WriterEffect>,
     ) -> Option<ClaimedPart> {
-        let Some((before, _)) = held.part.before(offset) else { return Some(held) };
-        self.forget(held.place(), held.claim, effects);
+        let Some((before, _)) = claimed.part.before(offset) else { return Some(claimed) };
+        self.forget(claimed.place(), claimed.claim, effects);
         if before.interval().is_empty() {
-            let (place, claim) = (held.place().clone(), held.claim);
-            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
+            let (place, claim) = (claimed.place().clone(), claimed.claim);
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
             return None;
         }
-        Some(ClaimedPart { part: before, leave_reason: Some(why), ..held })
+        Some(ClaimedPart { part: before, leave_reason: Some(reason), ..claimed })
     }
 }
 

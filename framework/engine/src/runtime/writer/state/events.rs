@@ -33,7 +33,7 @@ pub(crate) enum WriterEvent {
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
-        alone: bool,
+        is_isolated: bool,
         waited: i64,
         /// Bad records before this offset are saved as dead letters, whatever the policy is.
         dead_letter_until: i64,
@@ -42,7 +42,7 @@ pub(crate) enum WriterEvent {
     /// withdrawn.
     Released { place: TopicPartition, claim: ClaimNumber, finish: bool },
     /// The queue delivered an error for this partition, or records are missing.
-    Broken { place: TopicPartition, why: ReadInterruption },
+    Broken { place: TopicPartition, reason: ReadInterruption },
     /// A batch is ready to become the next transaction. This is sent only while the writer is idle.
     Gathered { parts: Vec<Part> },
     /// The transaction is committed.
@@ -204,7 +204,7 @@ pub(crate) enum WriterReport {
     /// Resolving a commit wrote a new fence. Later reads of the offset row must be compared with this one.
     Refenced { place: TopicPartition, claim: ClaimNumber, fence: Fence },
     /// The writer has given up the partition. The supervisor decides what happens next.
-    Gone { place: TopicPartition, claim: ClaimNumber, why: GiveUpReason },
+    Gone { place: TopicPartition, claim: ClaimNumber, reason: GiveUpReason },
     /// The sink must end.
     Fatal,
 }

@@ -7,12 +7,13 @@ use super::*;
 const UNDONE_MAX: u32 = 3;
 
 impl WriterState {
-    pub(super) fn in_doubt(&mut self, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        if run.held.is_empty() {
+    pub(super) fn in_doubt(&mut self, transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
+        if transaction.parts.is_empty() {
             return self.start_next(effects);
         }
-        effects.push(WriterEffect::Settle { steps: run.held.iter().map(ClaimedPart::step).collect() });
-        self.queue.push_front(run);
+        effects
+            .push(WriterEffect::Settle { steps: transaction.parts.iter().map(ClaimedPart::step).collect() });
+        self.queue.push_front(transaction);
         self.phase = WriterPhase::Settling;
     }
 
@@ -20,10 +21,10 @@ impl WriterState {
         if self.phase != WriterPhase::Settling {
             return;
         }
-        let Some(run) = self.queue.front_mut() else { return };
-        run.held.retain(|held| !held.released);
-        run.attempts = run.attempts.saturating_add(1);
-        effects.push(WriterEffect::BackOff { attempts: run.attempts });
+        let Some(transaction) = self.queue.front_mut() else { return };
+        transaction.parts.retain(|claimed| !claimed.released);
+        transaction.attempts = transaction.attempts.saturating_add(1);
+        effects.push(WriterEffect::BackOff { attempts: transaction.attempts });
         self.phase = WriterPhase::SettleBackingOff;
     }
 
@@ -33,18 +34,18 @@ impl WriterState {
         if self.phase != WriterPhase::Settling {
             return;
         }
-        let Some(mut run) = self.queue.pop_front() else { return };
+        let Some(mut transaction) = self.queue.pop_front() else { return };
         self.phase = WriterPhase::Idle;
 
         let (mut mine, mut released, mut fenced) = (Vec::new(), Vec::new(), Vec::new());
-        for (mut held, verdict) in run.held.drain(..).zip(verdicts) {
+        for (mut claimed, verdict) in transaction.parts.drain(..).zip(verdicts) {
             match *verdict {
-                Settled::Fenced if held.released => {}
-                Settled::Fenced => fenced.push(held),
-                Settled::Mine { offset, .. } if held.released => released.push((held, offset)),
+                Settled::Fenced if claimed.released => {}
+                Settled::Fenced => fenced.push(claimed),
+                Settled::Mine { offset, .. } if claimed.released => released.push((claimed, offset)),
                 Settled::Mine { offset, fence } => {
-                    self.adopt(&mut held, fence, effects);
-                    mine.push((held, offset));
+                    self.adopt(&mut claimed, fence, effects);
+                    mine.push((claimed, offset));
                 }
             }
         }
@@ -52,47 +53,46 @@ impl WriterState {
         // Released partitions need no further action, but the outcome of the transaction is still reported.
         let verdict = verdict(if mine.is_empty() { &released } else { &mine });
         effects.push(WriterEffect::Verdict(verdict));
-        for held in fenced {
-            self.give_up(held, GiveUpReason::NotMine, effects);
+        for claimed in fenced {
+            self.give_up(claimed, GiveUpReason::NotMine, effects);
         }
 
         // The transaction was atomic. If one of its parts is stored, no other part may be retried as not
         // applied.
-        let contradicted = mine.iter().any(|(held, offset)| *offset == held.part.interval().to);
-        for (held, found) in mine {
-            let from = held.part.interval().from;
+        let contradicted = mine.iter().any(|(claimed, offset)| *offset == claimed.part.interval().to);
+        for (claimed, found) in mine {
+            let from = claimed.part.interval().from;
             if verdict == SettleOutcome::Applied {
-                self.stored(held, effects);
+                self.stored(claimed, effects);
             } else if found == from && !contradicted {
-                run.held.push(held);
+                transaction.parts.push(claimed);
             } else if found < from {
-                self.give_up(held, GiveUpReason::Rewound { found }, effects);
+                self.give_up(claimed, GiveUpReason::Rewound { found }, effects);
             } else {
-                self.give_up(held, GiveUpReason::UnexpectedOffset { found }, effects);
+                self.give_up(claimed, GiveUpReason::UnexpectedOffset { found }, effects);
             }
         }
 
-        run.undone += 1;
-        if !run.held.is_empty() && run.undone >= UNDONE_MAX && run.held.len() > 1 {
-            run.undone = 0;
-            let right = run.held.split_off(run.held.len() / 2);
-            self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
+        transaction.undone += 1;
+        if !transaction.parts.is_empty() && transaction.undone >= UNDONE_MAX && transaction.parts.len() > 1 {
+            transaction.undone = 0;
+            let right = transaction.parts.split_off(transaction.parts.len() / 2);
+            self.queue.push_front(PendingTransaction { parts: right, ..transaction.clone() });
         }
-        self.queue.push_front(run);
+        self.queue.push_front(transaction);
         self.start_next(effects);
     }
 
     /// Applies the new fence that resolving a commit wrote to everything that belongs to the same claim.
-    fn adopt(&mut self, held: &mut ClaimedPart, fence: Fence, effects: &mut Vec<WriterEffect>) {
-        held.fence = fence;
-        let (place, claim) = (held.place().clone(), held.claim);
+    fn adopt(&mut self, claimed: &mut ClaimedPart, fence: Fence, effects: &mut Vec<WriterEffect>) {
+        claimed.fence = fence;
+        let (place, claim) = (claimed.place().clone(), claimed.claim);
         effects.push(WriterEffect::Report(WriterReport::Refenced { place: place.clone(), claim, fence }));
-        if let Some(partition_state) =
-            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.claim == claim)
+        if let Some(partition) = self.partitions.get_mut(&place).filter(|partition| partition.claim == claim)
         {
-            partition_state.fence = fence;
+            partition.fence = fence;
         }
-        for other in self.queue.iter_mut().flat_map(|run| &mut run.held) {
+        for other in self.queue.iter_mut().flat_map(|transaction| &mut transaction.parts) {
             if other.claim == claim && other.place() == &place {
                 other.fence = fence;
             }
@@ -102,7 +102,7 @@ impl WriterState {
 
 /// Derives the outcome of a commit in doubt from the offsets found for the parts that this writer still owns.
 fn verdict(mine: &[(ClaimedPart, i64)]) -> SettleOutcome {
-    let all = |end: fn(&Part) -> i64| mine.iter().all(|(held, found)| *found == end(&held.part));
+    let all = |end: fn(&Part) -> i64| mine.iter().all(|(claimed, found)| *found == end(&claimed.part));
     if mine.is_empty() {
         SettleOutcome::Fenced
     } else if all(|part| part.interval().to) {

@@ -8,34 +8,44 @@ use std::sync::Arc;
 use super::*;
 
 impl WriterState {
-    pub(super) fn lock_timeout(&mut self, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        let Some(topic) = run.held.first().map(|held| Arc::clone(&held.place().topic)) else { return };
-        if run.held.iter().any(|held| held.place().topic != topic) {
-            for of_topic in run.held.chunk_by(|a, b| a.place().topic == b.place().topic).rev() {
-                self.queue.push_front(PendingTransaction { held: of_topic.to_vec(), ..run.clone() });
+    pub(super) fn lock_timeout(&mut self, transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
+        let Some(topic) = transaction.parts.first().map(|claimed| Arc::clone(&claimed.place().topic)) else {
+            return;
+        };
+        if transaction.parts.iter().any(|claimed| claimed.place().topic != topic) {
+            for of_topic in transaction.parts.chunk_by(|a, b| a.place().topic == b.place().topic).rev() {
+                self.queue.push_front(PendingTransaction { parts: of_topic.to_vec(), ..transaction.clone() });
             }
-        } else if self.partition_states.keys().all(|place| place.topic == topic) {
+        } else if self.partitions.keys().all(|place| place.topic == topic) {
             // No other topic is waiting, and the lock may concern only a row of one partition.
-            self.split_by_partition(run, effects);
+            self.split_by_partition(transaction, effects);
         } else {
-            self.give_up_topic(&topic, run, effects);
+            self.give_up_topic(&topic, transaction, effects);
         }
     }
 
     /// Gives up the topic's partitions that have pending transactions, and lets its others write alone.
-    fn give_up_topic(&mut self, topic: &Arc<str>, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        for (place, partition_state) in &mut self.partition_states {
-            partition_state.alone |= place.topic == *topic;
+    fn give_up_topic(
+        &mut self,
+        topic: &Arc<str>,
+        transaction: PendingTransaction,
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        for (place, partition) in &mut self.partitions {
+            partition.is_isolated |= place.topic == *topic;
         }
         // The partitions that were not tried leave first. They get the earlier claims, and so the next turn.
-        let is_untried = |held: &&ClaimedPart| {
-            held.place().topic == *topic && run.held.iter().all(|tried| tried.place() != held.place())
+        let is_untried = |claimed: &&ClaimedPart| {
+            claimed.place().topic == *topic
+                && transaction.parts.iter().all(|tried| tried.place() != claimed.place())
         };
-        while let Some(held) = self.queue.iter().flat_map(|run| &run.held).find(is_untried).cloned() {
-            self.give_up(held, GiveUpReason::TableFailed, effects);
+        while let Some(claimed) =
+            self.queue.iter().flat_map(|transaction| &transaction.parts).find(is_untried).cloned()
+        {
+            self.give_up(claimed, GiveUpReason::TableFailed, effects);
         }
-        for held in run.held {
-            self.give_up(held, GiveUpReason::TableFailed, effects);
+        for claimed in transaction.parts {
+            self.give_up(claimed, GiveUpReason::TableFailed, effects);
         }
     }
 }

@@ -10,36 +10,37 @@ impl WriterState {
     /// letter cannot be retracted, so the record must first fail alone, after the earlier ones are committed.
     pub(super) fn named_failure(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         error: &SuspectError,
         effects: &mut Vec<WriterEffect>,
     ) -> Option<PendingTransaction> {
-        let Some(position @ (place, offset)) = &error.record else { return Some(run) };
-        let has_record = |held: &ClaimedPart| held.place() == place && held.part.holds(*offset);
-        let Some(index) = run.held.iter().position(has_record) else { return Some(run) };
-        if waits(error.suspicion, &run.held[index].part, *offset) {
-            let held = run.held.remove(index);
+        let Some(position @ (place, offset)) = &error.record else { return Some(transaction) };
+        let has_record = |claimed: &ClaimedPart| claimed.place() == place && claimed.part.holds(*offset);
+        let Some(index) = transaction.parts.iter().position(has_record) else { return Some(transaction) };
+        if waits(error.suspicion, &transaction.parts[index].part, *offset) {
+            let claimed = transaction.parts.remove(index);
             let bad = error.description.clone().of(place.clone(), *offset);
-            if let Some(earlier) = self.leave_before(held, *offset, GiveUpReason::Waiting { bad }, effects) {
-                run.held.insert(index, earlier);
+            if let Some(earlier) = self.leave_before(claimed, *offset, GiveUpReason::Waiting { bad }, effects)
+            {
+                transaction.parts.insert(index, earlier);
             }
             if error.suspicion == SuspectedCause::SinkUnavailable {
                 // The cause may be a prepared statement that no longer fits its table.
                 effects.push(WriterEffect::Reopen);
             }
-            self.queue.push_front(run);
+            self.queue.push_front(transaction);
             return None;
         }
-        if run.size() == 1 {
-            return Some(run);
+        if transaction.size() == 1 {
+            return Some(transaction);
         }
-        let earlier = run.records_before(position);
-        if let Some(later) = run.split_off(earlier + 1) {
+        let earlier = transaction.records_before(position);
+        if let Some(later) = transaction.split_off(earlier + 1) {
             self.queue.push_front(later);
         }
-        run.errors.push(error.code.clone());
-        let alone = if earlier > 0 { run.split_off(earlier) } else { None };
-        self.requeue(run, alone);
+        transaction.errors.push(error.code.clone());
+        let rest = if earlier > 0 { transaction.split_off(earlier) } else { None };
+        self.requeue(transaction, rest);
         None
     }
 }

@@ -8,15 +8,15 @@ impl WriterState {
     /// Passes every claim number and fence to `show`, which may replace it. Resets the counters that only
     /// lengthen a back-off.
     pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
-        for (place, partition_state) in &mut self.partition_states {
-            show(CounterOrFenceRef::Claim(&mut partition_state.claim));
-            show(CounterOrFenceRef::Fence(place, &mut partition_state.fence));
+        for (place, partition) in &mut self.partitions {
+            show(CounterOrFenceRef::Claim(&mut partition.claim));
+            show(CounterOrFenceRef::Fence(place, &mut partition.fence));
         }
-        for run in &mut self.queue {
-            run.attempts = 0;
-            for held in &mut run.held {
-                show(CounterOrFenceRef::Claim(&mut held.claim));
-                show(CounterOrFenceRef::Fence(held.part.topic_partition(), &mut held.fence));
+        for transaction in &mut self.queue {
+            transaction.attempts = 0;
+            for claimed in &mut transaction.parts {
+                show(CounterOrFenceRef::Claim(&mut claimed.claim));
+                show(CounterOrFenceRef::Fence(claimed.part.topic_partition(), &mut claimed.fence));
             }
         }
         let leaving = std::mem::take(&mut self.leaving).into_iter().map(|(place, mut claim)| {

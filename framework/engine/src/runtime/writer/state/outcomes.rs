@@ -7,82 +7,88 @@ impl WriterState {
         if self.phase != WriterPhase::Running {
             return;
         }
-        let Some(mut run) = self.queue.pop_front() else { return };
+        let Some(mut transaction) = self.queue.pop_front() else { return };
         let committed = matches!(outcome, WriterEvent::Committed);
         self.acknowledge_leaving(effects);
 
         if committed {
-            self.size.ceiling.committed(run.size());
-            for held in run.held.drain(..) {
-                self.stored(held, effects);
+            self.size.ceiling.committed(transaction.size());
+            for claimed in transaction.parts.drain(..) {
+                self.stored(claimed, effects);
             }
             self.phase = WriterPhase::Idle;
             return self.start_next(effects);
         }
 
         if let WriterEvent::NotMine { matched } = &outcome {
-            self.give_up_unmatched(&mut run, matched, effects);
+            self.give_up_unmatched(&mut transaction, matched, effects);
         }
-        let held = run.held.len();
-        run.held.retain(|held| !held.released);
-        let some_left = run.held.len() < held;
+        let parts_before = transaction.parts.len();
+        transaction.parts.retain(|claimed| !claimed.released);
+        let some_left = transaction.parts.len() < parts_before;
         self.phase = WriterPhase::Idle;
 
         match outcome {
-            WriterEvent::InDoubt => return self.in_doubt(run, effects),
+            WriterEvent::InDoubt => return self.in_doubt(transaction, effects),
             WriterEvent::Contended { locked } => {
                 let contended: Vec<ClaimedPart> =
-                    run.held.extract_if(.., |held| locked.contains(held.place())).collect();
+                    transaction.parts.extract_if(.., |claimed| locked.contains(claimed.place())).collect();
                 let freed = contended.is_empty();
-                for held in contended {
-                    self.give_up(held, GiveUpReason::Contended, effects);
+                for claimed in contended {
+                    self.give_up(claimed, GiveUpReason::Contended, effects);
                 }
                 if freed {
-                    return self.back_off(run, effects);
+                    return self.back_off(transaction, effects);
                 }
-                self.queue.push_front(run);
+                self.queue.push_front(transaction);
             }
 
-            WriterEvent::Suspect(_) if some_left => self.queue.push_front(run),
-            WriterEvent::Suspect(error) => return self.suspect(run, error, effects),
+            WriterEvent::Suspect(_) if some_left => self.queue.push_front(transaction),
+            WriterEvent::Suspect(error) => return self.suspect(transaction, error, effects),
             // An examination that was withdrawn has not seen all records.
-            WriterEvent::Examined { .. } if some_left => self.queue.push_front(run),
+            WriterEvent::Examined { .. } if some_left => self.queue.push_front(transaction),
             WriterEvent::Examined { findings } => {
-                self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
+                self.queue.push_front(PendingTransaction { findings: Some(findings), ..transaction });
             }
 
-            WriterEvent::Bad { records } => self.bad(run, records, effects),
-            WriterEvent::Rejected { .. } if some_left => self.queue.push_front(run),
-            WriterEvent::Rejected { records, is_partial } => self.rejected(run, records, is_partial, effects),
+            WriterEvent::Bad { records } => self.bad(transaction, records, effects),
+            WriterEvent::Rejected { .. } if some_left => self.queue.push_front(transaction),
+            WriterEvent::Rejected { records, is_partial } => {
+                self.rejected(transaction, records, is_partial, effects)
+            }
             WriterEvent::DeadLetterTooLarge { records } => {
-                self.on_dead_letter_too_large(run, records, effects)
+                self.on_dead_letter_too_large(transaction, records, effects)
             }
             // The cause may have been a record of a partition that has since been released. Retry the rest
             // before drawing any conclusion.
-            WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(run),
-            WriterEvent::UnidentifiedBadRecord { description } => self.search(run, description, effects),
+            WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(transaction),
+            WriterEvent::UnidentifiedBadRecord { description } => {
+                self.search(transaction, description, effects)
+            }
 
             WriterEvent::StrayCommit => {
-                for held in run.held {
-                    self.give_up(held, GiveUpReason::StrayCommit, effects);
+                for claimed in transaction.parts {
+                    self.give_up(claimed, GiveUpReason::StrayCommit, effects);
                 }
             }
-            WriterEvent::LockTimeout => self.lock_timeout(run, effects),
+            WriterEvent::LockTimeout => self.lock_timeout(transaction, effects),
             WriterEvent::RolledBack { class } => match class {
                 Class::Fatal => {
                     // A connector that has violated its contract gets no more records.
                     self.queue.clear();
-                    self.partition_states.clear();
+                    self.partitions.clear();
                     effects.push(WriterEffect::Report(WriterReport::Fatal));
                 }
-                Class::StaleCatalog if !run.reopened => self.reopen(run, WriterEffect::Reopen, effects),
-                Class::StaleCatalog | Class::SickObject => self.split_by_partition(run, effects),
-                Class::Timeout => return self.overdue(run, effects),
+                Class::StaleCatalog if !transaction.reopened => {
+                    self.reopen(transaction, WriterEffect::Reopen, effects)
+                }
+                Class::StaleCatalog | Class::SickObject => self.split_by_partition(transaction, effects),
+                Class::Timeout => return self.overdue(transaction, effects),
                 Class::Transient | Class::WrongServer | Class::BadRecord => {
-                    return self.back_off(run, effects);
+                    return self.back_off(transaction, effects);
                 }
             },
-            _ => self.queue.push_front(run),
+            _ => self.queue.push_front(transaction),
         }
 
         self.start_next(effects);
@@ -91,15 +97,15 @@ impl WriterState {
     /// Takes the parts whose offset rows did not match out of the transaction, and gives their partitions up.
     fn give_up_unmatched(
         &mut self,
-        run: &mut PendingTransaction,
+        transaction: &mut PendingTransaction,
         matched: &[bool],
         effects: &mut Vec<WriterEffect>,
     ) {
         let mut matched = matched.iter();
         let unmatched: Vec<ClaimedPart> =
-            run.held.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
-        for held in unmatched {
-            self.give_up(held, GiveUpReason::NotMine, effects);
+            transaction.parts.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
+        for claimed in unmatched {
+            self.give_up(claimed, GiveUpReason::NotMine, effects);
         }
     }
 
@@ -110,44 +116,50 @@ impl WriterState {
     }
 
     /// Records that a part was committed. If the partition was to leave after this part, reports why.
-    pub(super) fn stored(&mut self, held: ClaimedPart, effects: &mut Vec<WriterEffect>) {
-        let (place, claim, offset) = (held.place().clone(), held.claim, held.part.interval().to);
+    pub(super) fn stored(&mut self, claimed: ClaimedPart, effects: &mut Vec<WriterEffect>) {
+        let (place, claim, offset) = (claimed.place().clone(), claimed.claim, claimed.part.interval().to);
         let mut broken = None;
-        if let Some(partition_state) =
-            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.claim == claim)
+        if let Some(partition) = self.partitions.get_mut(&place).filter(|partition| partition.claim == claim)
         {
-            partition_state.alone = false;
-            partition_state.fence = held.fence;
-            partition_state.stored = offset;
-            partition_state.streak.pass(&held.part, self.bad_records_max);
-            broken = partition_state.broken.filter(|_| offset == partition_state.next);
+            partition.is_isolated = false;
+            partition.fence = claimed.fence;
+            partition.stored = offset;
+            partition.streak.pass(&claimed.part, self.bad_records_max);
+            if offset == partition.next_offset {
+                broken = partition.broken;
+            }
         }
         effects.push(WriterEffect::Report(WriterReport::Stored {
             place: place.clone(),
             claim,
             offset,
-            fence: held.fence,
-            records: held.part.read(),
+            fence: claimed.fence,
+            records: claimed.part.read(),
         }));
-        if let Some(why) = broken {
+        if let Some(reason) = broken {
             let place = place.clone();
             effects.push(WriterEffect::Report(WriterReport::Gone {
                 place,
                 claim,
-                why: GiveUpReason::Broken(why),
+                reason: GiveUpReason::Broken(reason),
             }));
         }
-        if let Some(why) = held.leave_reason {
-            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
+        if let Some(reason) = claimed.leave_reason {
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
         }
     }
 
     /// Drops a partition with its collected and queued records, and reports why.
-    pub(super) fn give_up(&mut self, held: ClaimedPart, why: GiveUpReason, effects: &mut Vec<WriterEffect>) {
-        let (place, claim) = (held.place().clone(), held.claim);
+    pub(super) fn give_up(
+        &mut self,
+        claimed: ClaimedPart,
+        reason: GiveUpReason,
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        let (place, claim) = (claimed.place().clone(), claimed.claim);
         self.forget(&place, claim, effects);
-        if !held.released {
-            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
+        if !claimed.released {
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
         }
     }
 
@@ -158,67 +170,67 @@ impl WriterState {
         effects: &mut Vec<WriterEffect>,
     ) {
         self.note_dropped(place);
-        for run in &mut self.queue {
-            run.held.retain(|held| held.claim != claim || held.place() != place);
+        for transaction in &mut self.queue {
+            transaction.parts.retain(|claimed| claimed.claim != claim || claimed.place() != place);
         }
-        if self.partition_states.get(place).is_some_and(|partition_state| partition_state.claim == claim) {
-            self.partition_states.remove(place);
+        if self.partitions.get(place).is_some_and(|partition| partition.claim == claim) {
+            self.partitions.remove(place);
             effects.push(WriterEffect::Discard { place: place.clone() });
         }
     }
 
-    pub(super) fn back_off(&mut self, mut run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        if run.held.is_empty() {
+    pub(super) fn back_off(&mut self, mut transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
+        if transaction.parts.is_empty() {
             return self.start_next(effects);
         }
-        run.attempts = run.attempts.saturating_add(1);
-        effects.push(WriterEffect::BackOff { attempts: run.attempts });
-        self.queue.push_front(run);
+        transaction.attempts = transaction.attempts.saturating_add(1);
+        effects.push(WriterEffect::BackOff { attempts: transaction.attempts });
+        self.queue.push_front(transaction);
         self.phase = WriterPhase::BackingOff;
     }
 
     /// Halves a transaction that keeps running out of time, and keeps the smaller size for later ones.
-    pub(super) fn overdue(&mut self, mut run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        run.overdue = run.overdue.saturating_add(1);
-        if run.overdue >= OVERDUE_MAX {
-            match split(&run) {
+    pub(super) fn overdue(&mut self, mut transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
+        transaction.overdue = transaction.overdue.saturating_add(1);
+        if transaction.overdue >= OVERDUE_MAX {
+            match split(&transaction) {
                 Some((left, right)) => {
-                    self.size.ceiling.lower(run.size(), left.size().max(right.size()));
+                    self.size.ceiling.lower(transaction.size(), left.size().max(right.size()));
                     self.queue.push_front(right);
-                    run = left;
+                    transaction = left;
                 }
                 None => self.size.ceiling.restore(),
             }
         }
-        self.back_off(run, effects);
+        self.back_off(transaction, effects);
     }
 
     pub(super) fn reopen(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         how: WriterEffect,
         effects: &mut Vec<WriterEffect>,
     ) {
-        run.reopened = true;
+        transaction.reopened = true;
         effects.push(how);
-        self.queue.push_front(run);
+        self.queue.push_front(transaction);
     }
 
     /// Handles a failing table by splitting the transaction by partition, so that healthy partitions can
     /// commit. A partition that fails alone is given up.
     pub(super) fn split_by_partition(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if run.held.len() > 1 {
-            let right = run.held.split_off(run.held.len() / 2);
-            self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
-            self.queue.push_front(run);
+        if transaction.parts.len() > 1 {
+            let right = transaction.parts.split_off(transaction.parts.len() / 2);
+            self.queue.push_front(PendingTransaction { parts: right, ..transaction.clone() });
+            self.queue.push_front(transaction);
             return;
         }
-        for held in run.held {
-            self.give_up(held, GiveUpReason::TableFailed, effects);
+        for claimed in transaction.parts {
+            self.give_up(claimed, GiveUpReason::TableFailed, effects);
         }
     }
 }

@@ -27,40 +27,44 @@ impl WriterState {
     /// rejection would otherwise repeat them for every later one, and a stop cannot be retracted.
     pub(super) fn rejected(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         mut records: Vec<BadRecord>,
         is_partial: bool,
         effects: &mut Vec<WriterEffect>,
     ) {
-        let first_record = run.first_record();
+        let first_record = transaction.first_record();
         let must_come_first = |bad: &&BadRecord| {
             let stops = |part: &Part| part.policy_at(bad.offset, self.policy) == OnBadRecord::Stop;
-            run.part_with(bad).is_some_and(|part| is_partial || stops(part))
+            transaction.part_with(bad).is_some_and(|part| is_partial || stops(part))
         };
         let later = records.iter().filter(must_come_first).map(position);
         if let Some(at) = later.filter(|at| Some(at) != first_record.as_ref()).min() {
-            self.postpone_from(&mut run, &at);
-            if records.iter().all(|bad| run.part_with(bad).is_none()) {
-                return self.queue.push_front(run);
+            self.postpone_from(&mut transaction, &at);
+            if records.iter().all(|bad| transaction.part_with(bad).is_none()) {
+                return self.queue.push_front(transaction);
             }
         }
         // A handler's own verdict does not depend on the table definitions that the sink has read.
-        if !run.reopened && !records.iter().all(BadRecord::has_custom_code) {
-            return self.reopen(run, WriterEffect::Reread, effects);
+        if !transaction.reopened && !records.iter().all(BadRecord::has_custom_code) {
+            return self.reopen(transaction, WriterEffect::Reread, effects);
         }
-        self.retract_after_first(&mut run, &records);
-        records.retain(|bad| run.part_with(bad).is_some());
+        self.retract_after_first(&mut transaction, &records);
+        records.retain(|bad| transaction.part_with(bad).is_some());
         self.provisional.extend(records.iter().map(position));
-        self.decide_all(run, records, effects);
+        self.decide_all(transaction, records, effects);
     }
 
     /// Retracts the provisional verdicts that follow the first of these newly reported records. The
     /// transaction is cut before them, because the rest of the report was made without those records.
-    pub(super) fn retract_after_first(&mut self, run: &mut PendingTransaction, records: &[BadRecord]) {
-        let held = records.iter().filter(|bad| run.part_with(bad).is_some());
-        let Some(first) = held.map(position).min() else { return };
+    pub(super) fn retract_after_first(
+        &mut self,
+        transaction: &mut PendingTransaction,
+        records: &[BadRecord],
+    ) {
+        let in_transaction = records.iter().filter(|bad| transaction.part_with(bad).is_some());
+        let Some(first) = in_transaction.map(position).min() else { return };
         if let Some(at) = self.provisional.range(&first..).find(|at| **at > first).cloned() {
-            self.postpone_from(run, &at);
+            self.postpone_from(transaction, &at);
         }
         self.retract_after(&first.0, first.1);
     }
@@ -68,10 +72,10 @@ impl WriterState {
     /// Retracts the provisional verdicts of the queued records that follow this position.
     pub(super) fn retract_after(&mut self, place: &TopicPartition, offset: i64) {
         let retracted = self.provisional.split_off(&(place.clone(), offset));
-        for held in self.queue.iter_mut().flat_map(|run| &mut run.held) {
-            let (place, Interval { from, to }) = (held.place().clone(), held.part.interval());
+        for claimed in self.queue.iter_mut().flat_map(|transaction| &mut transaction.parts) {
+            let (place, Interval { from, to }) = (claimed.place().clone(), claimed.part.interval());
             for (_, offset) in retracted.range((place.clone(), from)..(place, to)) {
-                held.part.take_back(*offset);
+                claimed.part.take_back(*offset);
             }
         }
     }
@@ -91,8 +95,8 @@ impl WriterState {
     }
 
     /// Moves the records from this position on into a transaction of their own, which runs next.
-    fn postpone_from(&mut self, run: &mut PendingTransaction, at: &RecordPosition) {
-        if let Some(rest) = run.split_off(run.records_before(at)) {
+    fn postpone_from(&mut self, transaction: &mut PendingTransaction, at: &RecordPosition) {
+        if let Some(rest) = transaction.split_off(transaction.records_before(at)) {
             self.queue.push_front(rest);
         }
     }
@@ -101,22 +105,22 @@ impl WriterState {
 impl PendingTransaction {
     /// Returns the position of the first record to write.
     fn first_record(&self) -> Option<RecordPosition> {
-        let record = self.held.iter().find_map(|held| held.part.records().next())?;
+        let record = self.parts.iter().find_map(|claimed| claimed.part.records().next())?;
         Some((record.topic_partition().clone(), record.offset()))
     }
 
     /// Returns the part in which this record is still to be written.
     fn part_with(&self, bad: &BadRecord) -> Option<&Part> {
-        let index = self.held.binary_search_by(|held| held.place().cmp(&bad.place)).ok()?;
-        Some(&self.held.get(index)?.part).filter(|part| part.holds(bad.offset))
+        let index = self.parts.binary_search_by(|claimed| claimed.place().cmp(&bad.place)).ok()?;
+        Some(&self.parts.get(index)?.part).filter(|part| part.holds(bad.offset))
     }
 
     /// Counts the records before a position, including bad ones.
     pub(super) fn records_before(&self, (place, offset): &RecordPosition) -> usize {
-        let count = |held: &ClaimedPart| {
-            let pieces = (held.place() == place).then(|| held.part.before(*offset)).flatten();
-            pieces.map_or(held.part.read(), |(before, _)| before.read())
+        let count = |claimed: &ClaimedPart| {
+            let pieces = (claimed.place() == place).then(|| claimed.part.before(*offset)).flatten();
+            pieces.map_or(claimed.part.read(), |(before, _)| before.read())
         };
-        self.held.iter().filter(|held| held.place() <= place).map(count).sum()
+        self.parts.iter().filter(|claimed| claimed.place() <= place).map(count).sum()
     }
 }

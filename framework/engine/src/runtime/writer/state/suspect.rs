@@ -22,108 +22,113 @@ impl WriterState {
     /// Applies the rule to a transaction that failed with a suspicious error.
     pub(super) fn suspect(
         &mut self,
-        run: PendingTransaction,
+        transaction: PendingTransaction,
         error: SuspectError,
         effects: &mut Vec<WriterEffect>,
     ) {
-        let Some(mut run) = self.named_failure(run, &error, effects) else { return self.start_next(effects) };
-        if !run.errors.contains(&error.code) {
-            run.errors.push(error.code);
-            run.reopened = true;
+        let Some(mut transaction) = self.named_failure(transaction, &error, effects) else {
+            return self.start_next(effects);
+        };
+        if !transaction.errors.contains(&error.code) {
+            transaction.errors.push(error.code);
+            transaction.reopened = true;
             effects.push(WriterEffect::Reopen);
-            return self.back_off(run, effects);
+            return self.back_off(transaction, effects);
         }
         let is_unexplained = error.suspicion == SuspectedCause::Unexplained;
-        if run.size() > EXAMINED_MAX && self.is_retried(&run) {
+        if transaction.size() > EXAMINED_MAX && self.is_retried(&transaction) {
             // The partition probably still fails at its first record, which one transaction can show.
-            let rest = run.split_off(1);
-            self.requeue(run, rest);
-        } else if is_unexplained && run.size() <= EXAMINED_MAX && run.findings.is_none() {
-            return self.examine(run, effects);
-        } else if let Some((left, right)) = split(&run) {
+            let rest = transaction.split_off(1);
+            self.requeue(transaction, rest);
+        } else if is_unexplained && transaction.size() <= EXAMINED_MAX && transaction.findings.is_none() {
+            return self.examine(transaction, effects);
+        } else if let Some((left, right)) = split(&transaction) {
             if is_unexplained {
-                self.size.ceiling.lower(run.size(), left.size().max(right.size()));
+                self.size.ceiling.lower(transaction.size(), left.size().max(right.size()));
             }
             self.requeue(left, Some(right));
         } else {
             self.size.ceiling.restore();
-            self.fails_alone(run, error, effects);
+            self.fails_alone(transaction, error, effects);
         }
         self.start_next(effects);
     }
 
     /// Whether the transaction is the first one of a partition that had left the writer because of an error.
-    fn is_retried(&self, run: &PendingTransaction) -> bool {
-        let is_alone = |held: &ClaimedPart| {
-            self.partition_states.get(held.place()).is_some_and(|partition_state| partition_state.alone)
+    fn is_retried(&self, transaction: &PendingTransaction) -> bool {
+        let is_isolated = |claimed: &ClaimedPart| {
+            self.partitions.get(claimed.place()).is_some_and(|partition| partition.is_isolated)
         };
-        matches!(run.held.as_slice(), [held] if is_alone(held))
+        matches!(transaction.parts.as_slice(), [claimed] if is_isolated(claimed))
     }
 
-    fn examine(&mut self, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        let parts = run.held.iter().map(|held| held.part.clone()).collect();
-        let steps = run.held.iter().map(ClaimedPart::step).collect();
-        let queued = self.queue.iter().flat_map(|later| &later.held).map(|held| held.part.clone()).collect();
+    fn examine(&mut self, transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
+        let parts = transaction.parts.iter().map(|claimed| claimed.part.clone()).collect();
+        let steps = transaction.parts.iter().map(ClaimedPart::step).collect();
+        let queued =
+            self.queue.iter().flat_map(|later| &later.parts).map(|claimed| claimed.part.clone()).collect();
         effects.push(WriterEffect::Examine { parts, steps, queued });
-        self.queue.push_front(run);
+        self.queue.push_front(transaction);
         self.phase = WriterPhase::Running;
     }
 
     /// Decides about a transaction that cannot be split any further.
     fn fails_alone(
         &mut self,
-        mut run: PendingTransaction,
+        mut transaction: PendingTransaction,
         error: SuspectError,
         effects: &mut Vec<WriterEffect>,
     ) {
-        let Some(held) = run.held.pop() else { return };
-        let only = held.part.records().next().map(|record| record.offset());
-        let Some(offset) = only else { return self.give_up(held, GiveUpReason::TableFailed, effects) };
+        let Some(claimed) = transaction.parts.pop() else { return };
+        let only = claimed.part.records().next().map(|record| record.offset());
+        let Some(offset) = only else { return self.give_up(claimed, GiveUpReason::TableFailed, effects) };
 
-        let mut findings = run.findings.iter().flatten();
+        let mut findings = transaction.findings.iter().flatten();
         let evidence = findings
-            .find(|found| found.place == *held.place() && found.offset == offset && found.code == error.code)
+            .find(|found| {
+                found.place == *claimed.place() && found.offset == offset && found.code == error.code
+            })
             .map(|found| found.evidence);
-        let mut bad = error.description.of(held.place().clone(), offset);
-        self.retract_after(held.place(), offset);
+        let mut bad = error.description.of(claimed.place().clone(), offset);
+        self.retract_after(claimed.place(), offset);
 
         let rest = match (error.suspicion, evidence) {
             (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
-                if held.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
+                if claimed.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
                     bad.message.push_str(
                         ". on_bad_record = \"skip\" does not drop it, because the database did not report \
                          a data error",
                     );
-                    self.stop_before(held, bad, effects)
+                    self.stop_before(claimed, bad, effects)
                 } else {
-                    self.decide(held, vec![bad], effects)
+                    self.decide(claimed, vec![bad], effects)
                 }
             }
             (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::NoComparison)) => {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
-                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
+                self.leave_before(claimed, offset, GiveUpReason::Waiting { bad }, effects)
             }
             // Other records fail too, or this one does not fail every time.
             (SuspectedCause::Unexplained, None) => {
-                return self.give_up(held, GiveUpReason::TableFailed, effects);
+                return self.give_up(claimed, GiveUpReason::TableFailed, effects);
             }
-            (cause, _) if named_failures::waits(cause, &held.part, offset) => {
-                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
+            (cause, _) if named_failures::waits(cause, &claimed.part, offset) => {
+                self.leave_before(claimed, offset, GiveUpReason::Waiting { bad }, effects)
             }
             // The sink's own code has failed. Only an operator can have the record saved as a dead letter.
-            _ => match held.part.policy_at(offset, OnBadRecord::Stop) {
+            _ => match claimed.part.policy_at(offset, OnBadRecord::Stop) {
                 OnBadRecord::DeadLetter => {
-                    self.decide(held, vec![BadRecord { reason: Reason::Rejected, ..bad }], effects)
+                    self.decide(claimed, vec![BadRecord { reason: Reason::Rejected, ..bad }], effects)
                 }
                 _ => {
                     bad.message.push_str(". on_bad_record does not apply, because the record may be valid");
-                    self.stop_before(held, BadRecord { reason: Reason::Rejected, ..bad }, effects)
+                    self.stop_before(claimed, BadRecord { reason: Reason::Rejected, ..bad }, effects)
                 }
             },
         };
 
-        run.held.extend(rest);
-        self.queue.push_front(run);
+        transaction.parts.extend(rest);
+        self.queue.push_front(transaction);
     }
 }

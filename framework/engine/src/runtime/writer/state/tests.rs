@@ -46,7 +46,7 @@ fn writer_with_policy(policy: OnBadRecord, partitions: i32, records: i64) -> Wri
             claim,
             fence: fence(1),
             start: 0,
-            alone: false,
+            is_isolated: false,
             waited: 0,
             dead_letter_until: 0,
         });
@@ -120,8 +120,8 @@ fn removed_partitions(effects: &[WriterEffect]) -> Vec<(i32, GiveUpReason)> {
     effects
         .iter()
         .filter_map(|effect| match effect {
-            WriterEffect::Report(WriterReport::Gone { place, why, .. }) => {
-                Some((place.partition, why.clone()))
+            WriterEffect::Report(WriterReport::Gone { place, reason, .. }) => {
+                Some((place.partition, reason.clone()))
             }
             _ => None,
         })
@@ -156,7 +156,7 @@ fn records_are_accepted_only_in_order_for_held_partitions() {
     assert_eq!(writer.pass(&topic_partition(0), 10), RecordAcceptance::Below);
     assert_eq!(writer.pass(&topic_partition(0), 12), RecordAcceptance::From(10));
 
-    writer.step(WriterEvent::Broken { place: topic_partition(0), why: ReadInterruption::Error });
+    writer.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
     assert_eq!(writer.take(&topic_partition(0), 12), RecordAcceptance::Unwanted);
 }
 
@@ -165,7 +165,7 @@ fn end_of_partition_never_skips_unaccepted_records() {
     // Records from offset 3 on follow a queue error. They are not accepted, and are read again when the
     // partition returns.
     let mut broken = writer_with_records(1, 3);
-    broken.step(WriterEvent::Broken { place: topic_partition(0), why: ReadInterruption::Error });
+    broken.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
     assert_eq!(broken.take(&topic_partition(0), 3), RecordAcceptance::Unwanted);
     assert_eq!(broken.pass(&topic_partition(0), 10), RecordAcceptance::Unwanted);
 
@@ -184,7 +184,7 @@ fn records_before_a_read_error_are_stored_first() {
         "this record is accepted but is not in a batch yet"
     );
 
-    let broken = |why| WriterEvent::Broken { place: topic_partition(0), why };
+    let broken = |reason| WriterEvent::Broken { place: topic_partition(0), reason };
     assert_eq!(writer.step(broken(ReadInterruption::Error)), []);
     assert_eq!(removed_partitions(&writer.step(WriterEvent::Committed)), []);
 
@@ -581,7 +581,7 @@ fn outcome_of_an_earlier_claim_does_not_affect_a_new_claim() {
         claim: again,
         fence: fence(5),
         start: 0,
-        alone: false,
+        is_isolated: false,
         waited: 0,
         dead_letter_until: 0,
     });

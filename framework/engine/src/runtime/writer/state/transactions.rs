@@ -34,7 +34,7 @@ impl ClaimedPart {
 /// A transaction that has not committed yet, with its parts and the history of its attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct PendingTransaction {
-    pub(super) held: Vec<ClaimedPart>,
+    pub(super) parts: Vec<ClaimedPart>,
     pub(super) attempts: u32,
     pub(super) undone: u32,
     pub(super) overdue: u32,
@@ -48,49 +48,50 @@ pub(super) struct PendingTransaction {
 }
 
 impl PendingTransaction {
-    pub(super) fn new(held: Vec<ClaimedPart>) -> Self {
-        Self { held, ..Self::default() }
+    pub(super) fn new(parts: Vec<ClaimedPart>) -> Self {
+        Self { parts, ..Self::default() }
     }
 
     /// Returns the number of records that it passes over.
     pub(super) fn size(&self) -> usize {
-        self.held.iter().map(|held| held.part.read()).sum()
+        self.parts.iter().map(|claimed| claimed.part.read()).sum()
     }
 
     /// Keeps the first `records` records, which must be at least one, and returns the rest if there is any.
     pub(super) fn split_off(&mut self, records: usize) -> Option<Self> {
         let mut room = records;
-        let too_large = self.held.iter().position(|held| {
-            let fits = held.part.read() <= room;
-            room -= if fits { held.part.read() } else { 0 };
+        let too_large = self.parts.iter().position(|claimed| {
+            let fits = claimed.part.read() <= room;
+            room -= if fits { claimed.part.read() } else { 0 };
             !fits
         })?;
-        let mut rest = self.held.split_off(too_large);
+        let mut rest = self.parts.split_off(too_large);
         if let Some(first) = rest.first_mut()
             && let Some((left, right)) = first.part.split_at(room)
         {
-            self.held.push(ClaimedPart { part: left, leave_reason: None, ..first.clone() });
+            self.parts.push(ClaimedPart { part: left, leave_reason: None, ..first.clone() });
             first.part = right;
         }
-        Some(Self { held: rest, ..self.clone() })
+        Some(Self { parts: rest, ..self.clone() })
     }
 }
 
 /// Splits a transaction in two: by partition if it has several, and otherwise by record. The left half runs
 /// first.
-pub(super) fn split(run: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
-    if run.held.len() > 1 {
-        let (left, right) = run.held.split_at(run.held.len() / 2);
-        let with = |held: &[ClaimedPart]| PendingTransaction { held: held.to_vec(), ..run.clone() };
+pub(super) fn split(transaction: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
+    if transaction.parts.len() > 1 {
+        let (left, right) = transaction.parts.split_at(transaction.parts.len() / 2);
+        let with =
+            |parts: &[ClaimedPart]| PendingTransaction { parts: parts.to_vec(), ..transaction.clone() };
         return Some((with(left), with(right)));
     }
-    let held = run.held.first()?;
-    let (left, right) = held.part.halves()?;
+    let claimed = transaction.parts.first()?;
+    let (left, right) = claimed.part.halves()?;
     // If the partition is to leave, it does so after the right half.
-    let left = ClaimedPart { part: left, leave_reason: None, ..held.clone() };
-    let right = ClaimedPart { part: right, ..held.clone() };
+    let left = ClaimedPart { part: left, leave_reason: None, ..claimed.clone() };
+    let right = ClaimedPart { part: right, ..claimed.clone() };
     Some((
-        PendingTransaction { held: vec![left], ..run.clone() },
-        PendingTransaction { held: vec![right], ..run.clone() },
+        PendingTransaction { parts: vec![left], ..transaction.clone() },
+        PendingTransaction { parts: vec![right], ..transaction.clone() },
     ))
 }

@@ -278,7 +278,7 @@ fn foreign_key_violations_wait_once_and_are_then_set_aside() {
         claim: new_claim,
         fence,
         start: 2,
-        alone: true,
+        is_isolated: true,
         waited: 9,
         dead_letter_until: 0,
     });
@@ -315,7 +315,7 @@ fn foreign_key_violation_waits_once_and_then_stops_the_partition() {
         claim: new_claim,
         fence,
         start: 2,
-        alone: true,
+        is_isolated: true,
         waited: 3,
         dead_letter_until: 0,
     });

@@ -7,14 +7,14 @@ fn place_in_topic(partition: i32) -> TopicPartition {
     TopicPartition::new(if partition < 3 { "locked" } else { "other" }, partition)
 }
 
-fn hand_over(writer: &mut WriterState, partition: i32, claim: ClaimNumber, alone: bool) {
+fn hand_over(writer: &mut WriterState, partition: i32, claim: ClaimNumber, is_isolated: bool) {
     let place = place_in_topic(partition);
     writer.step(WriterEvent::HandedOver {
         place,
         claim,
         fence: fence(1),
         start: 0,
-        alone,
+        is_isolated,
         waited: 0,
         dead_letter_until: 0,
     });

@@ -84,7 +84,7 @@ impl SimulatedWriter {
                 WriterEffect::Report(WriterReport::Gone {
                     place,
                     claim,
-                    why: GiveUpReason::MissingParentRow { bad, read },
+                    reason: GiveUpReason::MissingParentRow { bad, read },
                 }) => {
                     let waited = self.waited.entry(place.partition).or_default();
                     assert!(bad.offset >= *waited, "{bad} waits twice");
@@ -128,7 +128,7 @@ impl SimulatedWriter {
             claim,
             fence,
             start,
-            alone: self.claims.is_multiple_of(5),
+            is_isolated: self.claims.is_multiple_of(5),
             waited: self.waited.get(&partition).copied().unwrap_or(0),
             dead_letter_until: 0,
         });
@@ -286,7 +286,7 @@ proptest! {
                 9 => simulation.end_backoff(),
                 10 if choice < 6 => simulation.claim_by_other_owner(partition),
                 10 => simulation.hand_over(partition),
-                _ if choice < 3 => simulation.step(WriterEvent::Broken { place: topic_partition(partition), why: ReadInterruption::Error }),
+                _ if choice < 3 => simulation.step(WriterEvent::Broken { place: topic_partition(partition), reason: ReadInterruption::Error }),
                 _ => {
                     if let Some(claim) = simulation.held.remove(&partition) {
                         simulation.step(WriterEvent::Released { place: topic_partition(partition), claim, finish: choice % 2 == 0 });

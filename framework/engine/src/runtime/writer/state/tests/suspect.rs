@@ -208,7 +208,7 @@ fn a_retried_partition_is_not_searched_again() {
         claim,
         fence,
         start: 0,
-        alone: true,
+        is_isolated: true,
         waited: 0,
         dead_letter_until: 0,
     });
