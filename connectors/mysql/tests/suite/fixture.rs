@@ -102,7 +102,7 @@ impl Fixture {
         written
     }
 
-    /// Writes a batch of topic `t` in an XA transaction. `table` can have all options of a configuration file.
+    /// Writes a batch of topic `t` in a transaction. `table` can have all options of a configuration file.
     async fn put_with(&self, table: &str, batch: Batch) -> Result<Written, SinkError> {
         let config: ConfiguredTableMappings =
             serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();

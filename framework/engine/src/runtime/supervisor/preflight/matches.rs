@@ -21,7 +21,7 @@ use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::writer::ConfigSource;
 
 /// A topic and its number of partitions.
-type MatchedTopic = (Arc<str>, i32);
+pub(super) type MatchedTopic = (Arc<str>, i32);
 /// The reason for each topic that is left out.
 type LeftOutTopics = BTreeMap<Arc<str>, String>;
 
