@@ -1,13 +1,15 @@
 //! Folds the records of a stage into one net change per key.
 //!
+//! For example, an upsert of key 1, a delete of key 1 and two further upserts become one delete and one row.
+//!
 //! Invariant: applying the folded deletes and then the folded rows gives the same table as applying the
 //! records one by one. A row that was deleted and recreated is deleted and recreated, a column that no record
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
 //! collapsed into another record with the same key.
 //!
-//! A net change has one place in the batch. If the table observes the order of all changes, that is the place
-//! of its last record, and otherwise that of its first. Rows are not folded if moving either of them could
-//! affect other keys.
+//! A net change has one position in the batch. If the table observes the order of all changes, that is the
+//! position of its last record, and otherwise that of its first. Rows are not folded if moving either of them
+//! could affect other keys.
 
 use oncesink_engine::Counts;
 
@@ -44,13 +46,14 @@ pub(crate) struct CountedRecord {
 /// One write or delete to fold into the change of its key.
 pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) key: &'e [u8],
+    /// The record that the step comes from.
     pub(crate) from: RecordPosition,
     /// `None` if the record has other steps, in which case it counts as written even if this step is
     /// collapsed.
     pub(crate) counted: Option<CountedRecord>,
     pub(crate) mapping: &'e Mapping<T>,
     pub(crate) row: &'e RowBuilder<'b>,
-    pub(crate) place: BatchPlace,
+    pub(crate) position: BatchPlace,
     pub(crate) rules: &'e OrderRules,
     /// Whether the row can be postponed, if it is the first of its key in this fold.
     pub(crate) can_move: bool,
@@ -70,38 +73,62 @@ pub(crate) enum FoldOutcome {
     RowDeleted,
 }
 
-/// The net change that the records with one key make.
+/// The net change that the records with one key make: a delete, a write, or a delete followed by a write.
 #[derive(Debug, Default)]
 struct NetChange {
-    /// The delete that runs first: its index in the group of deletes, whether it has a version, and its place.
-    deleted: Option<(usize, bool, BatchPlace)>,
-    /// The row that is written after the delete, with the count of the last record that contributed to it.
-    put: Option<(RowPosition, MissingRowAction, Option<CountedRecord>)>,
-    /// The place of `put`.
-    place: BatchPlace,
-    /// Whether `put` can be postponed to the place of a later record.
+    delete: Option<PendingDelete>,
+    write: Option<PendingWrite>,
+    /// The position of `write` in the batch.
+    position: BatchPlace,
+    /// Whether `write` can be postponed to the position of a later record.
     can_move: bool,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
-    more: Option<Box<NetChangeExtras>>,
+    extras: Option<Box<NetChangeExtras>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct PendingDelete {
+    /// The index of its key in the group of deletes.
+    row: usize,
+    /// Whether it has a version, and so may leave a newer row in place.
+    has_version: bool,
+    position: BatchPlace,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct PendingWrite {
+    /// The encoded row.
+    row: RowPosition,
+    if_missing: MissingRowAction,
+    /// The count of the last record that contributed to the row.
+    counted: Option<CountedRecord>,
 }
 
 #[derive(Debug, Default)]
 struct NetChangeExtras {
-    /// The records in `put` that are bad records if the row does not exist.
+    /// The records in `write` that are bad records if the row does not exist.
     sources: Vec<RecordPosition>,
     /// The records that updated the row before it was deleted. They also require the row to have existed.
     sources_before: Vec<RecordPosition>,
     version: Option<RowVersion>,
-    /// For each `add` column, the running total and, once there are several amounts, the encoded total.
-    sums: Vec<(Option<DecimalSum>, Vec<u8>)>,
+    /// One total for each `add` column.
+    sums: Vec<RunningTotal>,
     fields: Option<MergedFields>,
-    /// The earlier rows that `put` does not overwrite completely. They are merged once at the end, because a
+    /// The earlier rows that `write` does not overwrite completely. They are merged once at the end, because a
     /// large value would otherwise be copied for each small change after it.
     earlier_rows: Vec<RowPosition>,
-    /// The rows to write under [`FoldRule::All`], which does not use `put`.
+    /// The rows to write under [`FoldRule::All`], which does not use `write`.
     rows: Vec<(RowPosition, BatchPlace)>,
+}
+
+#[derive(Debug)]
+struct RunningTotal {
+    /// The sum of the amounts, or `None` if one of them is not a number.
+    sum: Option<DecimalSum>,
+    /// The encoded sum. It is empty until there are several amounts.
+    cell: Vec<u8>,
 }
 
 /// How several rows with the same key are combined.
@@ -161,37 +188,40 @@ impl KeyFolder {
     /// Folds a written row into the change of its key.
     pub(crate) fn put<T: Table>(
         &mut self,
-        entry: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_, T>,
         row: RowPosition,
-        op: MissingRowAction,
+        if_missing: MissingRowAction,
         groups: &RowGroups,
         counts: &mut [Counts],
     ) -> FoldOutcome {
-        let net = self.by_key.entry(entry.key);
-        match (self.rule, net.put) {
-            (FoldRule::All, _) => net.more().rows.push((row, entry.place)),
-            (_, None) if op == MissingRowAction::Update && matches!(net.deleted, Some((_, false, _))) => {
+        let change = self.by_key.entry(input.key);
+        let write = PendingWrite { row, if_missing, counted: input.counted };
+        let is_surely_deleted = change.delete.is_some_and(|delete| !delete.has_version);
+
+        match (self.rule, change.write) {
+            (FoldRule::All, _) => change.extras().rows.push((row, input.position)),
+            (_, None) if if_missing == MissingRowAction::Update && is_surely_deleted => {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
-                net.accumulate(entry);
-                net.place = entry.place;
-                net.can_move = entry.can_move;
-                net.set((row, op, entry.counted), &entry.row.version);
+                change.accumulate(input);
+                change.position = input.position;
+                change.can_move = input.can_move;
+                change.set_write(write, &input.row.version);
             }
-            (_, Some(_)) if !entry.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
-            (FoldRule::First, Some(_)) => collapse(counts, entry.counted),
+            (_, Some(_)) if !input.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
+            (FoldRule::First, Some(_)) => collapse(counts, input.counted),
             (FoldRule::Last, Some(earlier)) => {
-                let outcome = net.overwrite(earlier, entry, row, op, groups, counts);
+                let outcome = change.overwrite(earlier, write, input, groups, counts);
                 if outcome != FoldOutcome::Merged {
                     return outcome;
                 }
             }
         }
 
-        net.is_created |= op == MissingRowAction::Upsert;
-        if op == MissingRowAction::Update && !net.is_created {
-            net.more().sources.push(entry.from);
+        change.is_created |= if_missing == MissingRowAction::Upsert;
+        if if_missing == MissingRowAction::Update && !change.is_created {
+            change.extras().sources.push(input.from);
         }
         FoldOutcome::Merged
     }
@@ -199,43 +229,29 @@ impl KeyFolder {
     /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
     pub(crate) fn delete<T>(
         &mut self,
-        entry: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_, T>,
         cells: &[Option<Vec<u8>>],
         counts: &mut [Counts],
     ) -> FoldOutcome {
-        if !entry.rules.may_merge_rows && self.has(entry.key) {
+        if !input.rules.may_merge_rows && self.has(input.key) {
             return FoldOutcome::NeedsNextPass;
         }
 
-        let net = self.by_key.entry(entry.key);
-        let has_version = entry.row.version.is_some();
-        if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true, _))) {
+        let change = self.by_key.entry(input.key);
+        if !change.can_absorb_delete(input) {
             return FoldOutcome::NeedsNextPass;
         }
-        // A row may give up a unique value that a later record takes. Only an earlier delete can replace it then.
-        let is_delete_late =
-            entry.rules.order == WriteOrder::RowsByRecord && !entry.is_first_pass && net.deleted.is_none();
-        let put_must_stay = (net.must_stay(entry) || is_delete_late) && !net.is_directly_before(entry);
-        if net.put.is_some() && put_must_stay {
-            return FoldOutcome::NeedsNextPass;
-        }
-        if let Some((_, _, counted)) = net.put.take() {
-            collapse(counts, counted);
-        }
-        if let Some(more) = &mut net.more {
-            more.sources_before.append(&mut more.sources);
-            **more = NetChangeExtras {
-                sources_before: std::mem::take(&mut more.sources_before),
-                ..NetChangeExtras::default()
-            };
-        }
-        net.is_created = false;
-        if net.deleted.is_some() {
-            collapse(counts, entry.counted);
+
+        change.discard_write(counts);
+        if change.delete.is_some() {
+            collapse(counts, input.counted);
         } else {
             self.deletes.begin_row();
             cells.iter().for_each(|cell| self.deletes.cell(cell.as_deref()));
-            net.deleted = Some((self.deletes.len() - 1, has_version, entry.place));
+
+            let row = self.deletes.len() - 1;
+            let has_version = input.row.version.is_some();
+            change.delete = Some(PendingDelete { row, has_version, position: input.position });
         }
         FoldOutcome::Merged
     }
@@ -245,48 +261,31 @@ impl KeyFolder {
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
         changes.deletes.0 = self.deletes;
-        for net in self.by_key.into_sorted() {
-            let mut more = net.more.map(|more| *more).unwrap_or_default();
-            if let Some((row, _, place)) = net.deleted {
-                if !more.sources_before.is_empty() {
-                    changes
-                        .select(RowSet::ChangedBeforeDeletes, 0, row, place)
-                        .sources
-                        .push(more.sources_before);
+
+        for change in self.by_key.into_sorted() {
+            let mut extras = change.extras.map(|extras| *extras).unwrap_or_default();
+
+            if let Some(PendingDelete { row, position, .. }) = change.delete {
+                if !extras.sources_before.is_empty() {
+                    let selection = changes.select(RowSet::ChangedBeforeDeletes, 0, row, position);
+                    selection.sources.push(std::mem::take(&mut extras.sources_before));
                 }
-                changes.select(RowSet::Deletes, 0, row, place);
+                changes.select(RowSet::Deletes, 0, row, position);
             }
 
-            for (at, place) in &more.rows {
-                changes.select(RowSet::Groups, at.group, at.row, *place);
-            }
-            let Some((mut at, op, _)) = net.put else { continue };
-            if !more.earlier_rows.is_empty() {
-                more.earlier_rows.push(at);
-                at = changes.groups.merge(mapping.table.columns().len(), &more.earlier_rows, &mapping.key);
-                for picked in [&mut changes.rows, &mut changes.updates] {
-                    picked.resize_with(changes.groups.groups().len(), Default::default);
-                }
-            }
-            if more.sums.iter().any(|(_, cell)| !cell.is_empty()) {
-                at = changes.groups.copy_row_with(at, |column| {
-                    Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
-                });
-            }
-            if let Some(cell) = more.fields.as_ref().and_then(|fields| fields.cell.as_deref()) {
-                at = changes
-                    .groups
-                    .copy_row_with(at, |column| (mapping.merge.fields == Some(column)).then_some(cell));
+            for (row, position) in &extras.rows {
+                changes.select(RowSet::Groups, row.group, row.row, *position);
             }
 
-            let set = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
-                RowSet::Groups
-            } else {
-                RowSet::Updates
-            };
-            let selection = changes.select(set, at.group, at.row, net.place);
-            if op != MissingRowAction::Upsert {
-                selection.sources.push(more.sources);
+            let Some(PendingWrite { row, if_missing, .. }) = change.write else { continue };
+            let row = extras.final_row(row, mapping, &mut changes);
+            let is_upsert = if_missing == MissingRowAction::Upsert;
+            let set =
+                if is_upsert || mapping.mode == Mode::Update { RowSet::Groups } else { RowSet::Updates };
+
+            let selection = changes.select(set, row.group, row.row, change.position);
+            if !is_upsert {
+                selection.sources.push(extras.sources);
             }
         }
 
@@ -294,169 +293,255 @@ impl KeyFolder {
     }
 }
 
+impl NetChangeExtras {
+    /// Returns the row to write: `last`, with the columns of the earlier rows, the totals and the merged fields.
+    #[inline]
+    fn final_row<T: Table>(
+        &mut self,
+        last: RowPosition,
+        mapping: &Mapping<T>,
+        changes: &mut Changes,
+    ) -> RowPosition {
+        let mut row = last;
+
+        if !self.earlier_rows.is_empty() {
+            self.earlier_rows.push(row);
+            row = changes.groups.merge(mapping.table.columns().len(), &self.earlier_rows, &mapping.key);
+
+            // The merged row may have begun a new group.
+            for selections in [&mut changes.rows, &mut changes.updates] {
+                selections.resize_with(changes.groups.groups().len(), Default::default);
+            }
+        }
+
+        if self.sums.iter().any(|total| !total.cell.is_empty()) {
+            row = changes.groups.copy_row_with(row, |column| {
+                let index = mapping.merge.sums.iter().position(|sum| *sum == column)?;
+                Some(&self.sums[index].cell)
+            });
+        }
+
+        if let Some(cell) = self.fields.as_ref().and_then(|fields| fields.cell.as_deref()) {
+            row = changes
+                .groups
+                .copy_row_with(row, |column| (mapping.merge.fields == Some(column)).then_some(cell));
+        }
+
+        row
+    }
+}
+
 impl NetChange {
-    /// Folds a row into `put`, the earlier row of its key, under [`FoldRule::Last`].
+    /// Folds a `later` row into the `earlier` row of its key, under [`FoldRule::Last`].
     #[inline]
     fn overwrite<T: Table>(
         &mut self,
-        put: (RowPosition, MissingRowAction, Option<CountedRecord>),
-        entry: &FoldInput<'_, '_, T>,
-        row: RowPosition,
-        op: MissingRowAction,
+        earlier: PendingWrite,
+        later: PendingWrite,
+        input: &FoldInput<'_, '_, T>,
         groups: &RowGroups,
         counts: &mut [Counts],
     ) -> FoldOutcome {
-        let (earlier, earlier_op, counted) = put;
-        let mapping = entry.mapping;
-        let version = &entry.row.version;
-
-        let covers = covers(groups, row, earlier);
-        let is_older = match (version, self.more.as_ref().and_then(|more| more.version.as_ref())) {
+        let covers = covers(groups, later.row, earlier.row);
+        let earlier_version = self.extras.as_ref().and_then(|extras| extras.version.as_ref());
+        let is_outdated = match (&input.row.version, earlier_version) {
             (None, None) => false,
             // The stored version may lie between these two. In that case nothing of the earlier row
             // may be written, so the later row has to cover it.
-            (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
+            (Some(new), Some(old)) if later.if_missing == earlier.if_missing && (new < old || covers) => {
+                new < old
+            }
             _ => return FoldOutcome::NeedsNextPass,
         };
 
         // As a part of an update, the upsert would bypass the insert triggers.
-        if (earlier_op, op) == (MissingRowAction::Update, MissingRowAction::Upsert)
-            && mapping.table.behaviour().insert_triggers.is_some()
+        if earlier.if_missing == MissingRowAction::Update
+            && later.if_missing == MissingRowAction::Upsert
+            && input.mapping.table.behaviour().insert_triggers.is_some()
         {
             return FoldOutcome::NeedsNextPass;
         }
 
-        let affects_other_keys = entry.rules.order != WriteOrder::ByKey
-            && self.changes_related_columns(entry.rules, row, op, groups);
-        if !is_older && !self.is_directly_before(entry) {
+        // Folding moves one of the two rows past the changes that lie between them.
+        let affects_other_keys = input.rules.order != WriteOrder::ByKey
+            && self.changes_related_columns(input.rules, earlier, later, groups);
+        if !is_outdated && !self.is_directly_before(input) {
             if affects_other_keys {
                 return FoldOutcome::NeedsNextPass;
             }
-            if self.must_stay(entry) {
+            if self.must_stay(input) {
                 return FoldOutcome::EarlierRowStays;
             }
         }
-        if (earlier_op == MissingRowAction::UpdateIfExists && !covers)
-            || !(is_older || self.accumulate(entry))
-        {
+
+        // The columns of an optional update must not end up in a row that the later record creates.
+        let is_earlier_optional = earlier.if_missing == MissingRowAction::UpdateIfExists;
+        if is_earlier_optional && !covers {
             return FoldOutcome::NeedsNextPass;
         }
 
-        collapse(counts, if is_older { entry.counted } else { counted });
-        if !is_older {
-            if entry.rules.order == WriteOrder::AllByRecord || self.is_directly_before(entry) {
-                self.place = entry.place;
-                self.can_move &= !affects_other_keys;
-            }
-            // The earlier row is also kept if its key is spelled differently, because a row keeps the
-            // spelling with which it was inserted.
-            if !covers
-                || (earlier_op != MissingRowAction::UpdateIfExists
-                    && groups.differ(earlier, row, &mapping.key))
-            {
-                self.more().earlier_rows.push(earlier);
-            }
-            let op = if earlier_op == MissingRowAction::UpdateIfExists { op } else { earlier_op };
-            self.set((row, op, entry.counted), version);
+        if is_outdated {
+            collapse(counts, later.counted);
+            return FoldOutcome::Merged;
         }
+        if !self.accumulate(input) {
+            return FoldOutcome::NeedsNextPass;
+        }
+        collapse(counts, earlier.counted);
+
+        if input.rules.order == WriteOrder::AllByRecord || self.is_directly_before(input) {
+            self.position = input.position;
+            self.can_move &= !affects_other_keys;
+        }
+
+        // The earlier row is also kept if its key is spelled differently, because a row keeps the spelling
+        // with which it was inserted.
+        if !covers || (!is_earlier_optional && groups.differ(earlier.row, later.row, &input.mapping.key)) {
+            self.extras().earlier_rows.push(earlier.row);
+        }
+
+        let if_missing = if is_earlier_optional { later.if_missing } else { earlier.if_missing };
+        self.set_write(PendingWrite { if_missing, ..later }, &input.row.version);
         FoldOutcome::Merged
     }
 
-    fn more(&mut self) -> &mut NetChangeExtras {
-        self.more.get_or_insert_default()
+    /// Returns whether a delete can take the place of the changes so far.
+    fn can_absorb_delete<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        // The effect of a delete with a version depends on the stored row.
+        if self.delete.is_some_and(|delete| delete.has_version) {
+            return false;
+        }
+        if self.write.is_none() {
+            return true;
+        }
+        if input.row.version.is_some() {
+            return false;
+        }
+
+        // A row may give up a unique value that a later record takes. Only an earlier delete can replace it then.
+        let is_delete_late =
+            input.rules.order == WriteOrder::RowsByRecord && !input.is_first_pass && self.delete.is_none();
+        let write_must_stay = self.must_stay(input) || is_delete_late;
+        !write_must_stay || self.is_directly_before(input)
     }
 
-    /// Returns whether no other change lies between `put` and this step.
-    fn is_directly_before<T>(&self, entry: &FoldInput<'_, '_, T>) -> bool {
-        self.place.change + 1 == entry.place.change
+    /// Forgets the row to write, because a delete follows. Its updates still require that the row existed.
+    fn discard_write(&mut self, counts: &mut [Counts]) {
+        if let Some(write) = self.write.take() {
+            collapse(counts, write.counted);
+        }
+
+        if let Some(extras) = &mut self.extras {
+            let mut sources_before = std::mem::take(&mut extras.sources_before);
+            sources_before.append(&mut extras.sources);
+            **extras = NetChangeExtras { sources_before, ..NetChangeExtras::default() };
+        }
+
+        self.is_created = false;
     }
 
-    /// Returns whether `put` must be written by itself, because other records or a trigger may depend on it.
-    fn must_stay<T>(&self, entry: &FoldInput<'_, '_, T>) -> bool {
-        entry.rules.keeps_fixed_rows && !self.can_move
+    fn extras(&mut self) -> &mut NetChangeExtras {
+        self.extras.get_or_insert_default()
     }
 
-    /// Returns whether a later row may leave other values in the related columns than `put` does.
+    /// Returns whether no other change lies between `write` and this step.
+    fn is_directly_before<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        self.position.change + 1 == input.position.change
+    }
+
+    /// Returns whether `write` must be written by itself, because other records or a trigger may depend on it.
+    fn must_stay<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        input.rules.keeps_fixed_rows && !self.can_move
+    }
+
+    /// Returns whether the `later` row may leave other values in the related columns than the `earlier` one.
     fn changes_related_columns(
         &self,
         rules: &OrderRules,
-        row: RowPosition,
-        op: MissingRowAction,
+        earlier: PendingWrite,
+        later: PendingWrite,
         groups: &RowGroups,
     ) -> bool {
-        let Some((put, earlier_op, _)) = &self.put else { return true };
-        let may_create_row =
-            op == MissingRowAction::Upsert && *earlier_op == MissingRowAction::UpdateIfExists;
+        let may_create_row = later.if_missing == MissingRowAction::Upsert
+            && earlier.if_missing == MissingRowAction::UpdateIfExists;
         let keeps_value = |column: usize| {
-            let mut earlier = self.more.iter().flat_map(|more| &more.earlier_rows).chain([put]);
-            let latest = earlier.rfind(|earlier| groups.has(**earlier, column));
-            latest.is_some_and(|latest| !groups.differ(*latest, row, &[column]))
+            let mut rows = self.extras.iter().flat_map(|extras| &extras.earlier_rows).chain([&earlier.row]);
+            let latest = rows.rfind(|row| groups.has(**row, column));
+            latest.is_some_and(|latest| !groups.differ(*latest, later.row, &[column]))
         };
+
         rules
             .related_columns
             .iter()
-            .any(|column| may_create_row || (groups.has(row, *column) && !keeps_value(*column)))
+            .any(|column| may_create_row || (groups.has(later.row, *column) && !keeps_value(*column)))
     }
 
-    fn set(
-        &mut self,
-        put: (RowPosition, MissingRowAction, Option<CountedRecord>),
-        version: &Option<RowVersion>,
-    ) {
-        self.put = Some(put);
+    fn set_write(&mut self, write: PendingWrite, version: &Option<RowVersion>) {
+        self.write = Some(write);
         if version.is_some() {
-            self.more().version.clone_from(version);
+            self.extras().version.clone_from(version);
         }
     }
 
     /// Takes in a row's amounts and merged fields. Returns false and changes nothing if either cannot be combined
     /// with the earlier ones.
-    fn accumulate<T: Table>(&mut self, entry: &FoldInput<'_, '_, T>) -> bool {
-        let Some(later) = MergedFields::of_row(entry.mapping, entry.row) else { return self.add(entry) };
-        let fields = match &self.more().fields {
-            Some(earlier) => earlier.followed_by(&later, entry.mapping),
+    fn accumulate<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
+        let Some(later) = MergedFields::of_row(input.mapping, input.row) else { return self.add(input) };
+        let fields = match &self.extras().fields {
+            Some(earlier) => earlier.followed_by(&later, input.mapping),
             None => Some(later),
         };
 
-        let is_combined = fields.is_some() && self.add(entry);
+        let is_combined = fields.is_some() && self.add(input);
         if is_combined {
-            self.more().fields = fields;
+            self.extras().fields = fields;
         }
         is_combined
     }
 
     /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
     /// its column, because it may still fit once it is added to the stored value.
-    fn add<T: Table>(&mut self, entry: &FoldInput<'_, '_, T>) -> bool {
-        let (columns, form) = (&entry.mapping.merge.sums, ColumnReadOptions::default());
-        if !columns.iter().any(|column| entry.row.carries(*column)) {
+    fn add<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
+        let columns = &input.mapping.merge.sums;
+        if !columns.iter().any(|column| input.row.carries(*column)) {
             return true;
         }
-        let amount = |column: usize| match entry.row.untyped_cell(entry.mapping, column)? {
+
+        let amount = |column: usize| match input.row.untyped_cell(input.mapping, column)? {
             Value::Json(json) | Value::Formatted { json, .. } => {
                 DecimalSum::parse(&value::number(json).ok()?)
             }
             _ => None,
         };
-        let sums = &mut self.more().sums;
-        if sums.is_empty() {
-            sums.extend(columns.iter().map(|column| (amount(*column), Vec::new())));
+
+        let totals = &mut self.extras().sums;
+        if totals.is_empty() {
+            totals
+                .extend(columns.iter().map(|column| RunningTotal { sum: amount(*column), cell: Vec::new() }));
             return true;
         }
-        let added = columns.iter().zip(&*sums).map(|(column, (sum, _))| {
-            let (sum, mut cell) = ((*sum)?.plus(amount(*column)?)?, Vec::with_capacity(24));
-            entry.mapping.table.encode(*column, Cell::Json(&sum.to_string()), &form, &mut cell).ok()?;
-            Some((Some(sum), cell))
+
+        let options = ColumnReadOptions::default();
+        let new_totals = columns.iter().zip(&*totals).map(|(column, total)| {
+            let sum = total.sum?.plus(amount(*column)?)?;
+            let mut cell = Vec::with_capacity(24);
+            input.mapping.table.encode(*column, Cell::Json(&sum.to_string()), &options, &mut cell).ok()?;
+            Some(RunningTotal { sum: Some(sum), cell })
         });
-        added.collect::<Option<Vec<_>>>().map(|added| *sums = added).is_some()
+        let Some(new_totals) = new_totals.collect() else { return false };
+
+        *totals = new_totals;
+        true
     }
 }
 
+/// Returns whether the later row has a value for every column that the earlier one has.
 fn covers(groups: &RowGroups, later: RowPosition, earlier: RowPosition) -> bool {
     if later.group == earlier.group {
         return true;
     }
-    let columns = |at: RowPosition| groups.groups().get(at.group).map_or(&[][..], |group| &group.columns);
+
+    let columns = |row: RowPosition| groups.groups().get(row.group).map_or(&[][..], |group| &group.columns);
     columns(earlier).iter().all(|column| columns(later).binary_search(column).is_ok())
 }
 
@@ -464,6 +549,11 @@ fn covers(groups: &RowGroups, later: RowPosition, earlier: RowPosition) -> bool 
 fn collapse(counts: &mut [Counts], counted: Option<CountedRecord>) {
     let Some(CountedRecord { part, deletes }) = counted else { return };
     let counts = &mut counts[part];
-    *(if deletes { &mut counts.deleted } else { &mut counts.records }) -= 1;
+
+    if deletes {
+        counts.deleted -= 1;
+    } else {
+        counts.records -= 1;
+    }
     counts.collapsed += 1;
 }

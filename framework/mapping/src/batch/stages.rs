@@ -1,15 +1,18 @@
 //! Splits a batch into stages. A stage collects writes and deletes by target for as long as their order does
 //! not matter.
 //!
+//! A *target* is a table together with one of its mappings, and a *step* is one write, delete or truncation that a
+//! record asks for. Most batches have one stage, with one pass for each target.
+//!
 //! Invariant: the tables end up as if the records were applied one by one. Within a stage, the steps of each
 //! target are folded, deletes run before writes, and targets are written in the order of their table
 //! mappings. A step whose result would be changed by that reordering begins a new stage.
 //!
 //! A step that cannot be folded with the earlier steps of its key only moves that key to the target's next
-//! pass. The first pass has every key of the stage, so the later passes lock no further rows.
+//! *pass*. The first pass has every key of the stage, so the later passes lock no further rows.
 //!
-//! Every change remembers its place in the batch. If a table can observe the [order](super::order), the changes
-//! of a stage are sorted by that place before they are written.
+//! Every change remembers its position in the batch. If a table can observe the [order](super::order), the
+//! changes of a stage are sorted by that position before they are written.
 
 use std::sync::Arc;
 
@@ -39,10 +42,58 @@ struct TargetStage<'m, T> {
     /// The passes in the order in which they are written. There is at least one.
     passes: Vec<Pass<'m, T>>,
     /// The current pass of each key that has left the first.
-    moved: BytesMap<usize>,
+    pass_of_key: BytesMap<usize>,
     rules: OrderRules,
     has_rows: bool,
     has_deletes: bool,
+}
+
+impl<T: Table> TargetStage<'_, T> {
+    fn new(rules: OrderRules) -> Self {
+        let passes = Vec::with_capacity(1);
+        Self { passes, pass_of_key: BytesMap::default(), rules, has_rows: false, has_deletes: false }
+    }
+
+    /// Returns whether a step for the same target cannot join these changes.
+    #[inline]
+    fn must_end_before(&self, step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, is_delete: bool) -> bool {
+        // If a delete can affect rows with other keys, it must run after the earlier records and before the
+        // later ones.
+        let mixes_writes_and_deletes = if is_delete { self.has_rows } else { self.has_deletes };
+
+        step.action == RowAction::Truncate
+            || self.passes[0].clears_versions != row.clears_version
+            || (mixes_writes_and_deletes && step.mapping.table.deletes_reach_other_rows())
+    }
+
+    /// Returns whether the result could differ if a step for another target ran before these changes.
+    /// `is_later_target` says that the mapping of these changes follows that of the step.
+    fn must_not_be_overtaken(
+        &self,
+        step: &RowStep<'_, '_, T>,
+        row: &RowBuilder<'_>,
+        is_delete: bool,
+        is_later_target: bool,
+    ) -> Result<bool, Box<BadRecord>> {
+        let pass = &self.passes[0];
+        let mapping = step.mapping;
+
+        if Arc::ptr_eq(pass.mapping.real_table(), mapping.real_table()) {
+            return Ok(step.action == RowAction::Truncate
+                || self.rules.order != WriteOrder::ByKey
+                || !pass.leaves_row_alone(mapping, &row.key(step)?));
+        }
+
+        // A custom statement may touch any row.
+        if mapping.is_statement() || pass.mapping.is_statement() {
+            return Ok(true);
+        }
+
+        // A delete may touch the children of its row, unless the same record also clears those children.
+        let is_cleared = pass.mapping.replaces() && step.input.is_taken_by(pass.mapping);
+        let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
+        Ok(is_delete && self.has_rows && !is_cleared && may_be_child())
+    }
 }
 
 /// Changes to one target, with at most one change for each key if they are folded.
@@ -62,15 +113,25 @@ struct Pass<'m, T> {
 
 impl<'m, T: Table> Pass<'m, T> {
     fn new(mapping: &'m Mapping<T>, capacity: usize, clears_versions: bool) -> Self {
-        let (groups, fold) = (RowGroups::with_capacity(capacity), KeyFolder::new(mapping));
         Self {
             mapping,
-            groups,
-            fold,
+            groups: RowGroups::with_capacity(capacity),
+            fold: KeyFolder::new(mapping),
             order: Vec::new(),
             sources: Vec::new(),
             truncate: None,
             clears_versions,
+        }
+    }
+
+    /// Adds a step of a mapping that does not write by key. A delete has no encoded row.
+    #[inline]
+    fn append(&mut self, encoded: Option<RowPosition>, from: RecordPosition, position: BatchPlace) {
+        if let Some(RowPosition { group, row }) = encoded {
+            self.order.push(PlacedRow::new(RowSet::Groups, group, row, position));
+        }
+        if self.mapping.is_statement() {
+            self.sources.push(vec![from]);
         }
     }
 
@@ -80,8 +141,12 @@ impl<'m, T: Table> Pass<'m, T> {
             Some(fold) => fold.finish(self.mapping, self.groups),
             None => Changes::from_all_rows(self.groups, self.order, self.sources),
         };
+
         let mut merge = self.mapping.merge.clone();
-        merge.version = merge.version.filter(|_| !self.clears_versions);
+        if self.clears_versions {
+            merge.version = None;
+        }
+
         let is_statement = self.mapping.is_statement();
         let has_harmless_triggers = self.mapping.section.has_harmless_triggers;
         Changes {
@@ -107,24 +172,32 @@ impl<'m, T: Table> Pass<'m, T> {
 
 /// Encodes the records of a batch and sorts their changes into stages.
 pub(crate) struct StageBuilder<'m, T> {
-    /// The changes of the current stage, indexed by target.
-    open: Vec<Option<TargetStage<'m, T>>>,
-    /// The targets that have changes in the current stage.
-    used: Vec<usize>,
-    /// The place of the current step.
-    place: BatchPlace,
     /// Whether an update of a deleted row is left for the database to reject.
     pub(crate) deletes_may_fail: bool,
     /// Whether each record has stages of its own, so that records are neither merged nor reordered.
     pub(crate) is_by_record: bool,
+    /// The keys that the database treats as equal, although their bytes differ.
+    equal_keys: &'m EqualKeys,
+
+    /// The changes of the current stage, indexed by target.
+    current: Vec<Option<TargetStage<'m, T>>>,
+    /// The targets that have changes in the current stage.
+    used_targets: Vec<usize>,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
-    ordered: Option<&'m TopicRoutes<T>>,
-    done: Vec<(usize, Changes)>,
-    same: &'m EqualKeys,
+    ordered_topic: Option<&'m TopicRoutes<T>>,
+    /// The changes of the earlier stages, each with its target, in the order in which they are written.
+    finished: Vec<(usize, Changes)>,
+
+    /// The position of the current step in the batch.
+    position: BatchPlace,
+    /// A buffer for the key of the current step.
+    key: Vec<u8>,
     /// The number of bytes to reserve for the first target, which is usually the only one.
     capacity: usize,
-    /// The record counts of each batch part. `rows` has the number of rows that each part produced.
+
+    /// The record counts of each batch part.
     counts: Vec<Counts>,
+    /// The number of rows that each batch part has produced.
     rows: Vec<usize>,
     /// Whether any record had more than one step.
     has_multi_step_record: bool,
@@ -132,22 +205,20 @@ pub(crate) struct StageBuilder<'m, T> {
     /// in other records are not reported.
     has_partial_record: bool,
     bad: Vec<BadRecord>,
-    /// A buffer for the key of the current step.
-    key: Vec<u8>,
 }
 
 impl<'m, T: Table> StageBuilder<'m, T> {
-    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m EqualKeys) -> Self {
+    pub(crate) fn new(targets: usize, batch: &Batch, equal_keys: &'m EqualKeys) -> Self {
         let parts = batch.parts().len();
         Self {
-            open: (0..targets).map(|_| None).collect(),
-            used: Vec::new(),
-            place: BatchPlace::default(),
+            current: (0..targets).map(|_| None).collect(),
+            used_targets: Vec::new(),
+            position: BatchPlace::default(),
             deletes_may_fail: false,
             is_by_record: false,
-            ordered: None,
-            done: Vec::new(),
-            same,
+            ordered_topic: None,
+            finished: Vec::new(),
+            equal_keys,
             capacity: batch.bytes(),
             counts: vec![Counts::default(); parts],
             rows: vec![0; parts],
@@ -160,11 +231,13 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
     pub(crate) fn encode_part(&mut self, topic: &'m TopicRoutes<T>, index: usize, part: &Part) {
-        let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
-        if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
+        let has_several_mappings = topic.mappings().nth(1).is_some();
+        let ordered_topic = has_several_mappings.then_some(topic);
+        if ordered_topic.map(std::ptr::from_ref) != self.ordered_topic.map(std::ptr::from_ref) {
             self.end_stage();
-            self.ordered = ordered;
+            self.ordered_topic = ordered_topic;
         }
+
         let mut records = part.records();
         while self.encode_chunk(topic, index, &mut records) {}
     }
@@ -175,31 +248,32 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         &mut self,
         topic: &'m TopicRoutes<T>,
         index: usize,
-        part: &mut impl Iterator<Item = Record<'b>>,
+        records: &mut impl Iterator<Item = Record<'b>>,
     ) -> bool {
         let arena = RecordArena::default();
-        let mut records = RecordReader::new(topic, &arena);
+        let mut reader = RecordReader::new(topic, &arena);
+
         while !arena.is_full() {
-            let Some(record) = part.next() else { return false };
+            let Some(record) = records.next() else { return false };
             let from = RecordPosition { part: index, offset: record.offset() };
-            let earlier_changes = self.done.len();
+            let finished_before = self.finished.len();
+
             let mut steps = 0;
             let mut current_value = None;
-            let outcome = records.read(&record, |step, row| {
-                match step.action {
-                    _ if steps > 0 => self.has_multi_step_record = true,
-                    RowAction::Delete | RowAction::Truncate => self.counts[index].deleted += 1,
-                    _ => self.counts[index].records += 1,
-                }
-                self.rows[index] += usize::from(step.action == RowAction::Write);
+            let outcome = reader.read(&record, |step, row| {
+                self.count_step(index, step.action, steps == 0);
+
+                // A record can hold several values, such as the lines of a CSV text.
                 if current_value.replace(step.input.nth) != Some(step.input.nth) {
-                    self.place.value += 1;
+                    self.position.value += 1;
                 }
-                self.place.change += 1;
+                self.position.change += 1;
+
                 self.add_step(topic, step, row, from)?;
                 steps += 1;
                 Ok(())
             });
+
             match outcome {
                 Ok(()) => self.counts[index].skipped += usize::from(steps == 0),
                 Err(bad) => {
@@ -210,63 +284,90 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
             if self.is_by_record {
                 self.end_stage();
-                self.done[earlier_changes..].iter_mut().for_each(|(_, changes)| changes.record = Some(from));
+                for (_, changes) in &mut self.finished[finished_before..] {
+                    changes.record = Some(from);
+                }
             }
         }
+
         true
     }
 
+    /// Counts the row of a step, and its record if this is the record's first step.
+    #[inline]
+    fn count_step(&mut self, part: usize, action: RowAction, is_first: bool) {
+        if !is_first {
+            self.has_multi_step_record = true;
+        } else if matches!(action, RowAction::Delete | RowAction::Truncate) {
+            self.counts[part].deleted += 1;
+        } else {
+            self.counts[part].records += 1;
+        }
+
+        self.rows[part] += usize::from(action == RowAction::Write);
+    }
+
+    /// Returns the changes of all stages, or the bad records if there are any.
     pub(crate) fn finish(mut self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         if !self.bad.is_empty() {
             return Err(SinkError::Bad(self.bad));
         }
         self.end_stage();
+
         let mut written = Written::default();
         for ((part, counts), rows) in batch.parts().iter().zip(&self.counts).zip(self.rows) {
             written.topic(&part.topic_partition().topic).add(counts);
             written.add_rows(&part.topic_partition().topic, rows);
         }
-        for (_, changes) in &mut self.done {
+
+        for (_, changes) in &mut self.finished {
             changes.is_one_each &= !self.has_multi_step_record;
             changes.has_multi_step_record = self.has_multi_step_record;
         }
-        Ok(EncodedBatch { targets: self.done, written })
+
+        Ok(EncodedBatch { targets: self.finished, written })
     }
 
+    /// Moves the changes of the current stage to `finished`.
     fn end_stage(&mut self) {
-        self.used.sort_unstable();
-        let mut stage: Vec<(usize, Changes)> = Vec::with_capacity(self.used.len());
-        for target in self.used.drain(..) {
-            let Some(TargetStage { passes, rules, .. }) = self.open[target].take() else { continue };
+        self.used_targets.sort_unstable();
+        let mut stage: Vec<(usize, Changes)> = Vec::with_capacity(self.used_targets.len());
+        for target in self.used_targets.drain(..) {
+            let Some(TargetStage { passes, rules, .. }) = self.current[target].take() else { continue };
             for (nth, pass) in passes.into_iter().enumerate() {
                 let changes = Changes {
                     write_order: rules.order,
                     is_merged: rules.may_merge_rows,
-                    stage: self.done.len(),
+                    stage: self.finished.len(),
                     is_first_pass: nth == 0,
                     ..pass.finish()
                 };
                 stage.push((target, changes));
             }
         }
-        if self.ordered.is_some() {
+
+        if self.ordered_topic.is_some() {
             // Parent tables come before their children, so the deletes run in reverse order.
             let deleting = stage.iter_mut().rev().filter(|(_, changes)| changes.has_deletes());
-            self.done.extend(deleting.map(|(target, changes)| (*target, changes.take_deletes())));
+            self.finished.extend(deleting.map(|(target, changes)| (*target, changes.take_deletes())));
         }
-        self.done.extend(stage.into_iter().filter(|(_, changes)| !changes.is_empty()));
+        self.finished.extend(stage.into_iter().filter(|(_, changes)| !changes.is_empty()));
     }
 
     /// Returns the pass that has the latest change to the key of a step.
     #[inline]
     fn current_pass(&self, target: usize, step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> usize {
-        let Some(work) = self.open[target].as_ref().filter(|work| work.passes.len() > 1) else { return 0 };
+        let Some(stage) = self.current[target].as_ref().filter(|stage| stage.passes.len() > 1) else {
+            return 0;
+        };
+
         // An invalid key is reported when the step is encoded.
         let Ok(mut key) = row.key(step) else { return 0 };
-        self.same.replace(target, &mut key);
-        work.moved.get(&key).copied().unwrap_or_default()
+        self.equal_keys.replace(target, &mut key);
+        stage.pass_of_key.get(&key).copied().unwrap_or_default()
     }
 
+    /// Adds a step to the pass that has its key, or to the next pass if it cannot be folded there.
     fn add_step(
         &mut self,
         topic: &'m TopicRoutes<T>,
@@ -277,78 +378,69 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let Some(mapping) = topic.sections[step.section].mapping() else { return Ok(()) };
         let target = topic.targets[step.section];
         // A soft delete is an update of the row.
-        let deletes = step.action != RowAction::Write && mapping.section.soft.is_none();
-        if self.needs_new_stage(step, row, target, deletes)? {
+        let is_delete = step.action != RowAction::Write && mapping.section.soft.is_none();
+
+        if self.needs_new_stage(step, row, target, is_delete)? {
             self.end_stage();
         }
 
-        let mut pass = self.current_pass(target, step, row);
+        let mut pass_index = self.current_pass(target, step, row);
         let mut can_move = false;
         // The loop runs at most twice, because a pass accepts any step whose key it does not have.
         loop {
             // With several table mappings, all deletes of a stage run before its first pass.
-            if pass > 0 && deletes && self.ordered.is_some() {
+            if pass_index > 0 && is_delete && self.ordered_topic.is_some() {
                 self.end_stage();
-                pass = 0;
+                pass_index = 0;
             }
 
-            let stage = self.open[target].get_or_insert_with(|| {
-                self.used.push(target);
-                let passes = Vec::with_capacity(1);
-                let rules = OrderRules::new(topic, mapping);
-                TargetStage { passes, moved: BytesMap::default(), rules, has_rows: false, has_deletes: false }
+            // Open the stage and the pass for this target.
+            let stage = self.current[target].get_or_insert_with(|| {
+                self.used_targets.push(target);
+                TargetStage::new(OrderRules::new(topic, mapping))
             });
-            if pass == stage.passes.len() {
-                let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
-                let capacity = std::mem::take(&mut self.capacity)
-                    * if is_binary { ROW_BYTES_PER_BINARY_BYTE } else { 1 };
+            if pass_index == stage.passes.len() {
+                let capacity = encoded_size(std::mem::take(&mut self.capacity), step);
                 stage.passes.push(Pass::new(mapping, capacity, row.clears_version));
             }
-            if deletes {
-                stage.has_deletes = true;
-            } else {
-                stage.has_rows = true;
-            }
+            stage.has_deletes |= is_delete;
+            stage.has_rows |= !is_delete;
 
-            let work = &mut stage.passes[pass];
+            // Encode the row. That is all for a truncation, and for a mapping that does not write by key.
+            let pass = &mut stage.passes[pass_index];
             if step.action == RowAction::Truncate {
-                work.truncate = Some((from, self.place));
+                pass.truncate = Some((from, self.position));
                 return Ok(());
             }
-
-            let at = if deletes { None } else { Some(row.encode(step, &mut work.groups)?) };
-            let Some(fold) = &mut work.fold else {
-                work.order.extend(at.map(|at| PlacedRow::new(RowSet::Groups, at.group, at.row, self.place)));
-                if mapping.is_statement() {
-                    work.sources.push(vec![from]);
-                }
+            let encoded = if is_delete { None } else { Some(row.encode(step, &mut pass.groups)?) };
+            let Some(fold) = &mut pass.fold else {
+                pass.append(encoded, from, self.position);
                 return Ok(());
             };
 
+            // Fold it into the earlier changes of its key.
             let key = &mut self.key;
-            match at {
-                Some(at) => key_of(mapping, &work.groups, at, key),
+            match encoded {
+                Some(encoded) => key_of(mapping, &pass.groups, encoded, key),
                 None => *key = row.key(step)?,
             }
-            self.same.replace(target, key);
+            self.equal_keys.replace(target, key);
 
-            let counted = step
-                .is_sole()
-                .then_some(CountedRecord { part: from.part, deletes: step.action == RowAction::Delete });
+            let counted = CountedRecord { part: from.part, deletes: step.action == RowAction::Delete };
             can_move |= stage.rules.first_row_can_move;
-            let entry = FoldInput {
+            let input = FoldInput {
                 key,
                 from,
-                counted,
+                counted: step.is_sole().then_some(counted),
                 mapping,
                 row,
-                place: self.place,
+                position: self.position,
                 rules: &stage.rules,
                 can_move,
-                is_first_pass: pass == 0,
+                is_first_pass: pass_index == 0,
             };
 
-            match fold_step(fold, &entry, step, at, &work.groups, &mut self.counts)? {
+            match fold_step(fold, &input, step, encoded, &pass.groups, &mut self.counts)? {
                 FoldOutcome::NeedsNextPass => {}
                 FoldOutcome::EarlierRowStays => can_move = true,
                 FoldOutcome::RowDeleted if self.deletes_may_fail => {}
@@ -357,8 +449,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 }
                 FoldOutcome::Merged | FoldOutcome::RowDeleted => return Ok(()),
             }
-            pass += 1;
-            *stage.moved.entry(key) = pass;
+
+            pass_index += 1;
+            *stage.pass_of_key.entry(key) = pass_index;
         }
     }
 
@@ -369,67 +462,53 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         step: &RowStep<'_, '_, T>,
         row: &RowBuilder<'_>,
         target: usize,
-        deletes: bool,
+        is_delete: bool,
     ) -> Result<bool, Box<BadRecord>> {
-        let (mapping, truncates) = (step.mapping, step.action == RowAction::Truncate);
-        // If a delete can affect rows with other keys, it must run after the earlier records and before the
-        // later ones.
-        let apart = mapping.table.deletes_reach_other_rows();
-        if self.open[target].as_ref().is_some_and(|work| {
-            truncates
-                || work.passes[0].clears_versions != row.clears_version
-                || (apart && if deletes { work.has_rows } else { work.has_deletes })
-        }) {
+        if self.current[target].as_ref().is_some_and(|stage| stage.must_end_before(step, row, is_delete)) {
             return Ok(true);
         }
 
-        for other in self
-            .ordered
-            .iter()
-            .flat_map(|topic| &topic.targets)
-            .filter(|other| **other != target && (**other > target || deletes))
-        {
-            let Some(Some(stage)) = self.open.get(*other) else { continue };
-            let work = &stage.passes[0];
-            let matters = if Arc::ptr_eq(work.mapping.real_table(), mapping.real_table()) {
-                truncates
-                    || stage.rules.order != WriteOrder::ByKey
-                    || !work.leaves_row_alone(mapping, &row.key(step)?)
-            } else {
-                // A custom statement may touch any row. A delete may touch the children of its row, unless
-                // the same record also clears those children.
-                let is_cleared = work.mapping.replaces() && step.input.is_taken_by(work.mapping);
-                let may_be_child =
-                    || *other > target || work.mapping.table.behaviour().may_refer_to(&*mapping.table);
-                mapping.is_statement()
-                    || work.mapping.is_statement()
-                    || (deletes && stage.has_rows && !is_cleared && may_be_child())
-            };
-            if matters {
+        let Some(topic) = self.ordered_topic else { return Ok(false) };
+        for &other in &topic.targets {
+            // The step would overtake the changes of the later targets. A delete would overtake all writes.
+            let is_later_target = other > target;
+            if other == target || !(is_later_target || is_delete) {
+                continue;
+            }
+
+            let Some(Some(stage)) = self.current.get(other) else { continue };
+            if stage.must_not_be_overtaken(step, row, is_delete, is_later_target)? {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 }
 
-/// Folds the row that is encoded at `at`, or a delete if there is no such row.
+/// Estimates the size of the encoded rows for records of this many bytes, from the format of a step's record.
+fn encoded_size<T>(record_bytes: usize, step: &RowStep<'_, '_, T>) -> usize {
+    let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
+    if is_binary { record_bytes * ROW_BYTES_PER_BINARY_BYTE } else { record_bytes }
+}
+
+/// Folds the row that was encoded, or a delete if there is no such row.
 #[inline]
 fn fold_step<T: Table>(
     fold: &mut KeyFolder,
-    entry: &FoldInput<'_, '_, T>,
+    input: &FoldInput<'_, '_, T>,
     step: &RowStep<'_, '_, T>,
-    at: Option<RowPosition>,
+    encoded: Option<RowPosition>,
     groups: &RowGroups,
     counts: &mut [Counts],
 ) -> Result<FoldOutcome, Box<BadRecord>> {
-    let row = entry.row;
-    Ok(match at {
-        Some(at) => fold.put(entry, at, row_op(step, row), groups, counts),
+    let row = input.row;
+    Ok(match encoded {
+        Some(encoded) => fold.put(input, encoded, missing_row_action(step, row), groups, counts),
         None => {
             let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
             let cells = cells.collect::<Result<Vec<_>, _>>()?;
-            fold.delete(entry, &cells, counts)
+            fold.delete(input, &cells, counts)
         }
     })
 }
@@ -442,15 +521,18 @@ fn update_of_deleted_row<T: Table>(mapping: &Mapping<T>, step: &RowStep<'_, '_, 
 
 /// Replaces the content of `key` with the key of an encoded row.
 #[inline]
-fn key_of<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, at: RowPosition, key: &mut Vec<u8>) {
+fn key_of<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, encoded: RowPosition, key: &mut Vec<u8>) {
     key.clear();
     for column in &mapping.key {
-        append_key(&*mapping.table, *column, groups.cell(at, *column).unwrap_or_default(), key);
+        append_key(&*mapping.table, *column, groups.cell(encoded, *column).unwrap_or_default(), key);
     }
 }
 
 /// Returns what a step does if its row does not exist.
-pub(crate) fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> MissingRowAction {
+pub(crate) fn missing_row_action<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    row: &RowBuilder<'_>,
+) -> MissingRowAction {
     let mapping = step.mapping;
     let is_whole = || {
         mapping

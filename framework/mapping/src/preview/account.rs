@@ -1,13 +1,15 @@
-//! Reports which of the configured field paths a sample of records has, and which fields are not written.
-//! This finds data that would be missing although no record is bad.
+//! Builds the field report of a sample of records, which the public API calls an [`Account`].
 //!
-//! The report contains field names, but never values.
+//! The report says which of the configured field paths the records have, and which of their fields are not
+//! written. It finds data that would be missing although no record is bad, such as after a misspelled path.
+//! It contains field names, but never values.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::internal::config::nearest;
 use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::Path;
 use oncesink_engine::{Account, FieldPathMatch, Reason, Record};
 
 use super::ambiguous::{self, MisreadDetector};
@@ -28,7 +30,6 @@ use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::table::column::Table;
 use crate::value;
-use oncesink_engine::internal::path::Path;
 
 /// The maximum number of rows that are examined in one record.
 const ROWS_MAX: usize = 10;
@@ -36,21 +37,37 @@ const ROWS_MAX: usize = 10;
 /// because a running sink asks repeatedly, with many records.
 const RECORDS_FOR_FIELDS: usize = 20;
 
-/// The sampled data that one table mapping received, grouped by the root of a field path.
+/// What a sample of records has shown about a topic's mappings.
+struct TopicSample<'r> {
+    /// One sample for each section of the topic's configuration.
+    sections: Vec<MappingSample<'r>>,
+    known_fields: KnownFields<'r>,
+    /// The nested fields that are silently dropped.
+    dropped_fields: Vec<String>,
+    /// Whether the records are the change events of a tool such as Debezium.
+    are_change_events: bool,
+}
+
+/// The sampled data that one table mapping received.
 #[derive(Default)]
-struct SamplesByPathRoot<'r> {
+struct MappingSample<'r> {
+    // A field path begins at one of these four roots.
     values: Vec<PathRoot<'r>>,
     rows: Vec<PathRoot<'r>>,
     keys: Vec<PathRoot<'r>>,
     headers: Vec<PathRoot<'r>>,
-    readings: MisreadDetector,
+
+    misread_values: MisreadDetector,
     notations: NotationDetector,
     changes: SampledChanges,
     hides_snapshots: bool,
-    lost_cascades: Option<(String, String)>,
+    lost_cascades: Option<NamedWarning>,
     /// The first row that seems to be in a field which `unknown_fields` ignores.
     ignored_row: Option<WrappedRow>,
 }
+
+/// The name under which a warning is logged only once, and its text.
+type NamedWarning = (String, String);
 
 impl<T: Table> TopicMappings<T> {
     /// Reports which of the configured field paths these records of a topic have. Returns `None` if the topic
@@ -58,89 +75,88 @@ impl<T: Table> TopicMappings<T> {
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
         let arena = RecordArena::default();
-        let mut seen: Vec<SamplesByPathRoot<'_>> =
-            topic.sections.iter().map(|_| SamplesByPathRoot::default()).collect();
-        let mut left = Vec::new();
-        let mut known = BTreeMap::new();
-        let mut router = RecordRouter::new(topic, &arena);
+        let sample = TopicSample::take(topic, records, &arena);
 
+        let mut path_matches = Vec::new();
+        let mut warnings = Vec::new();
+        for (section, sample) in topic.sections.iter().zip(&sample.sections) {
+            let Some(mapping) = section.mapping() else { continue };
+            warnings.extend(sample.warnings(topic, mapping));
+            path_matches.extend(sample.path_matches(mapping));
+        }
+
+        // Several mappings of one table can have the same warning.
+        warnings.dedup();
+        warnings.extend(super::incomplete::warnings(topic, records));
+
+        let mut report = Account::new(path_matches, sample.dropped_fields);
+        let taken_fields = sample.known_fields.values().filter(|is_known| **is_known).count();
+        report.fields = Some((taken_fields, sample.known_fields.len()));
+        report.misread = warnings;
+        report.envelope_warnings = super::envelopes::warnings(topic, records);
+        report.without_schema = topic.without_schema(records);
+        if !records.is_empty() {
+            report.unmet = unmatched_mappings(topic, &sample.sections, sample.are_change_events);
+        }
+
+        describe_configuration(topic, &mut report);
+        Some(report)
+    }
+}
+
+/// Fills in the parts of the report that do not depend on the records.
+fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account) {
+    report.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
+        UnknownFieldPolicy::Column(column) => Some(mapping.table.columns()[column].name.clone()),
+        _ => None,
+    });
+
+    report.has_conditions = topic
+        .mappings()
+        .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
+    report.has_ambiguous_columns = topic.mappings().any(|mapping| {
+        ambiguous::columns(mapping).next().is_some()
+            || mapping.has_source_version()
+            || disabled_actions(mapping).next().is_some()
+            || !mapping.section.excluded.is_empty()
+    });
+    report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
+}
+
+impl<'r> TopicSample<'r> {
+    /// Routes the records to their mappings, and collects what each mapping receives.
+    fn take<T: Table>(topic: &'r TopicRoutes<T>, records: &'r [Record<'_>], arena: &'r RecordArena) -> Self {
         let mut values = records.iter().take(RECORDS_FOR_FIELDS).filter_map(Record::value);
         let are_change_events =
             values.any(|value| str::from_utf8(value).ok().and_then(change_tool).is_some());
+        let mut sample = Self {
+            sections: topic.sections.iter().map(|_| MappingSample::default()).collect(),
+            known_fields: BTreeMap::new(),
+            dropped_fields: Vec::new(),
+            are_change_events,
+        };
 
-        let names_places =
+        let has_field_paths =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
-        for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
+        let limit = if has_field_paths { usize::MAX } else { RECORDS_FOR_FIELDS };
+
+        let mut router = RecordRouter::new(topic, arena);
+        for record in records.iter().take(limit) {
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
                 if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
                     return Ok(());
                 }
-                note_known_fields(step, &mut known)
+
+                note_known_fields(step, &mut sample.known_fields)
                     .map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
-                seen[step.section].add(step);
-                seen[step.section].readings.note(step, &arena);
-                seen[step.section].notations.note(step, &arena);
-                seen[step.section].changes.note(step);
-                collect_dropped_fields(step, are_change_events, &mut left);
+                sample.sections[step.section].add(step, arena);
+                collect_dropped_fields(step, are_change_events, &mut sample.dropped_fields);
                 Ok(())
             });
         }
 
-        let mut places = Vec::new();
-        let mut misread = Vec::new();
-        for (mapping, seen) in
-            topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
-        {
-            misread.extend(seen.readings.warnings(mapping));
-            misread.extend(seen.notations.warnings(mapping));
-            misread.extend(seen.changes.warnings(topic, mapping));
-            if seen.hides_snapshots {
-                misread.push(mapping.hidden_snapshot_warning());
-            }
-            misread.extend(seen.lost_cascades.clone());
-            misread.extend(seen.ignored_row_warning(mapping));
-            let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.places());
-            misread.extend(delete_paths.filter_map(|path| seen.absent_delete_path_warning(path)));
-            let sampled_rows = seen.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
-            misread.extend(super::excluded::warnings(mapping, sampled_rows));
-
-            let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
-            places.extend(
-                rows.map(|path| {
-                    seen.best_match(mapping, "", &[FieldPath::Record(Path::Value(path.clone()))])
-                }),
-            );
-            places.extend(mapping.places.iter().map(|(column, places)| {
-                seen.best_match(mapping, &mapping.table.columns()[*column].name, places)
-            }));
-        }
-
-        let mut account = Account::new(places, left);
-        account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
-        account.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
-            UnknownFieldPolicy::Column(column) => Some(mapping.table.columns()[column].name.clone()),
-            _ => None,
-        });
-        account.has_conditions = topic
-            .mappings()
-            .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
-        account.has_ambiguous_columns =
-            topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
-        account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
-        account.has_ambiguous_columns |= topic.mappings().flat_map(disabled_actions).next().is_some();
-        account.has_ambiguous_columns |= topic.mappings().any(|mapping| !mapping.section.excluded.is_empty());
-        // Several mappings of one table can have the same warning.
-        misread.dedup();
-        account.misread = misread;
-        account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
-        account.misread.extend(super::incomplete::warnings(topic, records));
-        account.envelope_warnings = super::envelopes::warnings(topic, records);
-        if !records.is_empty() {
-            account.unmet = unmatched_mappings(topic, &seen, are_change_events);
-        }
-        account.without_schema = topic.without_schema(records);
-        Some(account)
+        sample
     }
 }
 
@@ -172,22 +188,33 @@ fn note_known_fields<'b, T: Table>(
     Ok(())
 }
 
-impl<'r> SamplesByPathRoot<'r> {
-    fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
-        let input = step.input;
+impl<'r> MappingSample<'r> {
+    fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>, arena: &'r RecordArena) {
         self.hides_snapshots |= step.hides_snapshots();
         self.lost_cascades = self.lost_cascades.take().or_else(|| lost_cascades(step));
+
         let ignores_fields =
             step.action == RowAction::Write && step.mapping.unknown == UnknownFieldPolicy::Ignore;
         if ignores_fields && self.ignored_row.is_none() && self.rows.len() < RECORDS_FOR_FIELDS {
             self.ignored_row = step.wrapped_row();
         }
-        self.rows.extend(
-            step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),
-        );
+
+        self.add_roots(step);
+        self.misread_values.note(step, arena);
+        self.notations.note(step, arena);
+        self.changes.note(step);
+    }
+
+    /// Remembers the row of a step. The first step of a value also adds the value, the key and the headers.
+    fn add_roots<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
+        if step.action == RowAction::Write {
+            self.rows.extend(step.row().map(|row| PathRoot::Json(row.raw)));
+        }
         if step.element > Some(0) || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
             return;
         }
+
+        let input = step.input;
         self.values.extend(input.value.map(|value| PathRoot::Json(value.node().raw)));
         self.keys.extend(match input.key {
             Ok(RecordKey::Text(_)) => Some(PathRoot::Json("\"\"")),
@@ -198,8 +225,40 @@ impl<'r> SamplesByPathRoot<'r> {
         ));
     }
 
+    /// Returns the warnings about values that the mapping may misread or lose.
+    fn warnings<T: Table>(&self, topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Vec<NamedWarning> {
+        let mut warnings = Vec::new();
+        warnings.extend(self.misread_values.warnings(mapping));
+        warnings.extend(self.notations.warnings(mapping));
+        warnings.extend(self.changes.warnings(topic, mapping));
+        if self.hides_snapshots {
+            warnings.push(mapping.hidden_snapshot_warning());
+        }
+        warnings.extend(self.lost_cascades.clone());
+        warnings.extend(self.ignored_row_warning(mapping));
+
+        let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.places());
+        warnings.extend(delete_paths.filter_map(|path| self.absent_delete_path_warning(path)));
+
+        let sampled_rows = self.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
+        warnings.extend(super::excluded::warnings(mapping, sampled_rows));
+        warnings
+    }
+
+    /// Returns how many records have the field path of the option `rows`, and that of each column.
+    fn path_matches<T: Table>(&self, mapping: &Mapping<T>) -> Vec<FieldPathMatch> {
+        let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
+        let of_rows =
+            rows.map(|path| self.best_match(mapping, "", &[FieldPath::Record(Path::Value(path.clone()))]));
+
+        let of_columns = mapping.places.iter().map(|(column, field_paths)| {
+            self.best_match(mapping, &mapping.table.columns()[*column].name, field_paths)
+        });
+        of_rows.chain(of_columns).collect()
+    }
+
     /// Returns a named warning if columns stay empty in the whole sample, because their fields are nested.
-    fn ignored_row_warning<T: Table>(&self, mapping: &Mapping<T>) -> Option<(String, String)> {
+    fn ignored_row_warning<T: Table>(&self, mapping: &Mapping<T>) -> Option<NamedWarning> {
         let wrapped = self.ignored_row.as_ref()?;
         let is_at_top =
             |field: &String| self.rows.iter().any(|row| row.at(std::slice::from_ref(field)).is_some());
@@ -216,7 +275,7 @@ impl<'r> SamplesByPathRoot<'r> {
     }
 
     /// Returns a named warning if no sampled value has this field path of `delete_when`.
-    fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<(String, String)> {
+    fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<NamedWarning> {
         let FieldPath::Record(Path::Value(names)) = path else { return None };
         if self.values.is_empty() || self.values.iter().any(|value| value.at(names).is_some()) {
             return None;
@@ -236,24 +295,27 @@ impl<'r> SamplesByPathRoot<'r> {
         &self,
         mapping: &Mapping<T>,
         column: &str,
-        places: &[FieldPath],
+        field_paths: &[FieldPath],
     ) -> FieldPathMatch {
-        let one = |place: &FieldPath| {
-            let (roots, names) = match (mapping.in_row(place), place) {
+        let count = |path: &FieldPath| {
+            let (roots, names) = match (mapping.in_row(path), path) {
                 (Some(names), _) => (&self.rows, names),
                 (_, FieldPath::Record(Path::Key(names))) => (&self.keys, &names[..]),
                 (_, FieldPath::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
                 (_, FieldPath::Record(Path::Value(names))) => (&self.values, &names[..]),
                 _ => (&self.values, &[][..]),
             };
+
             let found = roots.iter().filter(|root| root.at(names).is_some()).count();
-            let instead = if found == 0 { describe_alternatives(place, names, roots) } else { String::new() };
-            FieldPathMatch::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
+            let instead = if found == 0 { describe_alternatives(path, names, roots) } else { String::new() };
+            FieldPathMatch::new(column.to_owned(), path.to_string(), found, roots.len(), instead)
         };
-        places[1..]
+
+        let first = count(&field_paths[0]);
+        field_paths[1..]
             .iter()
-            .map(one)
-            .fold(one(&places[0]), |best, met| if met.found > best.found { met } else { best })
+            .map(count)
+            .fold(first, |best, next| if next.found > best.found { next } else { best })
     }
 }
 
@@ -267,9 +329,10 @@ impl PathRoot<'_> {
     fn at(&self, names: &[String]) -> Option<&str> {
         match self {
             Self::Json(raw) => below(raw, names),
-            Self::Headers(there) => {
-                names.first().and_then(|name| there.iter().find(|one| *one == name)).map(String::as_str)
-            }
+            Self::Headers(headers) => names
+                .first()
+                .and_then(|name| headers.iter().find(|header| *header == name))
+                .map(String::as_str),
         }
     }
 }
@@ -278,65 +341,68 @@ impl PathRoot<'_> {
 fn describe_alternatives(path: &FieldPath, names: &[String], roots: &[PathRoot<'_>]) -> String {
     let root = match path {
         FieldPath::Record(Path::Header(_)) => {
-            let mut there = Vec::new();
+            let mut present = Vec::new();
             for root in roots {
                 if let PathRoot::Headers(headers) = root {
-                    headers.iter().for_each(|name| add(&mut there, name));
+                    headers.iter().for_each(|name| add_name(&mut present, name));
                 }
             }
-            return describe_fields("a record", &there, names.last());
+            return describe_fields("a record", &present, names.last());
         }
         FieldPath::Record(Path::Key(_)) => "the key",
         FieldPath::Row(_) => "the row",
         _ => "the value",
     };
+
     for depth in (0..names.len()).rev() {
         let above = names.get(..depth).unwrap_or_default();
-        let place = above.last().map_or(root, String::as_str);
-        let mut there: Vec<String> = Vec::new();
+        let parent = above.last().map_or(root, String::as_str);
+        let mut present: Vec<String> = Vec::new();
         let mut shape = None;
         for raw in roots.iter().filter_map(|root| root.at(above)) {
             match fields(raw) {
-                Ok(fields) => fields.iter().for_each(|(name, _)| add(&mut there, name)),
+                Ok(fields) => fields.iter().for_each(|(name, _)| add_name(&mut present, name)),
                 Err(_) if value::is_null(raw) => {}
                 Err(_) => shape = Some(value::shape(raw)),
             }
         }
+
         match shape {
-            _ if !there.is_empty() => return describe_fields(place, &there, names.get(depth)),
-            Some(shape) => return format!("{} is {shape}", names::kept(place)),
+            _ if !present.is_empty() => return describe_fields(parent, &present, names.get(depth)),
+            Some(shape) => return format!("{} is {shape}", names::kept(parent)),
             None => {}
         }
     }
     String::new()
 }
 
-fn add(there: &mut Vec<String>, name: &str) {
-    if there.len() <= names::SHOWN && !there.iter().any(|one| one == name) {
-        there.push(names::kept(name));
+/// Adds a name to a list for a message, unless it is there already or the list is too long to be shown.
+fn add_name(present: &mut Vec<String>, name: &str) {
+    if present.len() <= names::SHOWN && !present.iter().any(|one| one == name) {
+        present.push(names::kept(name));
     }
 }
 
 /// Returns a hint such as `customer has id, name, address; did you mean name?`.
-fn describe_fields(place: &str, there: &[String], wanted: Option<&String>) -> String {
-    if there.is_empty() {
-        return format!("{} has no fields", names::kept(place));
+fn describe_fields(parent: &str, present: &[String], wanted: Option<&String>) -> String {
+    if present.is_empty() {
+        return format!("{} has no fields", names::kept(parent));
     }
-    let near = wanted.and_then(|wanted| nearest(wanted, there.iter().map(String::as_str)));
+    let near = wanted.and_then(|wanted| nearest(wanted, present.iter().map(String::as_str)));
     let near = near.map(|near| format!("; did you mean {near}?")).unwrap_or_default();
-    format!("{} has {}{near}", names::kept(place), names::list(there.iter().map(String::as_str)))
+    format!("{} has {}{near}", names::kept(parent), names::list(present.iter().map(String::as_str)))
 }
 
 /// Names the mappings whose `when` no record has met. A mistake there can drop records without any error.
 fn unmatched_mappings<T: Table>(
     topic: &TopicRoutes<T>,
-    seen: &[SamplesByPathRoot<'_>],
+    samples: &[MappingSample<'_>],
     are_change_events: bool,
 ) -> Vec<String> {
-    let mappings = topic.sections.iter().zip(seen).zip(1..);
+    let mappings = topic.sections.iter().zip(samples).zip(1..);
     let (matched, unmatched): (Vec<_>, Vec<_>) = mappings
-        .filter_map(|((section, seen), nth)| Some((nth, section.mapping()?, seen)))
-        .partition(|(_, _, seen)| !seen.headers.is_empty());
+        .filter_map(|((section, sample), nth)| Some((nth, section.mapping()?, sample)))
+        .partition(|(_, _, sample)| !sample.headers.is_empty());
 
     let mut names = Vec::new();
     for (nth, mapping, _) in unmatched {
@@ -355,7 +421,11 @@ fn unmatched_mappings<T: Table>(
 /// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
 /// configuration does not say what to do with them. The fields around the row of a change event are only
 /// metadata.
-fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, is_change_event: bool, out: &mut Vec<String>) {
+fn collect_dropped_fields<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    is_change_event: bool,
+    dropped: &mut Vec<String>,
+) {
     let mapping = step.mapping;
     if mapping.checks_nested_fields
         || mapping.absent.is_some()
@@ -363,27 +433,33 @@ fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, is_change_event: 
     {
         return;
     }
+
     for (slot, used) in &mapping.projections {
         let name = &mapping.slots[*slot];
-        let raw = step
-            .row()
-            .filter(|_| !step.is_taken(name) && !mapping.flattens(name))
-            .and_then(|row| below(row.raw, std::slice::from_ref(name)));
-        if let Some(Ok(Some(left))) = raw.map(|raw| used.unmapped(raw)) {
-            paths(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
+        if step.is_taken(name) || mapping.flattens(name) {
+            continue;
+        }
+
+        let raw = step.row().and_then(|row| below(row.raw, std::slice::from_ref(name)));
+        if let Some(Ok(Some(unmapped))) = raw.map(|raw| used.unmapped(raw)) {
+            paths(&[(Cow::Borrowed(name.as_str()), unmapped)])
+                .iter()
+                .for_each(|path| add_name(dropped, path));
         }
     }
+
     if let (Some(used), Some(Ok(members))) =
         (step.input.outer_projection(), step.input.value.map(|value| value.members()))
         && !is_change_event
     {
         paths(&used.unmapped_of(members).unwrap_or_default())
             .iter()
-            .for_each(|place| add(out, &format!("value.{place}")));
+            .for_each(|path| add_name(dropped, &format!("value.{path}")));
     }
+
     if let Some(fields) = step.input.key.as_ref().ok().and_then(RecordKey::members) {
-        let mut left = mapping.key_projection.unmapped_of(fields).unwrap_or_default();
-        left.retain(|(name, _)| mapping.key_projection.reads(name));
-        paths(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
+        let mut unmapped = mapping.key_projection.unmapped_of(fields).unwrap_or_default();
+        unmapped.retain(|(name, _)| mapping.key_projection.reads(name));
+        paths(&unmapped).iter().for_each(|path| add_name(dropped, &format!("key.{path}")));
     }
 }

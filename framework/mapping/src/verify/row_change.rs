@@ -12,7 +12,7 @@ use super::destination::DestinationTable;
 use crate::batch::encode::TopicMappings;
 use crate::batch::fold::MissingRowAction;
 use crate::batch::merge::RowVersion;
-use crate::batch::stages::row_op;
+use crate::batch::stages::missing_row_action;
 use crate::decode::arena::RecordArena;
 use crate::map::row::RowBuilder;
 use crate::route::step::{RowAction, RowStep};
@@ -278,7 +278,7 @@ fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Chang
         }
         (RowAction::Write, Mode::Insert) => ChangeAction::Insert,
         (RowAction::Write, Mode::InsertIgnore) => ChangeAction::InsertIgnore,
-        _ => match row_op(step, row) {
+        _ => match missing_row_action(step, row) {
             MissingRowAction::Upsert => ChangeAction::Upsert,
             MissingRowAction::Update => ChangeAction::Update,
             MissingRowAction::UpdateIfExists => ChangeAction::UpdateIfExists,
