@@ -1,7 +1,7 @@
-//! Makes one call of a handler.
+//! Makes one call of a handler, and decides what its error means for the writer.
 //!
-//! The engine's [`CallSupervisor`] finds the faults of the call, as it does for a custom sink. A handler also
-//! cannot choose the class of a failure, and its record is often known.
+//! The engine's [`CallSupervisor`] applies the time limit and catches a panic or a stray COMMIT, as it does for a
+//! custom sink. Unlike a custom sink, a handler does not classify its errors, so this module does.
 
 use std::sync::Arc;
 
@@ -31,26 +31,43 @@ impl<D: HandlerDatabase> TopicHandler<D> {
             self.route.call_next(D::connection(tx), inputs).await.map_err(HandlerError::into_sink_error)
         };
         let ended = self.calls.run(records, call).await;
-        let result = self.calls.examine(ended, records, D::probe(tx)).await;
+        let Err(error) = self.calls.examine(ended, records, D::probe(tx)).await else { return Ok(()) };
 
-        let error = match result {
-            Ok(()) => return Ok(()),
-            Err(SinkError::Failed(failure)) if is_of_call::<D>(tx, &failure).await => {
-                custom_sink::unavailable(failure.to_string()).into()
-            }
-            Err(error) if custom_sink::is_rejection(&error) => {
-                failure_behind_rejection::<D>(tx).await.map_or(error, SinkError::from)
-            }
-            Err(error) => error,
-        };
-        Err(if let [record] = records { attribute_to(error, record) } else { error })
+        let error = reclassify::<D>(tx, error).await;
+        match records {
+            [record] => Err(attribute_to(error, record)),
+            _ => Err(error),
+        }
     }
 }
 
-/// Returns whether a failure should make one record wait, instead of holding up its whole transaction.
-async fn is_of_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Failure) -> bool {
+/// Turns the errors that should make a record wait, instead of failing it or its whole transaction, into such a
+/// wait. Returns all other errors unchanged.
+async fn reclassify<D: HandlerDatabase>(tx: &mut D::Tx, error: SinkError) -> SinkError {
+    if let SinkError::Failed(failure) = &error
+        && affects_only_this_call::<D>(tx, failure).await
+    {
+        return custom_sink::unavailable(failure.to_string()).into();
+    }
+
+    if custom_sink::is_rejection(&error)
+        && let Some(failure) = failure_behind_rejection::<D>(tx).await
+    {
+        return failure.into();
+    }
+
+    error
+}
+
+/// Returns whether a failure concerns only what this call has used, so that other records can be written.
+async fn affects_only_this_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Failure) -> bool {
+    // The writer finds the record that has caused such a failure by itself.
+    if custom_sink::needs_search(failure) {
+        return false;
+    }
+
     match failure.class {
-        _ if custom_sink::needs_search(failure) => false,
+        // The call has used a table or a column that does not exist.
         Class::StaleCatalog => true,
         // The error may come from another connection, such as one of the application's pool.
         Class::Transient if failure.sql_state.is_none() => match D::probe(tx) {

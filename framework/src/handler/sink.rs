@@ -1,5 +1,8 @@
 //! The [`Sink`] that calls handlers.
 //!
+//! A batch is decoded first, and its handlers are then called inside the writer's transaction. A handler can hide
+//! a database error and reject its record instead. A rejection is therefore confirmed by calling the handler again.
+//!
 //! Invariant: handlers see the records in the order of the batch, on which the writer's rules for rejected
 //! records rely.
 
@@ -9,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::{self, AfterCommit};
-use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
+use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Record, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
 use super::call::TopicHandler;
@@ -34,7 +37,9 @@ pub struct HandlerSink<D: HandlerDatabase> {
 
 /// Consecutive parts of a batch that have the same handler.
 struct DecodedParts {
-    route: usize,
+    /// The index of the handler.
+    handler: usize,
+    /// The indexes of the parts in the batch.
     parts: Range<usize>,
     inputs: Inputs,
 }
@@ -44,31 +49,39 @@ type DecodedBatch = Mutex<Option<Vec<DecodedParts>>>;
 
 impl<D: HandlerDatabase> HandlerSink<D> {
     /// Returns the index of the handler that names the topic, or else of the first whose pattern matches.
-    fn route_of(&self, topic: &str) -> Result<usize, Failure> {
+    fn handler_index(&self, topic: &str) -> Result<usize, Failure> {
         let named = self.handlers.iter().position(|handler| handler.topics.is_named(topic));
         named
             .or_else(|| self.handlers.iter().position(|handler| handler.topics.select(topic)))
             .ok_or_else(|| Failure::configuration(format!("no handler is registered for topic {topic:?}")))
     }
 
+    /// Decodes each record into the input of its handler, or returns all records that cannot be decoded.
     fn decode(&self, batch: &Batch) -> Result<Vec<DecodedParts>, SinkError> {
-        let routes = batch.parts().iter().map(|part| self.route_of(&part.topic_partition().topic));
-        let routes = routes.collect::<Result<Vec<_>, _>>()?;
-        let (mut decoded, mut bad, mut next) = (Vec::new(), Vec::new(), 0);
-        for same in routes.chunk_by(usize::eq) {
-            let (route, parts) = (same[0], next..next + same.len());
-            next = parts.end;
-            let inputs = self.handlers[route].route.decode(&batch.parts()[parts.clone()], &mut bad)?;
-            decoded.push(DecodedParts { route, parts, inputs });
+        let handlers = batch.parts().iter().map(|part| self.handler_index(&part.topic_partition().topic));
+        let handlers = handlers.collect::<Result<Vec<_>, _>>()?;
+
+        let mut decoded = Vec::new();
+        let mut bad = Vec::new();
+        let mut next_part = 0;
+        for same_handler in handlers.chunk_by(usize::eq) {
+            let handler = same_handler[0];
+            let parts = next_part..next_part + same_handler.len();
+            next_part = parts.end;
+
+            let inputs = self.handlers[handler].route.decode(&batch.parts()[parts.clone()], &mut bad)?;
+            decoded.push(DecodedParts { handler, parts, inputs });
         }
+
         if bad.is_empty() { Ok(decoded) } else { Err(SinkError::Bad(bad)) }
     }
 
+    /// Returns whether one of the handlers takes a single record in each call, instead of a batch.
     fn has_record_handler(&self, decoded: &[DecodedParts]) -> bool {
-        decoded.iter().any(|parts| !self.handlers[parts.route].route.is_batch())
+        decoded.iter().any(|parts| !self.handlers[parts.handler].route.is_batch())
     }
 
-    /// Returns the work that the handlers have registered for after the commit.
+    /// Calls the handlers in the order of the batch. Returns the futures that they have registered for after the commit.
     async fn call_handlers(
         &self,
         tx: &mut D::Tx,
@@ -77,22 +90,31 @@ impl<D: HandlerDatabase> HandlerSink<D> {
     ) -> Result<Vec<AfterCommit>, SinkError> {
         let outbox = D::outbox(tx);
         let calls = async {
-            for DecodedParts { route, parts, mut inputs } in decoded {
-                let handler = &self.handlers[route];
-                let records = Vec::from_iter(batch.parts()[parts].iter().flat_map(Part::records));
+            for DecodedParts { handler, parts, mut inputs } in decoded {
+                let handler = &self.handlers[handler];
+                let records: Vec<_> = batch.parts()[parts].iter().flat_map(Part::records).collect();
                 let per_call = if handler.route.is_batch() { usize::MAX } else { 1 };
+
                 for records in records.chunks(per_call) {
                     handler.call(tx, &mut inputs, records).await?;
                 }
             }
             Ok(())
         };
+
         context::run_calls(outbox, calls).await
     }
 
-    /// Repeats the calls in a transaction that cannot commit, and fails if a successful one ends it. The calls
-    /// after that one have then committed their rows, so the writer must not retry them.
-    async fn check_each_call(&self, tx: &mut D::Tx, batch: &Batch, took: Duration) -> Result<(), SinkError> {
+    /// Finds out whether a handler has ended the transaction with its own COMMIT or ROLLBACK, although its call
+    /// succeeded. The later calls have then committed their rows, so the writer must not retry them.
+    ///
+    /// The calls are repeated in a transaction that cannot commit. `took` is the time that they took before.
+    async fn find_stray_commit(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+        took: Duration,
+    ) -> Result<(), SinkError> {
         D::restart_without_conflicts(tx, 2 * took + CONFIRMATION_WAIT).await?;
 
         match self.call_handlers(tx, batch, self.decode(batch)?).await {
@@ -106,7 +128,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
     /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
     ///
     /// A limited retry is checked as well, because any of its attempts may become a rejection.
-    async fn confirm(
+    async fn confirm_rejection(
         &self,
         tx: &mut D::Tx,
         batch: &Batch,
@@ -114,40 +136,28 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         took: Duration,
     ) -> SinkError {
         let Some(first) = batch.records().next() else { return rejection };
-        let alone = custom_sink::first_record_alone(batch);
-        let first_position = (first.topic_partition().clone(), first.offset());
-        let batch = match &rejection {
-            SinkError::Bad(records) if records.len() > 1 => batch,
-            SinkError::Bad(records)
-                if records
-                    .iter()
-                    .any(|bad| bad.place == *first.topic_partition() && bad.offset == first.offset()) =>
-            {
-                &alone
-            }
-            error if custom_sink::record_with_retry_limit(error) == Some(first_position) => &alone,
+        let only_first = custom_sink::first_record_alone(batch);
+        let batch = if matches!(&rejection, SinkError::Bad(records) if records.len() > 1) {
+            batch
+        } else if is_about(&rejection, &first) {
+            &only_first
+        } else {
             // The writer has this record judged again when it is the first of its transaction.
-            _ => return rejection,
+            return rejection;
         };
 
-        let patience = 2 * took + CONFIRMATION_WAIT;
-        match D::restart_without_conflicts(tx, patience).await {
+        let time_limit = 2 * took + CONFIRMATION_WAIT;
+        match D::restart_without_conflicts(tx, time_limit).await {
             Ok(true) => {}
+            // This database cannot hide a conflict from us, so the rejection stands.
             Ok(false) => return rejection,
             Err(failure) => return failure.into(),
         }
 
         let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
-        match tokio::time::timeout(patience, repeated).await {
+        match tokio::time::timeout(time_limit, repeated).await {
             Ok(Err(error)) => error,
-            Ok(Ok(_)) => {
-                let conflict = Failure::new(
-                    Class::Transient,
-                    "the handler rejected a record because of a concurrent transaction",
-                );
-                Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
-                    .into()
-            }
+            Ok(Ok(_)) => hidden_conflict().into(),
             Err(_) => {
                 let waiting = custom_sink::cancelled(
                     "the handler's rejection could not be confirmed, probably because another transaction holds a lock",
@@ -158,6 +168,24 @@ impl<D: HandlerDatabase> HandlerSink<D> {
     }
 }
 
+/// Returns whether a rejection or a limited retry names this record.
+fn is_about(error: &SinkError, record: &Record<'_>) -> bool {
+    let place = record.topic_partition();
+    let offset = record.offset();
+
+    match error {
+        SinkError::Bad(records) => records.iter().any(|bad| bad.place == *place && bad.offset == offset),
+        _ => custom_sink::record_with_retry_limit(error) == Some((place.clone(), offset)),
+    }
+}
+
+/// Returns the failure for a rejection that did not recur. The writer retries it like any other conflict.
+fn hidden_conflict() -> Failure {
+    let conflict =
+        Failure::new(Class::Transient, "the handler rejected a record because of a concurrent transaction");
+    Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
+}
+
 #[async_trait]
 impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     const KIND: &'static str = KIND;
@@ -165,7 +193,7 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     type Config = Self;
 
     async fn open(config: Self, topics: &[String], _: &mut D::Tx) -> Result<Self, SinkError> {
-        topics.iter().try_for_each(|topic| config.route_of(topic).map(drop))?;
+        topics.iter().try_for_each(|topic| config.handler_index(topic).map(drop))?;
         Ok(config)
     }
 
@@ -187,15 +215,17 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let decoded = batch.encoded::<DecodedBatch>().and_then(|decoded| decoded.lock().ok()?.take());
         let decoded = decoded.map_or_else(|| self.decode(batch), Ok)?;
+
         if batch.len() > 1 && self.has_record_handler(&decoded) {
             D::shorten_lock_waits(tx).await?;
         }
+
         let began = Instant::now();
         let called = self.call_handlers(tx, batch, decoded).await;
         let took = began.elapsed();
 
         if D::suspects_earlier_call(tx) {
-            self.check_each_call(tx, batch, took).await?;
+            self.find_stray_commit(tx, batch, took).await?;
         }
 
         match called {
@@ -207,7 +237,7 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
                 if custom_sink::is_rejection(&error)
                     || custom_sink::record_with_retry_limit(&error).is_some() =>
             {
-                Err(self.confirm(tx, batch, error, took).await)
+                Err(self.confirm_rejection(tx, batch, error, took).await)
             }
             Err(error) => Err(error),
         }

@@ -66,7 +66,12 @@ impl ConsumerProgress {
     }
 
     /// Names the quota in the log, and as the reason for each partition that has long received nothing.
-    pub(super) fn report_throttling(&mut self, starved: &HashSet<&TopicPartition>, sink_name: &str, live: &LiveSink) {
+    pub(super) fn report_throttling(
+        &mut self,
+        starved: &HashSet<&TopicPartition>,
+        sink_name: &str,
+        live: &LiveSink,
+    ) {
         let now = Instant::now();
         if self.last_quota_warning.is_none_or(|last| now >= last + QUOTA_WARNING_EVERY) {
             self.last_quota_warning = Some(now);
@@ -76,7 +81,14 @@ impl ConsumerProgress {
         for &place in starved {
             if self.watchdog.stalled_for(&Activity::Fetch(place.clone()), now) >= THROTTLED_WAIT_MAX {
                 let mut stalls = live.stall_table();
-                stalls.raise_expiring_stall(RESPONSE_GAP_MAX, place.into(), StallCause::Kafka, "", THROTTLED, now);
+                stalls.raise_expiring_stall(
+                    RESPONSE_GAP_MAX,
+                    place.into(),
+                    StallCause::Kafka,
+                    "",
+                    THROTTLED,
+                    now,
+                );
             }
         }
     }
