@@ -12,6 +12,12 @@ use crate::sink::Step;
 use crate::store::script::Replies;
 use crate::store::{Tx, classify, ignored};
 
+/// The check for one statement of a script, and the step that the statement belongs to.
+pub(super) struct ExpectedReply<'p> {
+    pub(super) step: &'p Step<'p>,
+    pub(super) check: Check<'p>,
+}
+
 /// What the reply to a statement must show.
 pub(super) enum Check<'p> {
     Nothing,
@@ -28,8 +34,8 @@ pub(super) enum Check<'p> {
 }
 
 /// Returns whether a reply shows that the script has relied on a wrong forecast.
-pub(super) fn refute_forecast(checks: &[(&Step<'_>, Check<'_>)], replies: &Replies) -> bool {
-    checks.iter().zip(&replies.succeeded).any(|((_, check), reply)| match check {
+pub(super) fn refute_forecast(expected: &[ExpectedReply<'_>], replies: &Replies) -> bool {
+    expected.iter().zip(&replies.succeeded).any(|(expected, reply)| match &expected.check {
         Check::ForecastMatches(rows) => reply.matched != *rows as u64,
         Check::ForecastRows(rows) => reply.rows.len() != *rows,
         _ => false,
@@ -39,12 +45,12 @@ pub(super) fn refute_forecast(checks: &[(&Step<'_>, Check<'_>)], replies: &Repli
 /// Collects the missing rows up to the first error, and returns that error.
 pub(super) fn check(
     tx: &mut Tx,
-    checks: &[(&Step<'_>, Check<'_>)],
+    expected: &[ExpectedReply<'_>],
     replies: Replies,
     missing: &mut Vec<MissingRow>,
 ) -> Result<(), Failure> {
     let Replies { succeeded, error } = replies;
-    for (at, ((step, check), reply)) in checks.iter().zip(&succeeded).enumerate() {
+    for (at, (ExpectedReply { step, check }, reply)) in expected.iter().zip(&succeeded).enumerate() {
         let mut report = |records: &[RecordPosition]| {
             missing.extend(records.iter().map(|record| (step.work_index, *record)))
         };
@@ -67,9 +73,9 @@ pub(super) fn check(
             }
         }
     }
-    match (error, checks.get(succeeded.len())) {
+    match (error, expected.get(succeeded.len())) {
         (None, _) => Ok(()),
-        (Some(error), Some((step, _))) => Err(failed(step, error)),
+        (Some(error), Some(expected)) => Err(failed(expected.step, error)),
         (Some(error), None) => Err(error.into()),
     }
 }

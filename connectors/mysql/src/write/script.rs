@@ -1,10 +1,14 @@
-//! Turns steps into an ordered list of statements, each with what its reply must show.
+//! Builds and runs the [`Script`] that writes a batch to MySQL.
 //!
-//! Invariant: no statement exceeds the server's limits.
+//! A script is an ordered list of statements. Each statement has a [`Check`] that says what its reply must show,
+//! for example that an UPDATE has matched a row. [`Script::add_batch`] adds the statements for the steps of a
+//! batch, and [`Script::run_batch`] sends them and checks the replies.
 //!
 //! The statements for all tables are sent together, up to 1,000 statements or 1 MB in one round trip. Values
 //! appear in them only as numbers and hexadecimal literals. Inserts of 1,000 rows with the same columns, and
 //! statements with large values, use bound parameters instead.
+//!
+//! Invariant: no statement exceeds the server's limits.
 
 use std::ops::Range;
 
@@ -16,7 +20,7 @@ use oncesink_sql::statement::Statement;
 use super::by_key;
 use super::forecast::{Expected, Forecast};
 use super::preflight::IndexedOperations;
-use super::replies::{self, Check};
+use super::replies::{self, Check, ExpectedReply};
 use super::sql_builder::SqlBuilder;
 use crate::custom_sql;
 use crate::sink::{Step, TableChanges};
@@ -25,7 +29,8 @@ use crate::store::{ServerInfo, Tx, ignored};
 
 /// The maximum number of rows in one INSERT.
 pub(super) const INSERT_ROWS: usize = 1000;
-/// The numbers of alike rows for which an INSERT stays prepared. Parsing them takes longer than a round trip.
+/// An INSERT of this many rows with the same columns stays prepared, because parsing it takes longer than a
+/// round trip.
 const PREPARED_ROWS: [usize; 4] = [INSERT_ROWS, INSERT_ROWS / 2, INSERT_ROWS / 4, INSERT_ROWS / 8];
 /// The maximum number of rows whose parameters for a custom statement are in session variables at once.
 const CUSTOM_ROWS: usize = 500;
@@ -34,14 +39,17 @@ const BOUND_BYTES_MIN: usize = 512 << 10;
 /// The maximum size of the values in a statement for several rows.
 const STATEMENT_BYTES: usize = 16 << 20;
 
+/// The statements that write some steps, in the order in which they run.
 pub(super) struct Script<'p> {
     commands: Vec<Command<'p>>,
-    /// For each command, its step and what its reply must show.
-    checks: Vec<(&'p Step<'p>, Check<'p>)>,
+    /// One entry for each command.
+    expected_replies: Vec<ExpectedReply<'p>>,
     /// The server's `max_allowed_packet`.
-    limit: usize,
+    packet_max: usize,
     pub(super) is_mariadb: bool,
+    /// The operations that use an index even if one statement has several keys.
     indexed: IndexedOperations,
+    /// Which rows existed when they were looked up and locked. The statements rely on this, and confirm it.
     pub(super) forecast: Forecast,
     /// The number of proposed rows that must meet an existing one. The server counts them in a variable.
     pub(super) expected_conflicts: usize,
@@ -49,13 +57,19 @@ pub(super) struct Script<'p> {
     prepared: Vec<String>,
 }
 
+/// The result of [`Script::run_part`].
+pub(super) struct PartOutcome {
+    /// The position in the script of the first statement that has not succeeded.
+    pub(super) reached: usize,
+    pub(super) result: Result<(), Failure>,
+}
+
 impl<'p> Script<'p> {
     pub(super) fn new(server: &ServerInfo, indexed: IndexedOperations) -> Self {
-        let limit = server.max_allowed_packet;
         Self {
             commands: Vec::new(),
-            checks: Vec::new(),
-            limit,
+            expected_replies: Vec::new(),
+            packet_max: server.max_allowed_packet,
             is_mariadb: server.is_mariadb,
             indexed,
             forecast: Forecast::default(),
@@ -89,46 +103,52 @@ impl<'p> Script<'p> {
         steps: &'p [Step<'p>],
         missing: &mut Vec<MissingRow>,
     ) -> Result<(), Failure> {
-        if self.checks.iter().any(|(_, check)| matches!(check, Check::NothingHidden)) {
+        if self.expected_replies.iter().any(|expected| matches!(expected.check, Check::NothingHidden)) {
             tx.sql().keep_warnings().await?;
         }
 
         let replies = tx.run(&self.commands).await;
-        if !replies::refute_forecast(&self.checks, &replies) {
-            return replies::check(tx, &self.checks, replies, missing);
+        if !replies::refute_forecast(&self.expected_replies, &replies) {
+            return replies::check(tx, &self.expected_replies, replies, missing);
         }
-        // An error ends the attempt anyway, but a row may be missing only because of the forecast.
+
+        // The forecast was wrong. If a statement has also failed, that error ends the attempt. Rows that seem to
+        // be missing are not reported then, because the wrong forecast may be the only cause.
         if replies.error.is_some() {
-            return replies::check(tx, &self.checks, replies, &mut Vec::new());
+            return replies::check(tx, &self.expected_replies, replies, &mut Vec::new());
         }
 
         tracing::debug!("rows have changed since they were locked, so the batch is written again");
-        let mut again = Self::new(tx.server(), self.indexed);
-        again.add(&steps[0], Command::new("ROLLBACK TO SAVEPOINT oncesink_forecast"), Check::Nothing);
-        again.add_batch(steps, Forecast::default())?;
-        again.run(tx, missing).await
+        let mut second_script = Self::new(tx.server(), self.indexed);
+        second_script.add(&steps[0], Command::new("ROLLBACK TO SAVEPOINT oncesink_forecast"), Check::Nothing);
+        second_script.add_batch(steps, Forecast::default())?;
+        second_script.run(tx, missing).await
     }
 
     /// Adds the statements for a step. It fails if a row does not fit into a packet.
     pub(super) fn add_step(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         let Step { work, operation, rows, .. } = step;
-        let most = self.keys_max(work, *operation);
-        match (operation, &work.table.statement) {
-            (_, Some(statement)) => self.custom(step, statement, rows),
-            (Operation::Lock, _) => self.write(step, rows, most, &SqlBuilder::count),
+        let rows_max = self.keys_max(work, *operation);
+        if let Some(statement) = &work.table.statement {
+            return self.add_custom(step, statement);
+        }
+
+        match operation {
+            Operation::Lock => self.write(step, rows, rows_max, &SqlBuilder::count),
             // Use DELETE, because TRUNCATE commits implicitly.
-            (Operation::Truncate, _) => {
+            Operation::Truncate => {
                 self.write(step, rows, 1, &|sql, _| write!(sql, "DELETE FROM {}", work.table.sql()))
             }
-            (Operation::Find, _) => self.find(step, rows),
-            (Operation::Delete, _) => self.write(step, rows, most, &in_order(step, SqlBuilder::delete)),
-            (Operation::Update, _) => self.update(step, most.min(rows.len())),
-            (Operation::UpdateOrInsert, _) => self.update_or_insert(step),
-            (Operation::Insert | Operation::Custom, _) => self.insert(step),
+            Operation::Find => self.add_find(step, rows),
+            Operation::Delete => self.write(step, rows, rows_max, &in_order(step, SqlBuilder::delete)),
+            Operation::Update => self.add_update(step, rows_max.min(rows.len())),
+            Operation::UpdateOrInsert => self.update_or_insert(step),
+            Operation::Insert | Operation::Custom => self.insert(step),
         }
     }
 
-    /// Adds the statements that follow if the server rejects a step of a search.
+    /// Adds the statements that write a step as `UpdateOrInsert`, after the server has rejected it during the
+    /// search for bad records.
     pub(super) fn add_fallback(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         if step.needs_trial() {
             self.add(step, Command::new("SAVEPOINT oncesink_trial"), Check::Nothing);
@@ -145,39 +165,46 @@ impl<'p> Script<'p> {
 
     /// Runs the script until a statement fails, and collects the rows that are missing.
     pub(super) async fn run(self, tx: &mut Tx, missing: &mut Vec<MissingRow>) -> Result<(), Failure> {
-        self.run_part(tx, 0..self.len(), missing).await.1
+        self.run_part(tx, 0..self.len(), missing).await.result
     }
 
-    /// Runs some of the statements. Also returns the position of the first one that has not succeeded.
+    /// Runs the statements at these positions until one fails, and collects the rows that are missing.
     pub(super) async fn run_part(
         &self,
         tx: &mut Tx,
         part: Range<usize>,
         missing: &mut Vec<MissingRow>,
-    ) -> (usize, Result<(), Failure>) {
+    ) -> PartOutcome {
         let replies = tx.run(&self.commands[part.clone()]).await;
-        (part.start + replies.succeeded.len(), replies::check(tx, &self.checks[part], replies, missing))
+        let reached = part.start + replies.succeeded.len();
+        let result = replies::check(tx, &self.expected_replies[part], replies, missing);
+        PartOutcome { reached, result }
     }
 
-    fn find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
+    /// Adds queries that show which of these rows exist. Rows that no record requires are left out.
+    fn add_find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
         let needed: Vec<StepRow<'p>> = rows.iter().copied().filter(|row| !row.sources.is_empty()).collect();
-        let most = self.keys_max(step.work, Operation::Find);
-        for (rows, command) in self.build(step, &needed, most, &SqlBuilder::find)? {
+        let rows_max = self.keys_max(step.work, Operation::Find);
+        for (rows, command) in self.build(step, &needed, rows_max, &SqlBuilder::find)? {
             self.add(step, command, Check::Found(rows.iter().map(|row| row.sources).collect()));
         }
         Ok(())
     }
 
-    fn update(&mut self, step: &'p Step<'p>, most: usize) -> Result<(), Failure> {
+    /// Adds the UPDATE statements for a step, and queries for the rows whose absence they would not reveal.
+    fn add_update(&mut self, step: &'p Step<'p>, rows_max: usize) -> Result<(), Failure> {
         let Step { work, rows, .. } = step;
-        let (changing, unchanged): (Vec<StepRow<'p>>, Vec<StepRow<'p>>) =
+        let (changing, key_only): (Vec<StepRow<'p>>, Vec<StepRow<'p>>) =
             rows.iter().partition(|row| row.has_changes(work));
+
         // The number of matched rows does not say which of several is missing, or whether a row is newer.
-        let is_count_enough = most == 1 && work.changes.merge().version.is_none();
-        self.find(step, if is_count_enough { &unchanged } else { rows })?;
+        let count_shows_missing_row = rows_max == 1 && work.changes.merge().version.is_none();
+        self.add_find(step, if count_shows_missing_row { &key_only } else { rows })?;
+
         for run in work.compatible_runs(&changing, |column| work.table.omissions.can_keep(column)) {
-            for (rows, command) in self.build(step, run, most, &in_order(step, SqlBuilder::update))? {
-                let check = if is_count_enough { Check::Matched(rows[0].sources) } else { Check::Nothing };
+            for (rows, command) in self.build(step, run, rows_max, &in_order(step, SqlBuilder::update))? {
+                let check =
+                    if count_shows_missing_row { Check::Matched(rows[0].sources) } else { Check::Nothing };
                 self.add(step, command, check);
             }
         }
@@ -185,15 +212,11 @@ impl<'p> Script<'p> {
     }
 
     /// Puts the values into session variables, and executes a custom statement with them for each row.
-    fn custom(
-        &mut self,
-        step: &'p Step<'p>,
-        statement: &Statement,
-        rows: &[StepRow<'p>],
-    ) -> Result<(), Failure> {
+    fn add_custom(&mut self, step: &'p Step<'p>, statement: &Statement) -> Result<(), Failure> {
         let text = custom_sql::text(statement);
-        let may_hide = ignored::may_hide(&text);
+        let may_hide_errors = ignored::may_hide(&text);
         let name = self.prepare(step, text);
+
         let set_variables = |sql: &mut SqlBuilder<'p>, rows: &[StepRow<'p>]| {
             // The statement may have no parameters.
             sql.push("SET @oncesink = NULL");
@@ -204,18 +227,13 @@ impl<'p> Script<'p> {
                 }
             }
         };
-        for (rows, command) in self.build(step, rows, CUSTOM_ROWS, &set_variables)? {
+
+        for (rows, command) in self.build(step, &step.rows, CUSTOM_ROWS, &set_variables)? {
             self.add(step, command, Check::Nothing);
             for (nth, row) in rows.iter().enumerate() {
-                let variables =
-                    Vec::from_iter(statement.occurrences().map(|column| format!("@oncesink_{nth}_{column}")));
-                let using = if variables.is_empty() { "" } else { " USING " };
-                let text = format!("EXECUTE {name}{using}{}", variables.join(","));
-                let command =
-                    if statement.verb == "CALL" { Command::call(&text) } else { Command::new(text) };
                 let check = if statement.needs_row { Check::Matched(row.sources) } else { Check::Nothing };
-                self.add(step, command, check);
-                if may_hide {
+                self.add(step, execute_command(&name, statement, nth), check);
+                if may_hide_errors {
                     self.add(step, Command::query(ignored::COUNT_WARNINGS), Check::Nothing);
                     self.add(step, Command::query(ignored::WARNINGS), Check::NothingHidden);
                 }
@@ -226,9 +244,9 @@ impl<'p> Script<'p> {
 
     /// Prepares a custom statement unless the script has done so, and returns its name.
     fn prepare(&mut self, step: &'p Step<'p>, text: String) -> String {
-        let known = self.prepared.iter().position(|known| *known == text);
-        let name = format!("oncesink_{}", known.unwrap_or(self.prepared.len()));
-        if known.is_none() {
+        let position = self.prepared.iter().position(|prepared| *prepared == text);
+        let name = format!("oncesink_{}", position.unwrap_or(self.prepared.len()));
+        if position.is_none() {
             let set = format!("SET @oncesink = _utf8mb4 X'{}'", hex::encode(&text));
             self.add(step, Command::new(set), Check::Nothing);
             self.add(step, Command::new(format!("PREPARE {name} FROM @oncesink")), Check::Nothing);
@@ -237,6 +255,7 @@ impl<'p> Script<'p> {
         name
     }
 
+    /// Returns how many keys one statement may have. It is 1 unless the server would use an index for several.
     pub(super) fn keys_max(&self, work: &TableChanges, operation: Operation) -> usize {
         if self.indexed.contains(&(work.target, operation)) { by_key::keys_max(work, operation) } else { 1 }
     }
@@ -246,46 +265,43 @@ impl<'p> Script<'p> {
         &mut self,
         step: &'p Step<'p>,
         rows: &[StepRow<'p>],
-        most: usize,
+        rows_max: usize,
         append: &impl Fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),
     ) -> Result<(), Failure> {
-        for (_, command) in self.build(step, rows, most, append)? {
+        for (_, command) in self.build(step, rows, rows_max, append)? {
             self.add(step, command, Check::Nothing);
         }
         Ok(())
     }
 
-    /// Builds statements for up to `most` rows each, and halves those that exceed a limit.
+    /// Builds statements for up to `rows_max` rows each, and returns each with its rows. `append` writes the SQL.
+    /// The rows of a statement that would be too large are split in half.
     pub(super) fn build<'r>(
         &self,
         step: &'p Step<'p>,
         rows: &'r [StepRow<'p>],
-        most: usize,
+        rows_max: usize,
         append: &impl Fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),
     ) -> Result<Vec<(&'r [StepRow<'p>], Command<'p>)>, Failure> {
         let mut built = Vec::new();
-        for rows in rows.chunks(most) {
+        for rows in rows.chunks(rows_max) {
             let bytes: usize = rows.iter().map(|row| row.group.row(row.index).len()).sum();
-            // The text of a statement for existing rows contains their IDs.
-            let is_reusable = step.operation == Operation::Insert
-                && PREPARED_ROWS.contains(&rows.len())
-                && rows.len() == most
-                && rows
-                    .iter()
-                    .all(|row| matches!(self.forecast.of(row), Expected::NoRow | Expected::Unknown))
-                && !step.work.changes.merge().has_expressions()
-                && rows.iter().all(|row| row.has_same_columns(&rows[0]));
-            let attempt = |binds| {
-                let mut sql = SqlBuilder::new(step.work, binds);
+            let is_reusable = rows.len() == rows_max && self.is_reusable_insert(step, rows);
+            let binds_values = is_reusable || bytes >= BOUND_BYTES_MIN;
+            let command_if_it_fits = |binds_values| {
+                let mut sql = SqlBuilder::new(step.work, binds_values);
                 append(&mut sql, rows);
                 sql.command.is_reusable = is_reusable;
-                Some(sql.command).filter(|command| command.fits(self.limit))
+                if sql.command.fits(self.packet_max) { Some(sql.command) } else { None }
             };
-            let binds = is_reusable || bytes >= BOUND_BYTES_MIN;
+
             if rows.len() == 1 {
-                let command = attempt(binds).or_else(|| attempt(true));
+                // Bound values take half the space of hexadecimal ones, so they may still fit.
+                let command = command_if_it_fits(binds_values).or_else(|| command_if_it_fits(true));
                 built.push((rows, command.ok_or_else(|| self.too_large(step.work))?));
-            } else if let Some(command) = (bytes <= STATEMENT_BYTES).then(|| attempt(binds)).flatten() {
+            } else if bytes <= STATEMENT_BYTES
+                && let Some(command) = command_if_it_fits(binds_values)
+            {
                 built.push((rows, command));
             } else {
                 built.extend(self.build(step, rows, rows.len().div_ceil(2), append)?);
@@ -294,9 +310,22 @@ impl<'p> Script<'p> {
         Ok(built)
     }
 
+    /// Returns whether these rows make an INSERT whose text will recur, so that it is worth keeping prepared.
+    fn is_reusable_insert(&self, step: &Step<'p>, rows: &[StepRow<'p>]) -> bool {
+        // The text of a statement for existing rows contains their IDs.
+        let may_be_new = |row| matches!(self.forecast.of(row), Expected::NoRow | Expected::Unknown);
+
+        step.operation == Operation::Insert
+            && PREPARED_ROWS.contains(&rows.len())
+            && rows.iter().all(may_be_new)
+            && !step.work.changes.merge().has_expressions()
+            && rows.iter().all(|row| row.has_same_columns(&rows[0]))
+    }
+
+    /// Appends one statement to the script.
     pub(super) fn add(&mut self, step: &'p Step<'p>, command: Command<'p>, check: Check<'p>) {
         self.commands.push(command);
-        self.checks.push((step, check));
+        self.expected_replies.push(ExpectedReply { step, check });
     }
 
     /// Returns the failure for a row that does not fit into any packet. It is a bad record, and not a lost
@@ -306,13 +335,23 @@ impl<'p> Script<'p> {
         let table = work.table.display();
         let message = format!(
             "a row for table {table} is larger than the server's max_allowed_packet of {} bytes",
-            self.limit
+            self.packet_max
         );
         let mut failure = Failure::new(Class::BadRecord, message);
         failure.data =
             Some(Box::new(DataError { reason: Reason::TooLong, table: Some(table), column: None }));
         failure
     }
+}
+
+/// Returns the EXECUTE of the prepared statement `name`, with the session variables of the `nth` row.
+fn execute_command<'p>(name: &str, statement: &Statement, nth: usize) -> Command<'p> {
+    let variables: Vec<String> =
+        statement.occurrences().map(|column| format!("@oncesink_{nth}_{column}")).collect();
+    let using = if variables.is_empty() { "" } else { " USING " };
+    let text = format!("EXECUTE {name}{using}{}", variables.join(","));
+
+    if statement.verb == "CALL" { Command::call(&text) } else { Command::new(text) }
 }
 
 /// Extends an UPDATE or DELETE, so that it keeps the order of its rows if the step needs that.

@@ -11,7 +11,7 @@ use oncesink_sql::internal::sink::{Findings, Operation};
 use sqlx::Executor;
 
 use super::preflight::IndexedOperations;
-use super::script::Script;
+use super::script::{PartOutcome, Script};
 use crate::custom_sql;
 use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::sink::{BatchChanges, Step};
@@ -86,9 +86,9 @@ async fn try_each(tx: &mut Tx, steps: &[Step<'_>], findings: &mut Findings) -> R
         // Whatever follows an error is sent in vain, so a packet spans only a few of the usual gaps between errors.
         let gap = (next + 100) / (findings.rejected.len() + fallbacks.len() + 1);
         let end = script.len().min(next + 8 * (gap + 1));
-        let (reached, sent) = script.run_part(tx, next..end, &mut findings.missing).await;
+        let PartOutcome { reached, result } = script.run_part(tx, next..end, &mut findings.missing).await;
         next = reached;
-        let Err(failure) = sent else { continue };
+        let Err(failure) = result else { continue };
 
         let nth = step_ends.partition_point(|end| *end <= reached);
         let Some(step) = steps.get(nth) else { return Err(failure) };

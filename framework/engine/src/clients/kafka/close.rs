@@ -24,8 +24,8 @@ impl ConsumerThread {
     /// Closes the client, or leaks it if the deadline passes. [`ConsumerEvent::Stopped`] reports which
     /// happened.
     pub(super) fn close(mut self, mut deadline: Instant) {
-        self.queues.iter().for_each(|queue| queue.retain(|_| false));
-        assignment::answer_revoke(&self.client, &self.queues, &assignment::assigned(&self.client));
+        self.writer_queues.iter().for_each(|queue| queue.retain(|_| false));
+        assignment::answer_revoke(&self.client, &self.writer_queues, &assignment::assigned(&self.client));
         let events = self.events.clone();
         let clean = self.wait_for_writers(&mut deadline) && self.leave_in_time(deadline);
         if !clean {
@@ -58,8 +58,8 @@ impl ConsumerThread {
                     *deadline = (*deadline).min(Instant::now() + shorter);
                 }
             }
-            if self.queues.iter().all(|queue| Arc::strong_count(queue) == 1) {
-                self.queues.clear();
+            if self.writer_queues.iter().all(|queue| Arc::strong_count(queue) == 1) {
+                self.writer_queues.clear();
                 return true;
             }
             if Instant::now() >= *deadline {
@@ -73,8 +73,8 @@ impl ConsumerThread {
     fn answer_everything(&self) {
         loop {
             let polled = self.poll();
-            while let Some(note) = self.client.context().take() {
-                match note {
+            while let Some(event) = self.client.context().take() {
+                match event {
                     CallbackEvent::Assigned(_) => assignment::answer_assign_with_nothing(&self.client),
                     CallbackEvent::Revoked(_) | CallbackEvent::Lost(_) | CallbackEvent::Panicked => {
                         assignment::answer_revoke_with_nothing(&self.client);
@@ -83,7 +83,7 @@ impl ConsumerThread {
                     CallbackEvent::Error { code, reason } => self.send(ConsumerEvent::Error { code, reason }),
                 }
             }
-            if !polled && self.queue.is_empty() {
+            if !polled && self.consumer_queue.is_empty() {
                 return;
             }
         }
@@ -94,9 +94,9 @@ impl ConsumerThread {
     fn leave(self, deadline: Instant) -> bool {
         self.client.context().begin_closing();
         self.answer_everything();
-        let Self { mut client, queue, queues, .. } = self;
-        drop(queue);
-        drop(queues);
+        let Self { mut client, consumer_queue, writer_queues, .. } = self;
+        drop(consumer_queue);
+        drop(writer_queues);
         while Instant::now() < deadline {
             match Arc::try_unwrap(client) {
                 Ok(client) => {

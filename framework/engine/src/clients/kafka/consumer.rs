@@ -1,13 +1,19 @@
-//! The consumer thread. It turns rebalances into events and carries out commands, but never handles a record.
+//! The thread that keeps a sink in its Kafka consumer group.
 //!
-//! Invariants: only this thread answers rebalance callbacks. It sleeps on one file descriptor, which both
-//! librdkafka and the senders of commands write to, so it neither spins nor delays a command. None of its
-//! calls may block for more than a few milliseconds.
+//! [`start`] creates the client and the thread. The thread reports rebalances and errors to the supervisor as
+//! [`ConsumerEvent`]s, and carries out the supervisor's [`ConsumerCommand`]s. It never handles a record,
+//! because librdkafka delivers the records of each partition directly to the queue of its writer.
 //!
-//! rdkafka's `StreamConsumer` is not used, because it can lose wake-ups. Neither are pause and resume,
-//! because a paused partition can stay paused. Writers track each partition's next offset instead of asking
-//! for `position()`. The only seek is to the start offset itself, because only a seek makes librdkafka
-//! validate the leader epoch.
+//! Invariants: only this thread answers rebalance callbacks. It sleeps on one pipe, which both librdkafka and
+//! the senders of commands write to, so it neither spins nor delays a command. None of its calls may block for
+//! more than a few milliseconds.
+//!
+//! Some features of rdkafka are avoided on purpose:
+//!
+//! - `StreamConsumer` can lose wake-ups.
+//! - A paused partition can stay paused after it is resumed.
+//! - `position()` is not needed, because the writers track the next offset of each partition.
+//! - The only seek is to the start offset itself, which makes librdkafka validate the leader epoch.
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,6 +23,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use rdkafka::Message as _;
 use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaResult;
 use tokio::sync::mpsc::UnboundedSender;
@@ -62,7 +69,7 @@ impl ClientError {
 pub struct ConsumerHandle {
     commands: mpsc::Sender<ConsumerCommand>,
     wake: Arc<WakePipe>,
-    clock: Arc<LoopHeartbeat>,
+    heartbeat: Arc<LoopHeartbeat>,
     was_member: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
@@ -87,12 +94,12 @@ impl ConsumerHandle {
     /// Returns the time since the last iteration of the thread's loop. More than a second means that it
     /// hangs.
     pub fn last_tick(&self) -> Duration {
-        self.clock.since_last()
+        self.heartbeat.since_last()
     }
 
     /// Returns why the client has no token to log in with, if that is the case.
-    pub(crate) fn lack_of_token(&self) -> Option<String> {
-        self.tokens.error().map(|lack| lack.to_string())
+    pub(crate) fn token_error(&self) -> Option<String> {
+        self.tokens.error().map(|error| error.to_string())
     }
 
     /// Returns the partitions that have passed over aborted or compacted records since the last call.
@@ -123,17 +130,23 @@ impl Drop for ConsumerHandle {
 /// The time of the last iteration of the consumer thread's loop.
 #[derive(Debug)]
 struct LoopHeartbeat {
-    begin: Instant,
-    last: AtomicU64,
+    started: Instant,
+    /// The milliseconds from `started` to the last iteration.
+    last_millis: AtomicU64,
 }
 
 impl LoopHeartbeat {
+    fn new() -> Self {
+        Self { started: Instant::now(), last_millis: AtomicU64::new(0) }
+    }
+
     fn tick(&self) {
-        self.last.store(self.begin.elapsed().as_millis() as u64, Ordering::Relaxed);
+        self.last_millis.store(self.started.elapsed().as_millis() as u64, Ordering::Relaxed);
     }
 
     fn since_last(&self) -> Duration {
-        self.begin.elapsed().saturating_sub(Duration::from_millis(self.last.load(Ordering::Relaxed)))
+        let last = Duration::from_millis(self.last_millis.load(Ordering::Relaxed));
+        self.started.elapsed().saturating_sub(last)
     }
 }
 
@@ -152,8 +165,8 @@ pub fn start(
     start_seated(settings, writers, events, None)
 }
 
-/// Like [`start`], but also keeps `seat` up to date. A store that commits offsets on behalf of the consumer
-/// needs this.
+/// Like [`start`], but also publishes the client's current group membership in `seat`. A store that commits
+/// offsets on behalf of the consumer needs this.
 ///
 /// # Errors
 ///
@@ -179,55 +192,65 @@ pub(crate) fn start_mirrored(
     let client = login::create(&settings.client_config(), CallbackContext::default())
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
+    // Dropping a client can block for ever, so only `ConsumerThread::close` does it, within a deadline.
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
     let skips = Arc::clone(&client.context().skips);
+
     let wake = Arc::new(WakePipe::new().map_err(|error| ClientError::new(&error))?);
-    let queue = ConsumerQueue::of(&client, Arc::clone(&wake))
+    let consumer_queue = ConsumerQueue::of(&client, Arc::clone(&wake))
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
-    let queues: Result<Vec<_>, _> =
-        (0..writers).map(|_| WriterQueue::new(&client, Arc::clone(&wake)).map(Arc::new)).collect();
-    let queues = queues.map_err(|error| ClientError::new(&error))?;
-    let fetch_size = fetch_size(settings, writers, &client);
-    let drains = queues
+    let writer_queues = create_writer_queues(&client, &wake, writers)?;
+    let fetch_size = create_fetch_size(settings, writers, &client);
+    let readers = writer_queues
         .iter()
-        .map(|shared| {
-            WriterQueueReader::new(Arc::clone(shared), QueueMeter::new(&fetch_size), Arc::clone(&wake))
+        .map(|queue| {
+            WriterQueueReader::new(Arc::clone(queue), QueueMeter::new(&fetch_size), Arc::clone(&wake))
         })
         .collect();
+
     if !settings.topics.is_empty() {
         subscribe(&client, &settings.topics).map_err(|error| ClientError::new(&error))?;
     }
 
-    let (commands, received) = mpsc::channel();
-    let clock = Arc::new(LoopHeartbeat { begin: Instant::now(), last: AtomicU64::new(0) });
-    let membership = RebalanceState::new(settings.revoke_deadline);
+    let (commands, command_receiver) = mpsc::channel();
+    let heartbeat = Arc::new(LoopHeartbeat::new());
     let was_member = Arc::new(AtomicBool::new(false));
-    let wakeup = Arc::clone(&wake);
     let consumer_thread = ConsumerThread {
         client,
-        queue,
-        queues,
+        consumer_queue,
+        writer_queues,
         fetch_size: Arc::clone(&fetch_size),
-        wake: wakeup,
-        clock: Arc::clone(&clock),
-        membership,
+        wake: Arc::clone(&wake),
+        heartbeat: Arc::clone(&heartbeat),
+        membership: RebalanceState::new(settings.revoke_deadline),
         was_member: Arc::clone(&was_member),
-        seat,
+        shared_membership: seat,
         committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
-        commands: received,
+        commands: command_receiver,
         events,
     };
-    let thread = std::thread::Builder::new()
-        .name("oncesink-consumer".into())
-        .spawn(move || run(consumer_thread))
-        .map_err(|error| ClientError::new(&error))?;
-    let handle =
-        ConsumerHandle { commands, wake, clock, was_member, thread: Some(thread), tokens, skips, fetch_size };
-    Ok((handle, drains))
+    let thread = Some(consumer_thread.spawn()?);
+
+    let handle = ConsumerHandle { commands, wake, heartbeat, was_member, thread, tokens, skips, fetch_size };
+    Ok((handle, readers))
 }
 
-/// Connects the choice of the fetch size to a client, unless its size is fixed.
-fn fetch_size(settings: &ConsumerSettings, writers: usize, client: &SharedClient) -> Arc<Mutex<FetchSize>> {
+fn create_writer_queues(
+    client: &SharedClient,
+    wake: &Arc<WakePipe>,
+    writers: usize,
+) -> Result<Vec<Arc<WriterQueue>>, ClientError> {
+    let queues: Result<Vec<_>, _> =
+        (0..writers).map(|_| WriterQueue::new(client, Arc::clone(wake)).map(Arc::new)).collect();
+    queues.map_err(|error| ClientError::new(&error))
+}
+
+/// Returns a [`FetchSize`] that adjusts `fetch.max.bytes` in the running client, unless that size is fixed.
+fn create_fetch_size(
+    settings: &ConsumerSettings,
+    writers: usize,
+    client: &SharedClient,
+) -> Arc<Mutex<FetchSize>> {
     let limits = settings.queue_limits(writers);
     let is_fixed = settings.properties.contains_key("fetch.max.bytes") || !ffi::can_set_fetch_max_bytes();
     if is_fixed {
@@ -243,52 +266,68 @@ fn fetch_size(settings: &ConsumerSettings, writers: usize, client: &SharedClient
     })
 }
 
-fn run(consumer_thread: ConsumerThread) {
-    let events = consumer_thread.events.clone();
-    // Unwinding never drops the client, so a panic leaks it intact.
-    if catch_unwind(AssertUnwindSafe(|| consumer_thread.run())).is_err() {
-        let kind = FatalErrorKind::Other("panic".into());
-        let _ = events.send(ConsumerEvent::Fatal { kind, reason: "the consumer thread panicked".into() });
-        let _ = events.send(ConsumerEvent::Stopped { clean: false });
-    }
-}
-
 /// Why the consumer thread's loop ends.
 pub(super) enum LoopExit {
+    /// The thread was told to stop, and has this much time to close the client.
     Stop(Duration),
+    /// The client has failed for good.
     Fatal,
 }
 
 /// The state that the consumer thread owns.
 pub(super) struct ConsumerThread {
     pub(super) client: SharedClient,
-    pub(super) queue: ConsumerQueue,
-    pub(super) queues: Vec<Arc<WriterQueue>>,
+    /// Receives rebalances, errors and the replies to commits.
+    pub(super) consumer_queue: ConsumerQueue,
+    /// Each of these receives the records for one writer.
+    pub(super) writer_queues: Vec<Arc<WriterQueue>>,
     pub(super) wake: Arc<WakePipe>,
     fetch_size: Arc<Mutex<FetchSize>>,
-    clock: Arc<LoopHeartbeat>,
+    heartbeat: Arc<LoopHeartbeat>,
     membership: RebalanceState,
     was_member: Arc<AtomicBool>,
-    seat: Option<SharedGroupMembership>,
+    /// The membership as the store sees it, if the store keeps its offsets in Kafka.
+    shared_membership: Option<SharedGroupMembership>,
+    /// Commits copies of the stored offsets to the consumer group, if `mirror_offsets` is set.
     committer: Option<MirrorCommitter>,
     pub(super) commands: mpsc::Receiver<ConsumerCommand>,
     pub(super) events: UnboundedSender<ConsumerEvent>,
 }
 
 impl ConsumerThread {
+    /// Starts the thread. A panic in it is reported as a fatal event.
+    fn spawn(self) -> Result<JoinHandle<()>, ClientError> {
+        let run = move || {
+            let events = self.events.clone();
+            // Unwinding never drops the client, so a panic leaks it intact.
+            if catch_unwind(AssertUnwindSafe(|| self.run())).is_err() {
+                let kind = FatalErrorKind::Other("panic".into());
+                let reason = "the consumer thread panicked".into();
+                let _ = events.send(ConsumerEvent::Fatal { kind, reason });
+                let _ = events.send(ConsumerEvent::Stopped { clean: false });
+            }
+        };
+
+        let builder = std::thread::Builder::new().name("oncesink-consumer".into());
+        builder.spawn(run).map_err(|error| ClientError::new(&error))
+    }
+
+    /// Runs the loop until it ends, and then closes the client.
     fn run(mut self) {
-        let end = loop {
-            if let Err(end) = self.turn() {
-                break end;
+        let exit = loop {
+            if let Err(exit) = self.run_iteration() {
+                break exit;
             }
             self.sleep();
         };
-        if let Some(seat) = &self.seat {
-            seat.set(None);
+
+        if let Some(shared) = &self.shared_membership {
+            shared.set(None);
         }
-        match end {
-            LoopExit::Stop(deadline) => {
-                let deadline = Instant::now() + deadline;
+
+        match exit {
+            LoopExit::Stop(time_limit) => {
+                let deadline = Instant::now() + time_limit;
                 self.finish_mirror();
                 self.close(deadline);
             }
@@ -297,31 +336,39 @@ impl ConsumerThread {
         }
     }
 
-    fn turn(&mut self) -> Result<(), LoopExit> {
-        self.clock.tick();
-        self.queues.iter().for_each(|queue| queue.end_finished_turn(Instant::now()));
-        self.serve()?;
+    /// Handles the events and commands that have arrived, and then does the periodic tasks.
+    fn run_iteration(&mut self) -> Result<(), LoopExit> {
+        self.heartbeat.tick();
+        for queue in &self.writer_queues {
+            queue.end_finished_turn(Instant::now());
+        }
+        self.handle_queued_events()?;
+
         while let Some(command) = self.next_command()? {
             let input = MembershipInput::from_command(command).map_err(LoopExit::Stop)?;
-            self.step(input);
+            self.update_membership(input);
             // Handle any rebalance that arrived meanwhile, so that the next command does not act on stale
             // state.
-            self.serve()?;
+            self.handle_queued_events()?;
         }
-        self.step(MembershipInput::Tick);
+
+        self.update_membership(MembershipInput::Tick);
         self.publish_membership();
         self.commit_mirrored_offsets();
         Ok(())
     }
 
+    /// Sends a commit of the mirrored offsets, if one is due and their partitions are certainly ours.
     fn commit_mirrored_offsets(&mut self) {
+        let Some(committer) = &mut self.committer else { return };
         // An event that is still in the queue may be the loss of these partitions.
-        let is_member = || ffi::member(&self.client).is_some() && self.queue.is_empty();
-        let Some(committer) = self.committer.as_mut().filter(|_| is_member()) else { return };
-        let Some(offsets) = committer.due(&self.membership.places().collect(), Instant::now()) else {
+        if ffi::member(&self.client).is_none() || !self.consumer_queue.is_empty() {
             return;
-        };
-        if let Err(error) = mirror::list(offsets).and_then(|list| self.queue.commit(&list)) {
+        }
+
+        let assigned = self.membership.places().collect();
+        let Some(offsets) = committer.due(&assigned, Instant::now()) else { return };
+        if let Err(error) = mirror::list(offsets).and_then(|list| self.consumer_queue.commit(&list)) {
             committer.answered(Err(error));
         }
     }
@@ -331,39 +378,44 @@ impl ConsumerThread {
     fn finish_mirror(&mut self) {
         let Some(committer) = &mut self.committer else { return };
         committer.hurry();
+
         let until = Instant::now() + MIRROR_MAX;
         while Instant::now() < until
-            && self.serve().is_ok()
+            && self.handle_queued_events().is_ok()
             && self.committer.as_ref().is_some_and(MirrorCommitter::is_behind)
         {
             self.commit_mirrored_offsets();
             self.sleep();
         }
+
         if let Some(committer) = self.committer.take() {
             committer.end();
         }
     }
 
-    /// Publishes the current membership and partitions. This runs on every iteration, because the generation
-    /// can change without an event. The group reassigns one of our partitions only in a generation that we
-    /// enter after its revocation or loss was queued. Once that event is handled, the partition is not listed
-    /// as ours.
+    /// Tells the handle and the store whether this client is a member, and which partitions it has. This runs
+    /// on every iteration, because the group's generation can change without an event.
+    ///
+    /// A partition is never published as ours with a generation in which another member has it. The client
+    /// enters such a generation only after it has queued the revocation or loss of the partition, and nothing
+    /// is published until the queue is empty.
     fn publish_membership(&self) {
         if !self.was_member.load(Ordering::Relaxed) && ffi::member(&self.client).is_some() {
             self.was_member.store(true, Ordering::Relaxed);
         }
 
-        let Some(seat) = &self.seat else { return };
+        let Some(shared) = &self.shared_membership else { return };
         let member = ffi::member(&self.client);
-        // A queued event may be such a rebalance. In that case the next iteration follows at once.
-        if self.queue.is_empty() {
-            seat.set(member.map(|member| GroupMembership {
+        // If an event is queued, the next iteration follows at once.
+        if self.consumer_queue.is_empty() {
+            shared.set(member.map(|member| GroupMembership {
                 member,
                 places: self.membership.places().cloned().collect(),
             }));
         }
     }
 
+    /// Returns the next command without waiting. The loop ends if the handle has been dropped.
     fn next_command(&self) -> Result<Option<ConsumerCommand>, LoopExit> {
         match self.commands.try_recv() {
             Ok(command) => Ok(Some(command)),
@@ -372,29 +424,32 @@ impl ConsumerThread {
         }
     }
 
+    /// Sleeps until an event or a command arrives, or until a revocation is overdue.
     pub(super) fn sleep(&self) {
-        let until =
+        let time_left =
             self.membership.deadline().map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        self.wake.wait(until.unwrap_or(SLEEP_MAX).min(SLEEP_MAX));
+        self.wake.wait(time_left.unwrap_or(SLEEP_MAX).min(SLEEP_MAX));
         self.wake.clear();
-        self.clock.tick();
+        self.heartbeat.tick();
     }
 
     /// Handles the events in the consumer's queue until it is empty.
-    fn serve(&mut self) -> Result<(), LoopExit> {
+    fn handle_queued_events(&mut self) -> Result<(), LoopExit> {
         loop {
-            let polled = self.poll();
-            while let Some(note) = self.client.context().take() {
-                self.handle(note);
+            let has_polled_something = self.poll();
+            while let Some(event) = self.client.context().take() {
+                self.handle_callback(event);
             }
+
             if let Some((code, reason)) = self.client.client().fatal_error() {
-                // Under KIP-848, a rejection by the group is fatal for the client.
+                // Under the consumer protocol (KIP-848), a rejection by the group is fatal for the client.
                 self.send(ConsumerEvent::Error { code, reason: reason.clone() });
                 self.send(ConsumerEvent::Fatal { kind: fatal_kind(code), reason });
                 return Err(LoopExit::Fatal);
             }
+
             // A poll that ran a callback also returns nothing, so check the queue too.
-            if !polled && self.queue.is_empty() {
+            if !has_polled_something && self.consumer_queue.is_empty() {
                 return Ok(());
             }
         }
@@ -409,7 +464,6 @@ impl ConsumerThread {
             Some(Ok(message)) => {
                 // This must not happen, because every partition is forwarded to a writer. The writer would
                 // mistake the missing record for an ordinary gap in the offsets.
-                use rdkafka::Message as _;
                 let place = TopicPartition::new(message.topic(), message.partition());
                 let offset = message.offset();
                 log_partition!(
@@ -424,15 +478,16 @@ impl ConsumerThread {
         }
     }
 
-    fn handle(&mut self, note: CallbackEvent) {
-        match note {
-            CallbackEvent::Assigned(places) => self.step(MembershipInput::Assigned(places)),
-            CallbackEvent::Revoked(places) => self.step(MembershipInput::Revoked(places)),
-            CallbackEvent::Lost(places) => self.step(MembershipInput::Lost(places)),
-            CallbackEvent::Error { code, reason } => self.send(match OversizedResponse::in_words(&reason) {
-                Some(refused) => ConsumerEvent::Oversized(refused),
-                None => ConsumerEvent::Error { code, reason },
-            }),
+    /// Handles an event that one of librdkafka's callbacks has recorded during a poll.
+    fn handle_callback(&mut self, event: CallbackEvent) {
+        match event {
+            CallbackEvent::Assigned(places) => self.update_membership(MembershipInput::Assigned(places)),
+            CallbackEvent::Revoked(places) => self.update_membership(MembershipInput::Revoked(places)),
+            CallbackEvent::Lost(places) => self.update_membership(MembershipInput::Lost(places)),
+            CallbackEvent::Error { code, reason } => match OversizedResponse::in_words(&reason) {
+                Some(response) => self.send(ConsumerEvent::Oversized(response)),
+                None => self.send(ConsumerEvent::Error { code, reason }),
+            },
             CallbackEvent::Mirrored(answer) => {
                 if let Some(committer) = &mut self.committer {
                     committer.answered(answer);
@@ -446,26 +501,29 @@ impl ConsumerThread {
                 // The affected partitions are unknown, so all count as lost. The next assignment starts
                 // afresh.
                 let places = assignment::assigned(&self.client);
-                self.step(MembershipInput::Lost(places));
+                self.update_membership(MembershipInput::Lost(places));
             }
         }
     }
 
-    fn step(&mut self, input: MembershipInput) {
+    /// Passes an input to the state machine for rebalances, and carries out the actions that it returns.
+    fn update_membership(&mut self, input: MembershipInput) {
         for action in self.membership.step(input, Instant::now()) {
-            self.act(action);
+            self.carry_out(action);
         }
     }
 
-    fn act(&self, action: MembershipAction) {
+    fn carry_out(&self, action: MembershipAction) {
         match action {
             MembershipAction::AnswerAssign => assignment::answer_assign(&self.client),
             MembershipAction::AnswerRevoke(places) => {
-                assignment::answer_revoke(&self.client, &self.queues, &places)
+                assignment::answer_revoke(&self.client, &self.writer_queues, &places)
             }
-            MembershipAction::Unassign(places) => assignment::unassign(&self.client, &self.queues, &places),
+            MembershipAction::Unassign(places) => {
+                assignment::unassign(&self.client, &self.writer_queues, &places)
+            }
             MembershipAction::Assign(list) => {
-                for answer in assignment::assign(&self.client, &self.queues, list) {
+                for answer in assignment::assign(&self.client, &self.writer_queues, list) {
                     self.send(answer);
                 }
             }

@@ -25,7 +25,7 @@ impl Login {
     }
 
     pub(super) fn report_missing_token(&mut self, consumer: &ConsumerHandle, live: &LiveSink) {
-        let problem = consumer.lack_of_token();
+        let problem = consumer.token_error();
         let lacked_token = std::mem::replace(&mut self.credentials.lacks_token, problem.is_some());
 
         match problem {
