@@ -44,7 +44,7 @@
 ///
 /// /// Stores the key and the size of each record.
 /// struct Sizes {
-///     least: i64,
+///     bytes_min: i64,
 /// }
 ///
 /// #[async_trait]
@@ -55,7 +55,7 @@
 ///     // Runs on every new connection, in a transaction that is rolled back. Check your tables here.
 ///     async fn open(config: Self::Config, _: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
 ///         sqlx::query("SELECT key, bytes FROM sizes LIMIT 0").execute(tx.sql()).await?;
-///         Ok(Self { least: config.get("least").copied().unwrap_or(0) })
+///         Ok(Self { bytes_min: config.get("bytes_min").copied().unwrap_or(0) })
 ///     }
 ///
 ///     fn target(&self, _: &str) -> String {
@@ -66,7 +66,7 @@
 ///     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
 ///         let size = |value: Option<&[u8]>| value.map_or(0, |bytes| bytes.len() as i64);
 ///         let rows = batch.records().map(|record| (record.key().map(<[u8]>::to_vec), size(record.value())));
-///         Ok(Encoded::new(rows.filter(|(_, bytes)| *bytes >= self.least).collect::<Vec<_>>()))
+///         Ok(Encoded::new(rows.filter(|(_, bytes)| *bytes >= self.bytes_min).collect::<Vec<_>>()))
 ///     }
 ///
 ///     // Runs in the transaction that has advanced the offsets. An error rolls back both rows and offsets.

@@ -150,7 +150,7 @@ async fn check_sink(
         Err(failed) => (Err(failed.message), Ok(Vec::new())),
     };
     let (brokers, ids) = check_kafka(context, sink, monitor, &topics).await;
-    let promised = brokers.ok.then_some(ids);
+    let topic_ids = brokers.ok.then_some(ids);
     findings.checks.push(brokers);
 
     // If the patterns could not be expanded, the explicitly named topics can still be checked.
@@ -161,7 +161,7 @@ async fn check_sink(
 
     // With a pattern, the startup check decides which topics `run` would read, so it has to come first.
     let mut startup = None;
-    if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
+    if topic_ids.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
         startup = Some(check_startup(context, sink).await?);
     }
     let mut left_out = Vec::new();
@@ -174,7 +174,7 @@ async fn check_sink(
         }));
     }
 
-    let promise = check_target(context, sink, &topics, &left_out, promised, findings).await?;
+    let promise = check_target(context, sink, &topics, &left_out, topic_ids, findings).await?;
     if findings.checks.iter().skip(before).all(|finding| finding.ok) {
         let startup = match startup {
             Some(startup) => startup,
@@ -198,9 +198,9 @@ async fn check_sink(
 async fn check_registry(context: &CommandContext) -> Vec<CheckFinding> {
     let Some(sink) = context.config.sinks.first() else { return Vec::new() };
     let verdicts = sink.schemas.probe().await;
-    let one_answers = verdicts.iter().any(|(_, verdict)| verdict.is_ok());
+    let is_any_reachable = verdicts.iter().any(|(_, verdict)| verdict.is_ok());
     let finding = |(url, verdict): (String, Result<(), String>)| match verdict {
-        Err(why) if one_answers => CheckFinding::warning("registry", url, why),
+        Err(reason) if is_any_reachable => CheckFinding::warning("registry", url, reason),
         verdict => {
             let how = if url.starts_with("https") { "TLS" } else { "not encrypted" };
             CheckFinding::new("registry", url, verdict.map(|()| format!("reachable; {how}")))
@@ -287,17 +287,20 @@ async fn check_kafka(
         let stored = stored_offsets(context, sink).await.unwrap_or_default();
         for facts in facts {
             let name = facts.name.clone();
-            let now = StoredTopicStatus::new(&facts.state, stored.iter().find(|row| row.place.topic == name));
+            let stored_status =
+                StoredTopicStatus::new(&facts.state, stored.iter().find(|row| row.place.topic == name));
             let count = match facts.state {
-                _ if now == StoredTopicStatus::Recreated => return Err(now.advice(&sink.name, &name)),
+                _ if stored_status == StoredTopicStatus::Recreated => {
+                    return Err(stored_status.advice(&sink.name, &name));
+                }
                 TopicState::Exists { id, partitions } => {
                     if id.is_none() {
                         ids = TopicIdSupport::Untold;
                     }
                     partitions
                 }
-                TopicState::Unknown if now == StoredTopicStatus::Absent => {
-                    parts.push(now.advice(&sink.name, &name));
+                TopicState::Unknown if stored_status == StoredTopicStatus::Absent => {
+                    parts.push(stored_status.advice(&sink.name, &name));
                     continue;
                 }
                 TopicState::Unknown => return Err(obstacles::absent(&monitor, &name).await),
@@ -419,14 +422,14 @@ async fn check_mappings(
     findings.ddl.extend(fields.ddl);
 }
 
-/// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
-/// contribute to it, and is `None` if their check failed.
+/// Checks the target and returns the guarantee that the sink can give. `topic_ids` says whether the
+/// brokers report topic ids, and is `None` if their check failed.
 async fn check_target(
     context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
     left_out: &[Arc<str>],
-    promised: Option<TopicIdSupport>,
+    topic_ids: Option<TopicIdSupport>,
     findings: &mut CheckReport,
 ) -> Result<Option<String>, CliError> {
     let shown = sink.target.shown();
@@ -481,11 +484,11 @@ async fn check_target(
             CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
         });
     }
-    if promised.is_some() {
+    if topic_ids.is_some() {
         let writable = if targets.is_ok() { topics } else { &[] };
         check_mappings(context, sink, &[topics, left_out].concat(), writable, findings).await;
     }
-    if promised.is_some() && targets.is_ok() {
+    if topic_ids.is_some() && targets.is_ok() {
         for topic in topics {
             findings.checks.extend(event_ids(context, sink, topic).await);
         }
@@ -508,18 +511,23 @@ async fn check_target(
         // The output line begins with the name of the offsets table, so its own problem does not repeat it.
         problems => Err(offsets_problem.map_or_else(|| problems.join("; "), |problem| problem.to_string())),
     };
-    let checklist = match (promised, sink.target.cluster()) {
+    let checklist = match (topic_ids, sink.target.cluster()) {
         (Some(_), Some(kafka)) => {
             super::transactions::checklist_for_sink(kafka, sink, targets.as_deref().unwrap_or_default()).await
         }
         _ => Vec::new(),
     };
-    let promised = promised.filter(|_| verdict.is_ok() && checklist.iter().all(|finding| finding.ok));
+    let has_passed = verdict.is_ok() && checklist.iter().all(|finding| finding.ok);
     findings
         .checks
         .push(CheckFinding::new("offsets", offsets.clone(), verdict).warning_if(!halted.is_empty()));
     findings.checks.extend(checklist);
-    if let (Some(ids), Ok(targets)) = (promised.filter(|_| !topics.is_empty()), targets) {
+
+    if has_passed
+        && !topics.is_empty()
+        && let Some(ids) = topic_ids
+        && let Ok(targets) = targets
+    {
         let tables: Vec<&str> = targets.iter().map(|(_, target)| target.as_str()).collect();
         let promise = DeliveryGuarantee {
             sink: &sink.name,

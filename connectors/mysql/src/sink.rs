@@ -54,7 +54,7 @@ impl Database for Mysql {
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
-        Ok(catalog::vacancy(tx, name).await?)
+        Ok(catalog::free_table_name(tx, name).await?)
     }
 
     async fn requires_primary_key(tx: &mut Tx) -> Result<bool, SinkError> {

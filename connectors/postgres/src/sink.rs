@@ -38,15 +38,15 @@ impl Database for Postgres {
         tx: &mut Tx,
         name: &TableName,
         section: &str,
-        keys: &TableMappingSection,
+        options: &TableMappingSection,
     ) -> Result<Table, SinkError> {
-        let mut table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
-        let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
-        catalog::check_identity(tx, &table, RequiredOperations::from_section(keys), key).await?;
-        if keys.is_copy() || tx.is_replica() {
+        let mut table = catalog::read(tx, name, section, RequiredOperations::from_section(options)).await?;
+        let key = if options.key().is_empty() { &table.primary } else { options.key() };
+        catalog::check_identity(tx, &table, RequiredOperations::from_section(options), key).await?;
+        if options.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
-        if catalog::runs_user_code(&table, keys) {
+        if catalog::runs_user_code(&table, options) {
             tx.keep_private();
         }
         if catalog::may_run_queries(&table) {
@@ -58,7 +58,7 @@ impl Database for Postgres {
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
-        Ok(catalog::vacancy(tx, name).await?)
+        Ok(catalog::free_table_name(tx, name).await?)
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
@@ -69,8 +69,9 @@ impl Database for Postgres {
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
-        let all = format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
-        Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
+        let query =
+            format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
+        Ok(sqlx::query_as(&query).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &EncodedBatch) -> Vec<(&Table, RecordPosition)> {
@@ -83,9 +84,9 @@ impl Database for Postgres {
 
     async fn holds_rows(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
         // Citus rejects an empty select list.
-        let look = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
-        let held = sqlx::query_scalar(&look).persistent(false).fetch_one(tx.sql()).await;
-        Ok(held.map_err(Failure::from)?)
+        let query = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
+        let has_rows = sqlx::query_scalar(&query).persistent(false).fetch_one(tx.sql()).await;
+        Ok(has_rows.map_err(Failure::from)?)
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {

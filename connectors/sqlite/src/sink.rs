@@ -46,7 +46,7 @@ impl Database for Sqlite {
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
-        Ok(catalog::vacancy(tx, name).await?)
+        Ok(catalog::free_table_name(tx, name).await?)
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {

@@ -36,7 +36,7 @@ pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
 pub(crate) use objects::{hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
-pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
+pub(crate) use read::{RequiredOperations, definition_commands, definition_in, free_table_name, read};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
 pub(crate) use unique::UniqueIndex;
@@ -189,7 +189,8 @@ impl plan::Table for Table {
     }
 
     fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
-        let (Some(kind), start) = (self.kind(column), out.len()) else { return false };
+        let Some(kind) = self.kind(column) else { return false };
+        let start = out.len();
         value::typed::encode(kind, value, out).is_some()
             && !(self.auto_increment == Some(column) && is_zero(kind, &out[start..]))
     }
@@ -225,7 +226,7 @@ impl plan::Table for Table {
     fn session_zone(&self, column: usize) -> Option<&SessionZone> {
         let is_parameter = self.columns.get(column)?.type_name == PARAMETER_TYPE;
         let is_instant = matches!(self.kind(column), Some(ColumnType::Timestamp { .. }));
-        self.session_zone.as_ref().filter(|_| is_parameter || is_instant)
+        if is_parameter || is_instant { self.session_zone.as_ref() } else { None }
     }
 
     fn primary_key(&self) -> Vec<String> {

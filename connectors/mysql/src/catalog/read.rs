@@ -288,7 +288,7 @@ async fn relation(
 }
 
 /// See [`oncesink_sql::Database::vacancy`].
-pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
+pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
     let session = session_facts(tx).await?;
     let Some(schema) = name.schema.clone().or(session.database) else { return Ok(None) };
     let stored = |name: &str| if session.lowers { name.to_lowercase() } else { name.to_owned() };

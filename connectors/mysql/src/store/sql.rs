@@ -145,15 +145,15 @@ impl SqlExecutor {
     }
 
     /// Returns a failure if the connector ignored an error or left a result unread.
-    pub(super) async fn flaw(&mut self) -> Option<Failure> {
+    pub(super) async fn unhandled_failure(&mut self) -> Option<Failure> {
         if let Some(failure) = self.unrecovered_error().await {
             let message = failure.to_string();
-            let mut flaw = Failure::fatal(format!(
+            let mut ignored = Failure::fatal(format!(
                 "the connector swallowed an error of a statement and continued: {message}"
             ));
-            flaw.sql_state = None;
-            flaw.session_alive = failure.session_alive;
-            return Some(flaw);
+            ignored.sql_state = None;
+            ignored.session_alive = failure.session_alive;
+            return Some(ignored);
         }
         self.tracker.open.then(|| {
             Failure::fatal(

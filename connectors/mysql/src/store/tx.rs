@@ -189,12 +189,12 @@ impl TransactionProbe for Tx {
 /// Checks that no statement has failed. [`commit`] checks that this is still the transaction that [`begin`]
 /// opened.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
-    let flaw = tx.sql.flaw().await;
-    let Some(guard) = &tx.guard else { return flaw.map_or(Ok(()), Err) };
+    let failure = tx.sql.unhandled_failure().await;
+    let Some(guard) = &tx.guard else { return failure.map_or(Ok(()), Err) };
 
     // If the code has also committed, a retry finds its partitions stopped.
-    if let Some(flaw) = flaw {
-        return Err(flaw.with_source(FailureCause::IgnoredError));
+    if let Some(failure) = failure {
+        return Err(failure.with_source(FailureCause::IgnoredError));
     }
 
     if tx.sql.has_hidden_rollbacks().await? {

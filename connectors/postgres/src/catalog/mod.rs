@@ -42,7 +42,7 @@ pub(crate) use objects::read_objects;
 pub(crate) use obstacles::add_obstacles;
 pub(crate) use omission::omissions;
 pub(crate) use partitions::partitions_of;
-pub(crate) use read::{RequiredOperations, read, vacancy};
+pub(crate) use read::{RequiredOperations, free_table_name, read};
 pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::with_time_zone;
@@ -57,7 +57,7 @@ use crate::value;
 /// their labels, base type or elements do.
 #[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
-    let made = [
+    let user_defined = [
         ("an enum", plan::AcceptedValueKind::Plain),
         ("a domain", plan::AcceptedValueKind::Plain),
         ("an array", plan::AcceptedValueKind::Plain),
@@ -66,7 +66,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValue
         let kind = if *name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(*oid, -1) };
         Some((*name, value::takes_one(kind?)))
     });
-    built_in.chain(made)
+    built_in.chain(user_defined)
 }
 
 /// The description of a Postgres table that a sink writes to.
@@ -150,8 +150,9 @@ impl Table {
     /// for operators that are leakproof. ON CONFLICT is not affected.
     pub(crate) fn scans_for(&self, key: &[usize]) -> bool {
         use ScalarType::{Citext, Jsonb, Label, Numeric, Parsed};
-        let may_leak = |of: &ColumnType| {
-            of.element.is_some() || matches!(of.kind, Citext | Jsonb | Label | Numeric(_) | Parsed(_))
+        let may_leak = |column_type: &ColumnType| {
+            column_type.element.is_some()
+                || matches!(column_type.kind, Citext | Jsonb | Label | Numeric(_) | Parsed(_))
         };
         self.row_security && self.column_types(key).any(may_leak)
     }
@@ -300,12 +301,12 @@ impl plan::Table for Table {
         }
         let mut wanted: Vec<&str> = self.names(columns).collect();
         wanted.sort_unstable();
-        let same = |index: &&Vec<String>| {
+        let has_wanted_columns = |index: &Vec<String>| {
             let mut names: Vec<&str> = index.iter().map(String::as_str).collect();
             names.sort_unstable();
             names == wanted
         };
-        if self.unique.iter().any(|index| same(&index)) {
+        if self.unique.iter().any(has_wanted_columns) {
             return Ok(());
         }
         let keys: Vec<_> = self.unique.iter().map(|index| format!("({})", index.join(", "))).collect();

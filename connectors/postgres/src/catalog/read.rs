@@ -258,8 +258,8 @@ fn relation_query() -> String {
     ))
 }
 
-/// See [`oncesink_sql::Database::vacancy`].
-pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
+/// Returns the full name that a new table would have, or `None` if the name is taken.
+pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
     const VACANT: &str = "
         SELECT COALESCE($1, current_schema()::text)
          WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
@@ -270,10 +270,12 @@ pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<Tabl
     Ok(schema.map(|schema| TableName { schema: Some(schema), table: name.table.clone() }))
 }
 
+/// Returns the failure for a table that does not exist, with the names of similar ones.
 async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
     let row = sqlx::query(SIMILAR).persistent(false).bind(&name.table).fetch_one(tx.sql()).await?;
-    let (similar, path): (Option<String>, String) = (row.try_get(0)?, row.try_get(1)?);
-    let place = match name.schema {
+    let similar: Option<String> = row.try_get(0)?;
+    let path: String = row.try_get(1)?;
+    let searched = match name.schema {
         Some(_) => String::new(),
         None => format!(" on the search_path ({path})"),
     };
@@ -282,7 +284,7 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
         None => String::new(),
     };
     Ok(Failure::fatal(format!(
-        "no table {}{place}{hint}. Create it, or name another in {section} table = \"schema.table\"",
+        "no table {}{searched}{hint}. Create it, or name another in {section} table = \"schema.table\"",
         name.display()
     )))
 }
@@ -293,7 +295,7 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> R
     let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
-    let what = match (kind.as_str(), persistence.as_str(), unfit_partition) {
+    let problem = match (kind.as_str(), persistence.as_str(), unfit_partition) {
         ("v", _, _) => "is a view; name its underlying table".to_owned(),
         ("m", _, _) => "is a materialized view; name a table".to_owned(),
         ("f", _, _) => {
@@ -322,11 +324,11 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> R
         }
         _ => return refuse_forbidden(table, relation, needs),
     };
-    Err(unfit(table, &what))
+    Err(unfit(table, &problem))
 }
 
-fn unfit(table: &Table, what: &str) -> SinkError {
-    Failure::fatal(format!("table {} {what}", oncesink_sql::plan::Table::display(table))).into()
+fn unfit(table: &Table, problem: &str) -> SinkError {
+    Failure::fatal(format!("table {} {problem}", oncesink_sql::plan::Table::display(table))).into()
 }
 
 /// Rejects a table that has a rule on one of our operations, because the rule would rewrite it. Otherwise it
@@ -337,11 +339,11 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) 
     let mut lacking = Vec::new();
     for (privilege, granted, rule) in needs.each() {
         if rules.iter().any(|kind| kind == rule) {
-            let what = format!(
+            let problem = format!(
                 "has a rule on {privilege}; COPY and ON CONFLICT do not work with rules. Replace it with a \
                  trigger"
             );
-            return Err(unfit(table, &what));
+            return Err(unfit(table, &problem));
         }
         if !relation.try_get::<bool, _>(granted)? {
             lacking.push(privilege);
@@ -355,7 +357,8 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) 
     if !lacking.contains(&"SELECT") && !relation.try_get::<bool, _>("may_select")? {
         lacking.push("SELECT");
     }
-    let (privileges, role_sql) = (lacking.join(", "), quote::identifier(&role));
+    let privileges = lacking.join(", ");
+    let role_sql = quote::identifier(&role);
     Err(unfit(
         table,
         &format!("does not let role {role} write. GRANT {privileges} ON {} TO {role_sql}", table.sql()),
@@ -368,7 +371,8 @@ fn add_column(
     types: &TypeCatalog,
     filled_by_trigger: bool,
 ) -> Result<(), sqlx::Error> {
-    let (generated, identity): (String, String) = (row.try_get("generated")?, row.try_get("identity")?);
+    let generated: String = row.try_get("generated")?;
+    let identity: String = row.try_get("identity")?;
     let type_oid: Oid = row.try_get("type_oid")?;
     let column_type = types.resolve(type_oid.0, row.try_get("modifier")?);
     let takes = match &column_type {

@@ -25,7 +25,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use objects::read_objects;
-pub(crate) use read::{fingerprint, read, schema_version, vacancy};
+pub(crate) use read::{fingerprint, free_table_name, read, schema_version};
 
 use crate::value;
 

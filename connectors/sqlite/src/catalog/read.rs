@@ -122,7 +122,7 @@ fn elsewhere(schema: &str, name: &TableName, section: &str) -> Failure {
 }
 
 /// See [`oncesink_sql::Database::vacancy`].
-pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
+pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
     let is_here = name.schema.as_deref().is_none_or(|schema| schema == MAIN);
     let relation = sqlx::query(RELATION).bind(&name.table).fetch_optional(tx.sql()).await?;
     Ok((is_here && relation.is_none()).then(|| name.clone()))

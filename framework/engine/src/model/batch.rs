@@ -184,7 +184,7 @@ impl SliceBuilder {
     }
 
     /// Reserves capacity for this many records and bytes.
-    pub(crate) fn with_room(mut self, (records, bytes): (usize, usize)) -> Self {
+    pub(crate) fn with_capacity(mut self, records: usize, bytes: usize) -> Self {
         self.slice.entries.reserve(records);
         self.slice.arena.reserve(bytes);
         self
@@ -274,7 +274,7 @@ impl SliceBuilder {
     }
 
     /// Returns the size of the records together with their decompressed payloads.
-    pub(crate) fn held_bytes(&self) -> usize {
+    pub(crate) fn buffered_bytes(&self) -> usize {
         self.bytes() + self.inflated_bytes()
     }
 

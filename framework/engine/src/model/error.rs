@@ -155,8 +155,8 @@ impl Failure {
 
     /// Prefixes the message with the operation that failed.
     #[must_use]
-    pub fn context(mut self, doing: &str) -> Self {
-        self.message = format!("{doing}: {}", self.message);
+    pub fn context(mut self, operation: &str) -> Self {
+        self.message = format!("{operation}: {}", self.message);
         self
     }
 
@@ -405,10 +405,11 @@ impl BadRecord {
 
     /// Returns the code that appears in metrics, logs and dead letters.
     pub fn code(&self) -> &'static str {
-        let finer =
-            Self::FINER.iter().find(|(code, of)| *of == self.reason && self.message.starts_with(code));
-        let own = || super::rejection_code::find(&self.message);
-        finer.map(|(code, _)| *code).or_else(own).unwrap_or(self.reason.code())
+        let finer = Self::FINER
+            .iter()
+            .find(|(code, reason)| *reason == self.reason && self.message.starts_with(code));
+        let handler_code = || super::rejection_code::find(&self.message);
+        finer.map(|(code, _)| *code).or_else(handler_code).unwrap_or(self.reason.code())
     }
 }
 

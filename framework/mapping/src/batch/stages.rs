@@ -81,7 +81,7 @@ impl<T: Table> TargetStage<'_, T> {
         if Arc::ptr_eq(pass.mapping.real_table(), mapping.real_table()) {
             return Ok(step.action == RowAction::Truncate
                 || self.rules.order != WriteOrder::ByKey
-                || !pass.leaves_row_alone(mapping, &row.key(step)?));
+                || !pass.leaves_row_unchanged(mapping, &row.key(step)?));
         }
 
         // A custom statement may touch any row.
@@ -160,7 +160,7 @@ impl<'m, T: Table> Pass<'m, T> {
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
-    fn leaves_row_alone(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+    fn leaves_row_unchanged(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
         let is_comparable = self.mapping.key == mapping.key
             && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
         is_comparable

@@ -55,13 +55,13 @@ impl RecordFilter {
         self.0.is_empty()
     }
 
-    pub(crate) fn places(&self) -> impl Iterator<Item = &FieldPath> {
+    pub(crate) fn field_paths(&self) -> impl Iterator<Item = &FieldPath> {
         self.0.iter().map(|(place, _)| place)
     }
 
     /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
     pub(crate) fn reads_value(&self) -> bool {
-        self.places().any(is_in_value)
+        self.field_paths().any(is_in_value)
     }
 
     /// Returns the field paths that have a list of accepted values. Nothing is assumed about the others.

@@ -30,7 +30,7 @@ impl JsonNode<'_> {
     /// Returns the value at a path below this one.
     pub(crate) fn below(&self, path: &[impl AsRef<str>]) -> Option<Self> {
         let schema =
-            self.schema.and_then(|top| path.iter().try_fold(top, |of, name| of.field(name.as_ref())));
+            self.schema.and_then(|top| path.iter().try_fold(top, |parent, name| parent.field(name.as_ref())));
         Some(Self { raw: json::below(self.raw, path)?, schema })
     }
 
@@ -256,7 +256,7 @@ impl<'b> DocumentDecoder<'b> {
             Ok(Some(framed)) if self.registry.has_registry(record) => {
                 self.framed(record, framed, RecordPart::Value)
             }
-            Err(why) if self.registry.has_registry(record) => Err(RecordError::invalid_record(why)),
+            Err(reason) if self.registry.has_registry(record) => Err(RecordError::invalid_record(reason)),
             _ => self.json(record.value()?),
         })
     }

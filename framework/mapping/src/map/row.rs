@@ -94,7 +94,8 @@ impl<'b> RowBuilder<'b> {
     /// Fills the cells for a step, and checks everything that can be checked before they are encoded.
     #[inline]
     pub(crate) fn build<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
-        let (mapping, record) = (step.mapping, step.input.record);
+        let mapping = step.mapping;
+        let record = step.input.record;
         let reject = |error| Box::new(mapping.reject(record, error, None));
         if step.action == RowAction::Truncate {
             self.cells.fill(None);
@@ -108,7 +109,8 @@ impl<'b> RowBuilder<'b> {
             || mapping.merge.version.is_some()
             || mapping.deletes_by_before
             || mapping.section.delete_when.is_some();
-        self.read_fields(step, step.location.filter(|_| needs_fields)).map_err(reject)?;
+        let location = if needs_fields { step.location } else { None };
+        self.read_fields(step, location).map_err(reject)?;
         if mapping.reads_key {
             step.check_key_is_readable().map_err(reject)?;
         }
@@ -136,8 +138,8 @@ impl<'b> RowBuilder<'b> {
         if snapshot.is_none() {
             return self.check(step).and_then(|()| self.read_version(step, column));
         }
-        (self.version, self.cells[column]) =
-            (None, self.clears_version.then(|| mapping.cleared_version(column)));
+        self.version = None;
+        self.cells[column] = self.clears_version.then(|| mapping.cleared_version(column));
         self.check(step)
     }
 
@@ -149,18 +151,22 @@ impl<'b> RowBuilder<'b> {
         location: Option<RowLocation<'b>>,
     ) -> Result<(), RecordError> {
         let mapping = step.mapping;
-        let Some((value, location)) = step.input.value.zip(location).filter(|_| !is_stored_whole(step))
-        else {
-            self.fields.clear();
-            return Ok(());
+        let (value, location) = match (step.input.value, location) {
+            (Some(value), Some(location)) if !is_stored_whole(step) => (value, location),
+            _ => {
+                self.fields.clear();
+                return Ok(());
+            }
         };
+
         let follows_schema = mapping.section.convert_like.is_some() && step.action == RowAction::Write;
         let mut fill = |row: &Object<'b>, schema: Option<&'b Schema>| {
             self.schema = schema;
             self.fields.fill(row, mapping, self.arena)?;
             Ok::<_, RecordError>(
                 follows_schema
-                    && schema.is_some_and(|of| declared_fields::is_incomplete(row, of, &mapping.section)),
+                    && schema
+                        .is_some_and(|schema| declared_fields::is_incomplete(row, schema, &mapping.section)),
             )
         };
         let is_incomplete = match location {
@@ -187,9 +193,8 @@ impl<'b> RowBuilder<'b> {
         node: JsonNode<'b>,
     ) -> Result<(), RecordError> {
         // A key field that the value omits must not contradict the record's key.
-        let key_fields = Vec::from_iter(
-            mapping.key_fields_in_value.iter().map(|(_, slot)| (*slot, self.fields.values[*slot])),
-        );
+        let key_fields: Vec<_> =
+            mapping.key_fields_in_value.iter().map(|(_, slot)| (*slot, self.fields.values[*slot])).collect();
         let raw = self.arena.keep(&declared_fields::complete(node, &mapping.section)?);
         let row = self.nested_rows.read(JsonNode { raw, ..node })?;
         self.fields.fill(&row, mapping, self.arena)?;
@@ -201,7 +206,9 @@ impl<'b> RowBuilder<'b> {
     /// Finds and converts the value of each column that has a source.
     #[inline]
     fn fill_cells<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, is_first: bool) -> RecordResult {
-        let (mapping, writes, context) = (step.mapping, step.action == RowAction::Write, self.context(step));
+        let mapping = step.mapping;
+        let writes = step.action == RowAction::Write;
+        let context = self.context(step);
         if is_first {
             self.shared.clear();
         }
@@ -281,8 +288,10 @@ impl<'b> RowBuilder<'b> {
                 self.cells[*column] = Some(Value::Number("0", 0, 0));
             }
         }
-        for column in mapping.optional.iter().filter(|_| !self.is_partial || !mapping.mode.folds()) {
-            self.cells[*column].get_or_insert(Value::Null);
+        if !self.is_partial || !mapping.mode.folds() {
+            for column in &mapping.optional {
+                self.cells[*column].get_or_insert(Value::Null);
+            }
         }
         if mapping.section.is_debezium && mapping.mode.folds() {
             self.check_documents_are_complete(step)?;
@@ -318,10 +327,12 @@ impl<'b> RowBuilder<'b> {
         step: &RowStep<'_, 'b, T>,
         is_first: bool,
     ) -> Result<(), RecordError> {
-        let (mapping, unmapped) = (step.mapping, &mut self.fields.unmapped);
+        let mapping = step.mapping;
+        let unmapped = &mut self.fields.unmapped;
         unmapped.retain(|(name, _)| !step.is_taken(name));
-        if let (true, Some(value), Some(_)) =
-            (mapping.checks_nested_fields, step.input.value, &mapping.section.rows)
+        if mapping.checks_nested_fields
+            && mapping.section.rows.is_some()
+            && let Some(value) = step.input.value
         {
             if is_first {
                 let outer = step.input.outer_projection();
@@ -333,7 +344,9 @@ impl<'b> RowBuilder<'b> {
             );
         }
 
-        if let (UnknownFieldPolicy::Column(column), false) = (mapping.unknown, unmapped.is_empty()) {
+        if let UnknownFieldPolicy::Column(column) = mapping.unknown
+            && !unmapped.is_empty()
+        {
             let mut json = String::new();
             projection::write_object(unmapped, &mut json);
             if mapping.merge.fields.is_some() && json_merge::is_too_deep(&json) {
@@ -357,23 +370,25 @@ impl<'b> RowBuilder<'b> {
 
     /// Reads the version for `newer`. A written row must have one. A delete without one applies to any row.
     fn read_version<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, column: usize) -> RecordResult {
-        let (mapping, record) = (step.mapping, step.input.record);
+        let mapping = step.mapping;
+        let record = step.input.record;
         let cell = self.cells[column].filter(|cell| !cell.is_null());
         let version = cell
             .map(|cell| RowVersion::from_value(cell, &mapping.converters[column], self.arena))
             .transpose();
         self.version = version.map_err(|fault| mapping.value_error(record, column, &fault))?;
         if step.action == RowAction::Write {
-            let why = "determines which record is newer, but this record has no value for it";
+            let reason = "determines which record is newer, but this record has no value for it";
             return match self.version {
                 Some(_) => Ok(()),
-                None => Err(Box::new(mapping.column_error(record, column, Reason::MissingField, why))),
+                None => Err(Box::new(mapping.column_error(record, column, Reason::MissingField, reason))),
             };
         }
         let is_from_before = mapping.section.is_debezium
             && mapping.sources[column].as_ref().is_some_and(ColumnSource::is_in_row);
         if self.version.as_ref().is_none_or(|version| is_from_before && version.is_placeholder()) {
-            (self.version, self.cells[column]) = (None, None);
+            self.version = None;
+            self.cells[column] = None;
         }
         Ok(())
     }
@@ -397,7 +412,8 @@ impl<'b> RowBuilder<'b> {
         step: &RowStep<'_, '_, T>,
         groups: &mut RowGroups,
     ) -> Result<RowPosition, Box<BadRecord>> {
-        let (mapping, record) = (step.mapping, step.input.record);
+        let mapping = step.mapping;
+        let record = step.input.record;
         let carried =
             self.cells.iter().enumerate().filter_map(|(column, cell)| cell.as_ref().map(|_| column));
         let at = groups.index_for(self.cells.len(), carried);
@@ -444,11 +460,11 @@ impl<'b> RowBuilder<'b> {
         column: usize,
     ) -> Result<Option<Vec<u8>>, Box<BadRecord>> {
         let cell = self.cells[column].as_ref().filter(|cell| !cell.is_null());
-        cell.map(|cell| self.encode_alone(step, column, cell)).transpose()
+        cell.map(|cell| self.encode_to_vec(step, column, cell)).transpose()
     }
 
     #[inline(never)]
-    fn encode_alone<T: Table>(
+    fn encode_to_vec<T: Table>(
         &self,
         step: &RowStep<'_, '_, T>,
         column: usize,
@@ -499,8 +515,13 @@ fn check_is_writable<T: Table>(
 ) -> RecordResult {
     let column = &mapping.table.columns()[index];
     if column.takes == AcceptedValueKind::Unsupported && !value.is_null() {
-        let why = capability::unwritten(mapping.table.dialect(), &column.type_name);
-        return Err(Box::new(mapping.column_error(record, index, Reason::WrongType, &format!("is {why}"))));
+        let reason = capability::unwritten(mapping.table.dialect(), &column.type_name);
+        return Err(Box::new(mapping.column_error(
+            record,
+            index,
+            Reason::WrongType,
+            &format!("is {reason}"),
+        )));
     }
     // The sum would never be finite again.
     if matches!(value, Value::NonFinite(_)) && mapping.merge.sums.contains(&index) {

@@ -244,7 +244,7 @@ impl<T: Table> Mapping<T> {
     fn project_option_paths(&mut self, section: &TableMappingSection) {
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
 
-        for field_path in section.filters().flat_map(RecordFilter::places) {
+        for field_path in section.filters().flat_map(RecordFilter::field_paths) {
             match field_path {
                 FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
                 _ => {}

@@ -237,7 +237,7 @@ impl<'r> MappingSample<'r> {
         warnings.extend(self.lost_cascades.clone());
         warnings.extend(self.ignored_row_warning(mapping));
 
-        let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.places());
+        let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.field_paths());
         warnings.extend(delete_paths.filter_map(|path| self.absent_delete_path_warning(path)));
 
         let sampled_rows = self.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));

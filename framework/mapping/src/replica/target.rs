@@ -20,7 +20,8 @@ const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partiti
 impl<T: Table> TopicMappings<T> {
     /// See [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
     pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
-        let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
+        let mappings = self.all_of(topic).unwrap_or_default();
+        let mut warnings = Vec::new();
         for mapping in &mappings {
             let messages = mapping.time_zone_warning().into_iter().chain(mapping.option_warnings());
             let messages = messages.chain(self.describe_deleted_children(mapping));
@@ -94,7 +95,7 @@ impl<T: Table> TopicMappings<T> {
             format!(
                 "the tables {} look like partitions of this table. If they are in the source, this table gets \
                  no changes after its snapshot. {PUBLISH_VIA_ROOT}",
-                Vec::from_iter(similar).join(", ")
+                similar.into_iter().collect::<Vec<_>>().join(", ")
             )
         })
     }

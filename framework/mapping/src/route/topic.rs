@@ -69,7 +69,7 @@ impl<T: Table> TopicRoutes<T> {
 
     /// Returns the field paths that any `when` or `delete_when` tests.
     pub(super) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
-        self.filters().flat_map(RecordFilter::places)
+        self.filters().flat_map(RecordFilter::field_paths)
     }
 
     fn is_debezium(&self) -> bool {
@@ -77,7 +77,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     fn has_condition_on_key(&self) -> bool {
-        self.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))))
+        self.conditions().any(|field_path| matches!(field_path, FieldPath::Record(Path::Key(_))))
     }
 
     /// Returns whether keys are only stored as bytes. Such a key may begin like one that names a schema, so
@@ -170,12 +170,12 @@ impl<T: Table> TopicRoutes<T> {
         {
             return Ok(());
         }
-        let places = self.sections.iter().flat_map(|section| section.when().places());
-        let places: std::collections::BTreeSet<String> = places.map(ToString::to_string).collect();
+        let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
+        let field_paths: std::collections::BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let message = format!(
             "it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
              a final one with mode = \"skip\" for all other records",
-            names::list(places.iter().map(String::as_str))
+            names::list(field_paths.iter().map(String::as_str))
         );
         Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))
     }
@@ -259,11 +259,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             archive.unwraps(record.value().unwrap_or_default(), &mut self.values);
         }
 
-        let decoded = match self
-            .text
-            .as_ref()
-            .or_else(|| self.plain.as_ref().filter(|plain| plain.is_needed(record)))
-        {
+        let text_decoder =
+            self.text.as_ref().or_else(|| self.plain.as_ref().filter(|plain| plain.is_needed(record)));
+        let decoded = match text_decoder {
             None => self.values.value_of(record),
             Some(text) => text.value_of(record, &mut self.values),
         };
@@ -273,7 +271,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             _ => return self.route_value(record, None, &key, None, take),
         };
 
-        let several = if self.splits_arrays && value.starts_with(b'[') {
+        let values_in_record = if self.splits_arrays && value.starts_with(b'[') {
             match value.node().elements() {
                 Ok(elements) => elements,
                 Err(error) => return self.topic.skip_or_reject(record, &key, error),
@@ -282,12 +280,14 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             // Text after the first object is a syntax error, which occurs before any step is taken. Splitting
             // the value only then costs other records nothing.
             let Err(bad) = self.route_value(record, Some(value), &key, None, take) else { return Ok(()) };
-            let may_be_several = self.splits_arrays && bad.reason == Reason::InvalidJson;
-            let several = may_be_several.then(|| json::split_concatenated(value.node().raw)).flatten();
-            several.ok_or(bad)?.into_iter().map(|raw| JsonNode { raw, schema: None }).collect()
+            if !self.splits_arrays || bad.reason != Reason::InvalidJson {
+                return Err(bad);
+            }
+            let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
+            objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect()
         };
 
-        for (nth, node) in several.into_iter().enumerate() {
+        for (nth, node) in values_in_record.into_iter().enumerate() {
             if let Some(archive) = &self.archive {
                 archive.unwraps(node.raw.as_bytes(), &mut self.values);
             }

@@ -54,7 +54,7 @@ pub struct TableSink<D: Database, C = Config> {
     tables: TableCache<D>,
     statements: Statements,
     calls_procedure: bool,
-    keys: PhantomData<fn() -> C>,
+    options: PhantomData<fn() -> C>,
 }
 
 impl<D: Database, C> TableSink<D, C> {
@@ -66,7 +66,7 @@ impl<D: Database, C> TableSink<D, C> {
             tables: TableCache::new(),
             statements: Statements::Known,
             calls_procedure: false,
-            keys: PhantomData,
+            options: PhantomData,
         }
     }
 
@@ -83,7 +83,11 @@ impl<D: Database, C> TableSink<D, C> {
         // Sort the names. They are part of the sink's stored identity, which must not depend on the order of
         // the sections.
         let tables: BTreeSet<String> = mappings.iter().map(|mapping| mapping.table.display()).collect();
-        if tables.is_empty() { "no table".to_owned() } else { Vec::from_iter(tables).join(", ") }
+        if tables.is_empty() {
+            "no table".to_owned()
+        } else {
+            tables.into_iter().collect::<Vec<_>>().join(", ")
+        }
     }
 
     /// Encodes a batch for writing.
@@ -108,7 +112,7 @@ impl<D: Database, C> TableSink<D, C> {
         let plan = D::plan(&self.mappings, batch);
         if matches!(plan, Err(SinkError::Bad(_)))
             && let Some(Foreseen { alterations, .. }) =
-                self.mappings.foresee(&Vec::from_iter(batch.records()))?
+                self.mappings.foresee(&batch.records().collect::<Vec<_>>())?
         {
             return Err(Failure::new(
                 Class::StaleCatalog,

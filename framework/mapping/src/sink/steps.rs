@@ -25,7 +25,7 @@ pub enum Operation {
     Delete,
     /// Updates the rows, and reports those that do not exist.
     Update,
-    /// Looks each row up. If it exists, it is updated or left alone, as the mode says. Otherwise it is written
+    /// Looks each row up. If it exists, it is updated or left unchanged, as the mode says. Otherwise it is written
     /// as by `Insert`, which also handles a row that another transaction has inserted meanwhile.
     UpdateOrInsert,
     /// Inserts the rows, and lets the server handle conflicts as the mode says.
@@ -137,7 +137,8 @@ impl<'p> StepRow<'p> {
 
 /// A row that has not been put into a step yet.
 struct PendingRow<'p> {
-    place: BatchPlace,
+    /// Where in the batch the change comes from.
+    position: BatchPlace,
     work_index: usize,
     operation: Operation,
     row: StepRow<'p>,
@@ -170,8 +171,8 @@ impl<T: Table> BatchChanges<T> {
                 WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
                 // The deletes of one value come before its rows.
                 WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(|row| {
-                    let change = row.operation.writes_rows().then_some(row.place.change);
-                    (row.place.value, change, row.work_index, row.operation)
+                    let change = row.operation.writes_rows().then_some(row.position.change);
+                    (row.position.value, change, row.work_index, row.operation)
                 }),
             }
 
@@ -194,16 +195,16 @@ impl<T: Table> BatchChanges<T> {
         let changes = &work.changes;
         let writes = write_operations(work);
         let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
-        let pending = |operation: Operation, place, row| {
-            let place =
-                if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { place };
-            PendingRow { place, work_index, operation, row }
+        let pending = |operation: Operation, position, row| {
+            let position =
+                if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { position };
+            PendingRow { position, work_index, operation, row }
         };
-        if let Some((_, place)) = changes.truncate {
+        if let Some((_, position)) = changes.truncate {
             static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
             rows.push(pending(
                 Operation::Truncate,
-                place,
+                position,
                 StepRow { group: &NO_COLUMNS, index: 0, sources: &[] },
             ));
         }
@@ -314,8 +315,8 @@ fn write_operations<T: Table>(work: &TableChanges<T>) -> Vec<Operation> {
 
     // Without such triggers, a lookup does not change the result of a complete row, so all rows share a step.
     let needs_lookup = |group: &RowGroup| {
-        let may_leave_row_alone = work.may_ignore_rows() || group.columns.len() == work.key.len();
-        (behaviour.conflicts_fire_triggers && may_leave_row_alone)
+        let may_leave_row_unchanged = work.may_ignore_rows() || group.columns.len() == work.key.len();
+        (behaviour.conflicts_fire_triggers && may_leave_row_unchanged)
             || is_partial(work, group, &behaviour.checked_columns, &behaviour.checked_columns)
     };
     vec![operation(work.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]

@@ -357,13 +357,17 @@ pub trait Store: Send + Sync + 'static {
     }
 
     /// Stores the state `ended` for the partitions that a sink has released, so that operators can see it.
-    /// `held` is sorted, and `why` is set if the sink was not asked to stop.
+    /// `released` is sorted, and `reason` is set if the sink was not asked to stop.
     ///
     /// Only rows that have the given fence and the state `running` are updated, so another process's claim or
     /// an operator's command is preserved. The sink never bases a decision on this state. With the default
     /// implementation, the partitions still appear as running.
-    async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
-        let _ = (held, why);
+    async fn let_go(
+        &self,
+        released: &[(TopicPartition, Fence)],
+        reason: Option<&str>,
+    ) -> Result<(), Failure> {
+        let _ = (released, reason);
         Ok(())
     }
 }

@@ -108,7 +108,7 @@ impl AssignedPartition {
     }
 
     /// Returns the writer that has the partition, including one that has been asked to release it.
-    fn held_by(&self) -> Option<usize> {
+    fn owning_writer(&self) -> Option<usize> {
         match self.lifecycle {
             PartitionState::Releasing { writer, .. } | PartitionState::Leaving { writer } => Some(writer),
             _ => self.writer(),

@@ -42,7 +42,7 @@ pub struct OpenedSink<K> {
     pub number: u64,
     /// The name of the connector, for messages.
     pub kind: &'static str,
-    /// Whether this is a bundled sink. What it cannot encode alone, it cannot encode in a larger batch either.
+    /// Whether this is a bundled sink. A record that it rejects by itself is also bad in a larger batch.
     pub is_built_in: bool,
 }
 
@@ -94,7 +94,11 @@ impl<K> OpenedSink<K> {
     where
         K: Sink<S>,
     {
-        let (_, verdict) = batch.encoded_by.as_ref().filter(|_| self.is_built_in)?;
+        if !self.is_built_in {
+            return None;
+        }
+
+        let (_, verdict) = batch.encoded_by.as_ref()?;
         let earlier = verdict.as_ref().err()?;
 
         match self.encode::<S>(&mut batch.with_only(earlier)) {
@@ -207,11 +211,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             return Ok(session);
         }
         self.rested(session).await.ok_or_else(|| {
-            let why = format!(
+            let message = format!(
                 "encoding the batch took {} s, and the server closed the idle session meanwhile; lower batch.rows",
                 encoding.as_secs()
             );
-            Failure::new(Class::Timeout, why)
+            Failure::new(Class::Timeout, message)
         })
     }
 
@@ -224,22 +228,22 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         &self,
         connection: Option<SinkConnection<S, K>>,
     ) -> Result<SinkConnection<S, K>, Failure> {
-        let mut wanted = self.topics();
+        let mut topics = self.topics();
         if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.session_for_open_sink(session).await?
         {
-            if !self.reread && wanted.is_subset(&sink.topics) {
+            if !self.reread && topics.is_subset(&sink.topics) {
                 return Ok(SinkConnection { session, sink });
             }
-            wanted.extend(sink.topics.iter().cloned());
-            let before = (!self.reread).then_some(&*sink.sink);
-            if let Ok(connection) = self.open(Some(session), before, &wanted).await {
+            topics.extend(sink.topics.iter().cloned());
+            let previous_sink = (!self.reread).then_some(&*sink.sink);
+            if let Ok(connection) = self.open(Some(session), previous_sink, &topics).await {
                 return Ok(connection);
             }
         }
-        match self.open(None, None, &wanted).await {
+        match self.open(None, None, &topics).await {
             // A missing table must not block the topics of other tables.
-            Err(failure) if failure.class == Class::SickObject && wanted.len() > self.topics().len() => {
+            Err(failure) if failure.class == Class::SickObject && topics.len() > self.topics().len() => {
                 self.open(None, None, &self.topics()).await
             }
             answer => answer,
@@ -265,12 +269,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
 
-    /// Opens the sink on this session, or on a new one. If `before` is given, the new sink may reuse what
+    /// Opens the sink on this session, or on a new one. If `previous_sink` is given, the new sink may reuse what
     /// that one knows.
     async fn open(
         &self,
         session: Option<S::Session>,
-        before: Option<&K>,
+        previous_sink: Option<&K>,
         topics: &BTreeSet<String>,
     ) -> Result<SinkConnection<S, K>, Failure> {
         let session = match session {
@@ -279,7 +283,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         };
         let opening = async {
             let config = (self.config)().map_err(refused_while_running)?;
-            open_reusing::<S, K>(&self.store, session, before, config, topics)
+            open_reusing::<S, K>(&self.store, session, previous_sink, config, topics)
                 .await
                 .map_err(object_error_while_running)
         };
@@ -309,7 +313,7 @@ pub async fn open_on<S: Store, K: Sink<S>>(
 async fn open_reusing<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     session: S::Session,
-    before: Option<&K>,
+    previous_sink: Option<&K>,
     config: K::Config,
     topics: &BTreeSet<String>,
 ) -> Result<(S::Session, K), Failure> {
@@ -318,8 +322,8 @@ async fn open_reusing<S: Store, K: Sink<S>>(
     let mut tx = store.begin_plain(session, statements).await?;
 
     let topics: Vec<String> = topics.iter().cloned().collect();
-    let opened = match before {
-        Some(before) => before.open_more(config, &topics, &mut tx).await,
+    let opened = match previous_sink {
+        Some(previous_sink) => previous_sink.open_more(config, &topics, &mut tx).await,
         None => K::open(config, &topics, &mut tx).await,
     };
     let session = store.rollback(tx).await;

@@ -21,6 +21,7 @@ const TIMER_STEP: Duration = Duration::from_millis(1);
 pub(crate) struct BatchBuilder {
     limits: BatchLimits,
     pub(crate) pacer: CommitPacer,
+    /// Whether compressed records count with their decompressed size.
     inflates: bool,
     builders: Vec<SliceBuilder>,
     /// The index of each partition's builder in `builders`.
@@ -30,7 +31,8 @@ pub(crate) struct BatchBuilder {
     last_slot: usize,
     /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
     /// so that they need not grow step by step.
-    room: (usize, usize),
+    average_records: usize,
+    average_bytes: usize,
     rows: usize,
     bytes: usize,
     first_record: Option<Instant>,
@@ -48,7 +50,8 @@ impl BatchBuilder {
             slots: HashMap::new(),
             topics: HashSet::new(),
             last_slot: 0,
-            room: (0, 0),
+            average_records: 0,
+            average_bytes: 0,
             rows: 0,
             bytes: 0,
             first_record: None,
@@ -86,8 +89,9 @@ impl BatchBuilder {
         }
         if self.last_slot == self.builders.len() {
             self.slots.insert(place.clone(), self.last_slot);
-            self.builders
-                .push(SliceBuilder::new(place.clone(), from).with_room(self.room).inflating(self.inflates));
+            let builder = SliceBuilder::new(place.clone(), from)
+                .with_capacity(self.average_records, self.average_bytes);
+            self.builders.push(builder.inflating(self.inflates));
         }
         &mut self.builders[self.last_slot]
     }
@@ -115,7 +119,7 @@ impl BatchBuilder {
             self.slots.insert(moved.place().clone(), slot);
         }
         self.rows -= builder.len();
-        self.bytes = self.bytes.saturating_sub(builder.held_bytes());
+        self.bytes = self.bytes.saturating_sub(builder.buffered_bytes());
         if self.rows == 0 {
             self.first_record = None;
         }
@@ -159,8 +163,10 @@ impl BatchBuilder {
         self.first_record = None;
         let count = self.builders.len().max(1);
         let bytes: usize = self.builders.iter().map(SliceBuilder::bytes).sum();
-        self.room = (self.rows.div_ceil(count), bytes.div_ceil(count));
-        (self.rows, self.bytes) = (0, 0);
+        self.average_records = self.rows.div_ceil(count);
+        self.average_bytes = bytes.div_ceil(count);
+        self.rows = 0;
+        self.bytes = 0;
         self.slots.clear();
         let mut parts: Vec<Part> = self
             .builders
@@ -173,7 +179,9 @@ impl BatchBuilder {
     }
 
     /// Iterates over the partitions, each with its number of collected records and the first of them.
-    pub(crate) fn held(&self) -> impl Iterator<Item = (&TopicPartition, usize, Option<FirstRecordTime>)> {
+    pub(crate) fn collected(
+        &self,
+    ) -> impl Iterator<Item = (&TopicPartition, usize, Option<FirstRecordTime>)> {
         self.builders.iter().map(|builder| {
             let first = builder.first().map(|(from, timestamp)| FirstRecordTime { from, timestamp });
             (builder.place(), builder.len(), first)
@@ -215,7 +223,7 @@ mod tests {
             let mut batch_builder = BatchBuilder::new(limits).inflating(inflates);
             let slice = batch_builder.builder(&TopicPartition::new("t", 0), 0);
             slice.push(0, None, None, Some(&frame), Some(&frame), []);
-            assert_eq!(slice.held_bytes(), 2 * frame.len() + inflated);
+            assert_eq!(slice.buffered_bytes(), 2 * frame.len() + inflated);
 
             let parts = batch_builder.take_parts(Instant::now());
             assert_eq!(parts[0].records().next().unwrap().value(), Some(&frame[..]));

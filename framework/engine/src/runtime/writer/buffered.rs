@@ -185,7 +185,7 @@ impl BufferedCounts {
                 .or_default()
                 .add(part.read(), FirstRecordTime::from_part(part));
         }
-        for (place, records, first) in batch_builder.held() {
+        for (place, records, first) in batch_builder.collected() {
             all.entry(place.clone()).or_default().add(records, first);
         }
         for (place, firsts) in &self.known {

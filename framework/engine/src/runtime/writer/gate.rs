@@ -19,14 +19,14 @@ pub struct CommitGate {
 impl CommitGate {
     /// Withdraws the transaction unless COMMIT was sent.
     pub fn withdraw(&self) {
-        if self.turn(WITHDRAWN) {
+        if self.leave_open_state(WITHDRAWN) {
             self.changed.notify_waiters();
         }
     }
 
     /// Claims the right to send COMMIT. Returns `false` if the transaction was withdrawn.
     pub fn pass(&self) -> bool {
-        self.turn(COMMITTING)
+        self.leave_open_state(COMMITTING)
     }
 
     /// Returns whether COMMIT was sent or is about to be sent.
@@ -47,7 +47,8 @@ impl CommitGate {
         }
     }
 
-    fn turn(&self, to: u8) -> bool {
+    /// Changes the state if it is still `OPEN`, and returns whether it was.
+    fn leave_open_state(&self, to: u8) -> bool {
         self.state.compare_exchange(OPEN, to, Ordering::AcqRel, Ordering::Acquire).is_ok()
     }
 }

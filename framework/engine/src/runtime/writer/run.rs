@@ -187,7 +187,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     /// Whether the log says that the size of transactions is limited.
     is_limited: bool,
     /// The most bytes that were waiting to be written since the memory share was last read.
-    most_held: usize,
+    peak_buffered_bytes: usize,
     share_due: Instant,
     buffered_counts: BufferedCounts,
     last_empty: SharedInstant,
@@ -208,8 +208,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     async fn run(
         mut self,
         mut queue: WriterQueueReader,
-        mut inbox: UnboundedReceiver<WriterInstruction>,
-        turn: SharedInstant,
+        mut instructions: UnboundedReceiver<WriterInstruction>,
+        heartbeat: SharedInstant,
     ) {
         let fd = match queue.readiness() {
             Ok(fd) => fd,
@@ -218,12 +218,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
         };
 
-        let mut not_empty = true;
+        let mut may_have_records = true;
         loop {
-            turn.tick();
+            heartbeat.tick();
             self.settings.bad_record_log.flush_if_ended(Instant::now());
-            let draining = not_empty && self.may_drain();
-            match self.wait(&mut inbox, &fd, draining).await {
+            let draining = may_have_records && self.may_drain();
+            match self.wait(&mut instructions, &fd, draining).await {
                 WriterWakeup::Instruction(Some(WriterInstruction::End) | None) => return,
                 WriterWakeup::Instruction(Some(instruction)) => self.instruct(instruction),
                 WriterWakeup::Ended(ended) => {
@@ -234,17 +234,17 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 WriterWakeup::Settled(answer) => self.settled(answer),
                 WriterWakeup::Queue => {
                     queue.clear_wake();
-                    not_empty = true;
+                    may_have_records = true;
                 }
                 WriterWakeup::Due => {
                     // Poll the queue on every tick, in case a wake-up was lost.
-                    not_empty = true;
+                    may_have_records = true;
                     self.due();
                 }
             }
 
-            if not_empty && self.may_drain() {
-                not_empty = self.drain(&mut queue);
+            if may_have_records && self.may_drain() {
+                may_have_records = self.drain(&mut queue);
             }
             self.follow_memory_share(&mut queue);
             self.log_size_limit();
@@ -257,7 +257,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// timer would sleep for a millisecond.
     async fn wait(
         &mut self,
-        inbox: &mut UnboundedReceiver<WriterInstruction>,
+        instructions: &mut UnboundedReceiver<WriterInstruction>,
         fd: &AsyncFd<std::os::fd::OwnedFd>,
         draining: bool,
     ) -> WriterWakeup<S, K> {
@@ -266,7 +266,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let Self { attempt, examination, settle, .. } = self;
         tokio::select! {
             biased;
-            instruction = inbox.recv() => WriterWakeup::Instruction(instruction),
+            instruction = instructions.recv() => WriterWakeup::Instruction(instruction),
             ended = join(attempt), if attempt.is_some() => WriterWakeup::Ended(Box::new(ended)),
             examined = join(examination), if examination.is_some() => WriterWakeup::Examined(Box::new(examined)),
             answer = join(settle), if settle.is_some() => WriterWakeup::Settled(answer),
@@ -281,6 +281,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Tells the pacer how long the offsets took to advance, or that the attempt has lost its connection.
     fn inform_pacer(&mut self, ended: Option<&EndedAttempt<S, K>>) {
         let pacer = &mut self.batch_builder.pacer;
         match ended {
@@ -313,7 +314,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
                 self.meter(&place.topic);
-                let begins = place.clone();
+                let partition = place.clone();
                 self.step(WriterEvent::HandedOver {
                     place,
                     claim,
@@ -323,7 +324,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     waited,
                     dead_letter_until,
                 });
-                self.buffered_counts.hand_over(&begins);
+                self.buffered_counts.hand_over(&partition);
             }
             WriterInstruction::Release { place, claim, finish } => {
                 self.step(WriterEvent::Released { place, claim, finish })
@@ -332,6 +333,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Ends a back-off whose time is up, unless the writer still waits for schemas.
     fn due(&mut self) {
         if self.wake_at.is_some_and(|at| at <= Instant::now()) {
             self.wake_at = None;
@@ -388,10 +390,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Closes the current batch and adds it to the backlog while earlier batches are being written.
     fn prepare(&mut self) {
-        let first = self.backlog.front_mut().is_none();
+        let was_empty = self.backlog.front_mut().is_none();
         let parts = self.take_parts(Instant::now());
         self.backlog.push(Batch::new(parts));
-        if first {
+        if was_empty {
             self.encode_ahead();
         }
     }
@@ -457,8 +459,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.buffered_counts.stored(place, *offset, *records);
             }
             WriterReport::Gone { place, reason: GiveUpReason::TableFailed, .. } => {
-                let (reason, sql_state) =
-                    (self.last_object_error.clone(), self.last_object_sql_state.clone());
+                let reason = self.last_object_error.clone();
+                let sql_state = self.last_object_sql_state.clone();
                 self.send_message(WriterMessage::PartitionFailed { place: place.clone(), reason, sql_state });
             }
             _ => {}
@@ -474,6 +476,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 }
 
+/// Waits for a task to end. Without a task, it never returns.
 async fn join<T>(handle: &mut Option<JoinHandle<T>>) -> Result<T, tokio::task::JoinError> {
     match handle {
         Some(handle) => handle.await,

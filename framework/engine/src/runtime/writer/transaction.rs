@@ -164,13 +164,13 @@ async fn end_early<S: Store>(
             let session = roll_back(store, tx).await;
             // Drop the session of a server that no longer accepts writes. The next connection looks for a
             // writable one.
-            let left = matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer);
-            (outcome, session.filter(|_| !left))
+            let is_wrong_server = matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer);
+            (outcome, if is_wrong_server { None } else { session })
         }
         TransactionAbortReason::Write(outcome) => {
-            let orderly = is_orderly(&outcome);
+            let keeps_session = is_clean_rejection(&outcome);
             let session = roll_back(store, tx).await;
-            (outcome, session.filter(|_| orderly))
+            (outcome, if keeps_session { session } else { None })
         }
         TransactionAbortReason::Dropped(outcome) => {
             drop(tx);
@@ -180,6 +180,7 @@ async fn end_early<S: Store>(
 }
 
 impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+    /// Does everything between BEGIN and COMMIT, and returns the record counts of each topic.
     async fn body(
         &self,
         sink: &K,
@@ -245,7 +246,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             }
             TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
         })?;
-        self.balance(&written)
+        self.check_counts(&written)
     }
 
     /// Decides how the transaction ends after the sink has returned a failure.
@@ -308,10 +309,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if letters.is_empty() {
             return Ok(());
         }
-        if let Some(room) = self.store.letter_room(tx) {
-            let beyond: Vec<BadRecord> = letters.iter().filter_map(|letter| letter.beyond(&room)).collect();
-            if !beyond.is_empty() {
-                return Err(TransactionAbortReason::Write(TransactionOutcome::DeadLetterTooLarge(beyond)));
+        if let Some(limit) = self.store.letter_room(tx) {
+            let too_large: Vec<BadRecord> =
+                letters.iter().filter_map(|letter| letter.beyond(&limit)).collect();
+            if !too_large.is_empty() {
+                return Err(TransactionAbortReason::Write(TransactionOutcome::DeadLetterTooLarge(too_large)));
             }
         }
         let kept = self.store.dead_letters(tx, &letters);
@@ -329,7 +331,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Checks that every record that was read is accounted for, and returns the counts.
-    fn balance(&self, written: &Written) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
+    fn check_counts(&self, written: &Written) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
         written.reconcile(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
@@ -375,7 +377,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
 /// Returns whether the server or connector rejected data and the response was read completely. This happens
 /// repeatedly during the search for a bad record, so the session is worth keeping.
-fn is_orderly(outcome: &TransactionOutcome) -> bool {
+fn is_clean_rejection(outcome: &TransactionOutcome) -> bool {
     match outcome {
         TransactionOutcome::Bad(_) => true,
         TransactionOutcome::RolledBack(failure) => {
@@ -394,7 +396,8 @@ async fn roll_back<S: Store>(store: &Arc<S>, tx: S::Tx) -> Option<S::Session> {
 }
 
 /// Ends a session from another connection, in the background. A session that was dropped in the middle of a
-/// statement may otherwise keep running on the server and hold its locks.
+/// statement may otherwise keep running on the server and hold its locks. Always returns `None`, as the session
+/// that is left for the caller.
 pub(super) fn abandon<S: Store>(store: &Arc<S>, id: S::SessionId) -> Option<S::Session> {
     let store = Arc::clone(store);
     tokio::spawn(async move {

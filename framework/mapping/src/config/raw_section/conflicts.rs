@@ -88,8 +88,9 @@ impl RawSection {
         let debezium = self.is_debezium();
         let sql = self.sql.is_some();
         let by_key = is_by_key(write_mode);
-        let chooses_by_row = self.when.places().any(|path| begins_with(path, &["before", "after"]));
-        let mut paths = self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
+        let chooses_by_row = self.when.field_paths().any(|path| begins_with(path, &["before", "after"]));
+        let mut paths =
+            self.when.field_paths().chain(self.columns.values().flat_map(|column| &column.value.from));
         let reads_op = paths.any(|path| begins_with(path, &["op", "__op", "__deleted"]));
 
         first_conflict([

@@ -187,7 +187,7 @@ impl<'b> RowBuilder<'b> {
         };
         let as_key = |value| {
             let mut key = Vec::new();
-            append_key(&*mapping.table, column, &self.encode_alone(step, column, value)?, &mut key);
+            append_key(&*mapping.table, column, &self.encode_to_vec(step, column, value)?, &mut key);
             Ok::<_, Box<BadRecord>>(key)
         };
         if as_key(&in_key)? != as_key(&in_value)? || in_value.is_null() {

@@ -104,7 +104,7 @@ impl LogReader {
 
 fn piece(reader: &PartitionReader, mut slice: SliceBuilder, within: Interval) -> Result<Part, String> {
     let mut heard = Instant::now();
-    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.held_bytes() < PIECE_BYTES {
+    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.buffered_bytes() < PIECE_BYTES {
         match reader.poll() {
             ReaderEvent::Record(message) => {
                 let record = RawRecord::of(&message);

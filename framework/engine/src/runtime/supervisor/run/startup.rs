@@ -34,6 +34,7 @@ impl<S: Store> Session<S> {
         live: &Arc<LiveSink>,
         checked: &Arc<StartupCheckReport>,
     ) -> Result<Self, Failure> {
+        // The client and the writers start with the smallest share of memory that the sink can get.
         let with_whole_budget = settings;
         let settings = &share.map_or_else(|| settings.clone(), |share| share.smallest(settings));
         let inputs = SessionInputs::<S, K> { settings, store, config, live, checked };
@@ -47,11 +48,11 @@ impl<S: Store> Session<S> {
         let partitions = checked.partitions.values().map(|count| usize::try_from(*count).unwrap_or(0)).sum();
         let topics = checked.subscription.topics();
         let properties = settings.properties().map_err(Failure::fatal)?;
-        let mut consumer = settings.consumer(&topics, partitions, &properties);
-        consumer.use_fetch_share_of(&with_whole_budget.consumer(&topics, partitions, &properties));
+        let mut consumer_settings = settings.consumer(&topics, partitions, &properties);
+        consumer_settings.use_fetch_share_of(&with_whole_budget.consumer(&topics, partitions, &properties));
         let client = ClientWatchers {
             login: Login::new(properties.clone()),
-            progress: ConsumerProgress::new(&consumer),
+            progress: ConsumerProgress::new(&consumer_settings),
             unread: UnreadPartitions::default(),
             oversized: OversizedBatchSearch::new(
                 checked.monitor.clone(),
@@ -61,9 +62,14 @@ impl<S: Store> Session<S> {
         };
 
         let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
-        let (consumer, queues) =
-            kafka::start_mirrored(&consumer, settings.writers, from_consumer, store.seat(), mirror.clone())
-                .map_err(|error| Failure::fatal(error.to_string()))?;
+        let (consumer, queues) = kafka::start_mirrored(
+            &consumer_settings,
+            settings.writers,
+            from_consumer,
+            store.seat(),
+            mirror.clone(),
+        )
+        .map_err(|error| Failure::fatal(error.to_string()))?;
 
         let writer_settings = inputs.writer_settings(share);
         let writers = inputs.start_writers(queues, &writer_settings, &from_writers)?;
@@ -120,7 +126,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
     fn writer_settings(&self, share: Option<&Arc<MemoryShare>>) -> WriterSettings {
         let Self { settings, store, .. } = *self;
         let mut batch = settings.batch;
-        batch.rows = store.batch_records_max().map_or(batch.rows, |most| batch.rows.min(most.max(1)));
+        batch.rows = store.batch_records_max().map_or(batch.rows, |limit| batch.rows.min(limit.max(1)));
 
         WriterSettings {
             batch,
@@ -265,11 +271,12 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             watchers.push(tokio::spawn(expiry).abort_handle());
         }
         if checked.handover.old.is_some() || checked.handover.own.is_some() {
-            let rivals = handover::watch(Arc::clone(checked), Arc::clone(store), to_supervisor.clone());
-            watchers.push(tokio::spawn(rivals).abort_handle());
+            let other_programs =
+                handover::watch(Arc::clone(checked), Arc::clone(store), to_supervisor.clone());
+            watchers.push(tokio::spawn(other_programs).abort_handle());
         }
         if !claimer.topics.patterns().is_empty() {
-            let arrivals = NewTopicWatcher::<S, K> {
+            let new_topics = NewTopicWatcher::<S, K> {
                 settings: settings.clone(),
                 topics: claimer.topics.clone(),
                 store: Arc::clone(store),
@@ -278,7 +285,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
                 live: Arc::clone(live),
                 to_supervisor: to_supervisor.clone(),
             };
-            watchers.push(tokio::spawn(arrivals.watch()).abort_handle());
+            watchers.push(tokio::spawn(new_topics.watch()).abort_handle());
         }
         watchers
     }

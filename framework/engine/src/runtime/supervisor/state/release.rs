@@ -10,11 +10,11 @@ impl PartitionMachine {
             // The release is also sent during a shutdown, so that the writer stops waiting for its
             // transaction to finish.
             let is_releasing = matches!(partition.lifecycle, PartitionState::Releasing { .. });
-            if let Some(writer) = partition.held_by().filter(|_| !is_releasing) {
+            if let Some(writer) = partition.owning_writer().filter(|_| !is_releasing) {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
             }
-            match partition.held_by() {
+            match partition.owning_writer() {
                 Some(writer) => {
                     partition.lifecycle = PartitionState::Leaving { writer };
                     waiting.insert(place.clone());
@@ -157,11 +157,11 @@ impl PartitionMachine {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: true });
             }
-            let held_by = partition.held_by();
-            if let Some(writer) = held_by {
+            let owning_writer = partition.owning_writer();
+            if let Some(writer) = owning_writer {
                 partition.lifecycle = PartitionState::Leaving { writer };
             }
-            held_by.is_some()
+            owning_writer.is_some()
         });
         self.drained_when_empty(effects);
     }

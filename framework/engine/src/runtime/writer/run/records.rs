@@ -55,7 +55,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     Ok(builder) => builder,
                     Err(at) => return self.missing(place.clone(), at, from),
                 };
-                let before = builder.held_bytes();
+                let before = builder.buffered_bytes();
                 builder.push(
                     record.offset(),
                     record.timestamp(),
@@ -64,7 +64,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     record.value(),
                     record.headers(),
                 );
-                let bytes = builder.held_bytes() - before;
+                let bytes = builder.buffered_bytes() - before;
                 self.batch_builder.pushed(bytes, now);
                 self.buffered_counts.touch();
                 if from < record.offset() {

@@ -25,7 +25,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Reports what the writer holds, and limits its batches and fetches to the sink's current share.
     pub(super) fn follow_memory_share(&mut self, queue: &mut WriterQueueReader) {
         let Some(share) = &self.settings.share else { return };
-        self.most_held = self.most_held.max(self.batch_builder.memory() + self.backlog.memory());
+        self.peak_buffered_bytes =
+            self.peak_buffered_bytes.max(self.batch_builder.memory() + self.backlog.memory());
 
         let now = Instant::now();
         if now < self.share_due {
@@ -33,7 +34,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         self.share_due = now + SHARE_EVERY;
 
-        let limits = share.update(std::mem::take(&mut self.most_held), now);
+        let limits = share.update(std::mem::take(&mut self.peak_buffered_bytes), now);
         self.batch_builder.set_bytes_max(limits.batch_bytes);
         self.backlog.set_limit(limits.payload_share);
         queue.allow(limits.payload_share);

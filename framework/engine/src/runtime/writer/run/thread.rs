@@ -84,7 +84,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         last_object_sql_state: None,
         logged_errors: HashSet::new(),
         is_limited: false,
-        most_held: 0,
+        peak_buffered_bytes: 0,
         share_due: Instant::now(),
         buffered_counts,
         last_empty: last_empty.clone(),
