@@ -31,8 +31,12 @@ pub(crate) async fn find(
 ) -> Result<EqualKeys, SinkError> {
     let mut same = EqualKeys::default();
     // Handle all writes to a target together, because keys from different writes may turn out equal.
-    let uncertain: BTreeSet<usize> =
-        plan.work.iter().filter(|work| is_uncertain(work)).map(|work| work.target).collect();
+    let uncertain: BTreeSet<usize> = plan
+        .table_changes
+        .iter()
+        .filter(|table_changes| is_uncertain(table_changes))
+        .map(|table_changes| table_changes.target)
+        .collect();
     let mut all: Vec<_> =
         uncertain.into_iter().map(|index| (index, keys(plan, index, &targets[index]))).collect();
     all.retain(|(_, keys)| keys.len() > 1);
@@ -64,24 +68,26 @@ fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
     others.iter().map(|key| [*key, *first]).collect()
 }
 
-fn chosen(work: &TableChanges) -> impl Iterator<Item = SelectedRows<'_>> {
-    std::iter::once(work.changes.deletes()).chain(work.changes.groups()).chain(work.changes.updates())
+fn chosen(table_changes: &TableChanges) -> impl Iterator<Item = SelectedRows<'_>> {
+    std::iter::once(table_changes.changes.deletes())
+        .chain(table_changes.changes.groups())
+        .chain(table_changes.changes.updates())
 }
 
 /// Returns whether any key could equal another in a way that we cannot determine ourselves.
-fn is_uncertain(work: &TableChanges) -> bool {
-    let loose: Vec<usize> = work
+fn is_uncertain(table_changes: &TableChanges) -> bool {
+    let loose: Vec<usize> = table_changes
         .key
         .iter()
         .copied()
-        .filter(|column| work.table.kind(*column).is_some_and(ColumnType::has_inexact_equality))
+        .filter(|column| table_changes.table.kind(*column).is_some_and(ColumnType::has_inexact_equality))
         .collect();
     !loose.is_empty()
-        && chosen(work).any(|chosen| {
+        && chosen(table_changes).any(|chosen| {
             loose.iter().any(|column| {
                 let nth = chosen.group.columns.binary_search(column).unwrap_or(usize::MAX);
                 let mut cells = (0..chosen.len()).filter_map(|row| chosen.cells(row).nth(nth).flatten());
-                work.table.kind(*column).is_some_and(|kind| cells.any(|cell| !kind.is_certain(cell)))
+                table_changes.table.kind(*column).is_some_and(|kind| cells.any(|cell| !kind.is_certain(cell)))
             })
         })
 }
@@ -89,7 +95,9 @@ fn is_uncertain(work: &TableChanges) -> bool {
 /// Returns the distinct keys of a target, in the normalized form that a batch compares.
 fn keys(plan: &BatchChanges, index: usize, target: &WriteTarget<Table>) -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = Vec::new();
-    for chosen in plan.work.iter().filter(|work| work.target == index).flat_map(chosen) {
+    for chosen in
+        plan.table_changes.iter().filter(|table_changes| table_changes.target == index).flat_map(chosen)
+    {
         for row in chosen.rows {
             let mut key = Vec::new();
             target.key_of(chosen.group, *row, &mut key);

@@ -40,7 +40,7 @@ pub(crate) async fn write(
     // An error makes a single record bad, so it must not come from an outdated forecast.
     let lookup =
         if batch.len() == 1 && batch.has_failed_before() { Lookup::default() } else { Lookup::new(&steps) };
-    steps.retain(|step| step.operation != Operation::Lock || !lookup.locks(step.work));
+    steps.retain(|step| step.operation != Operation::Lock || !lookup.locks(step.table_changes));
     let (indexed, forecast) = preflight::check(tx, &steps, lookup).await?;
 
     let mut script = Script::new(tx.server(), indexed);

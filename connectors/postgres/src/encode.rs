@@ -69,15 +69,24 @@ impl EncodedBatch {
     pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt) -> Self {
         let mut steps = changes.steps();
         // Locking in advance only makes deadlocks rarer, which is not worth a scan.
-        steps.retain(|step| step.operation != Operation::Lock || !step.work.table.scans_for(&step.work.key));
+        steps.retain(|step| {
+            step.operation != Operation::Lock || !step.table_changes.table.scans_for(&step.table_changes.key)
+        });
         steps.iter_mut().for_each(|step| step.gather_groups(LONG_RUN_ROWS));
         let runs = Vec::from_iter(
-            steps.iter().flat_map(|step| step.runs(|column| step.work.table.defaults_to_null(column))),
+            steps
+                .iter()
+                .flat_map(|step| step.runs(|column| step.table_changes.table.defaults_to_null(column))),
         );
 
-        let tables = changes.work.iter().map(|work| &work.table).filter(|table| table.statement.is_none());
-        let truncates =
-            changes.work.iter().filter_map(|work| Some((Arc::clone(&work.table), work.changes.truncate()?)));
+        let tables = changes
+            .table_changes
+            .iter()
+            .map(|table_changes| &table_changes.table)
+            .filter(|table| table.statement.is_none());
+        let truncates = changes.table_changes.iter().filter_map(|table_changes| {
+            Some((Arc::clone(&table_changes.table), table_changes.changes.truncate()?))
+        });
         let mut plan = Self {
             requests: Vec::new(),
             tables: tables.map(|table| (table.oid.0, Arc::clone(table))).collect(),
@@ -97,7 +106,7 @@ impl EncodedBatch {
     fn add_runs(&mut self, runs: &[Run<'_>], attempt: Attempt) {
         let mut block = BlockBuilder::default();
         for run in runs {
-            let lacks_plpgsql = run.step.work.table.lacks_plpgsql;
+            let lacks_plpgsql = run.step.table_changes.table.lacks_plpgsql;
             let is_worth_it = lacks_plpgsql
                 || run.rows.len() >= LONG_RUN_ROWS
                 || (runs.len() <= FEW_RUNS && admit_columns(run))
@@ -125,13 +134,14 @@ impl EncodedBatch {
         self.end_block(block);
         self.add_statements(run.step, statements);
         if run.rows.iter().any(|row| row.group.columns.len() < run.columns.len()) {
-            self.rely_on_omissions(&run.step.work.table);
+            self.rely_on_omissions(&run.step.table_changes.table);
         }
         true
     }
 
     fn add_statements(&mut self, step: &Step<'_>, statements: Vec<WriteStatement>) {
-        let request = |statement| Request::Statement(Arc::clone(&step.work.table), step.operation, statement);
+        let request =
+            |statement| Request::Statement(Arc::clone(&step.table_changes.table), step.operation, statement);
         self.requests.extend(statements.into_iter().map(request));
     }
 
@@ -150,7 +160,7 @@ impl EncodedBatch {
 /// Returns whether a statement may name the columns of this run. Each list of columns is a new entry in the
 /// server's statement statistics, and a few optional fields make thousands of lists.
 fn admit_columns(run: &Run<'_>) -> bool {
-    let mut lists = run.step.work.table.column_lists.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut lists = run.step.table_changes.table.column_lists.lock().unwrap_or_else(PoisonError::into_inner);
     if lists.len() < COLUMN_LISTS_MAX && !lists.contains(&run.columns) {
         lists.push(run.columns.clone());
     }

@@ -15,12 +15,12 @@ use crate::statement::{RowSource, WriteStatement};
 const INVALID_TEXT: &str = "22P02";
 
 pub(crate) fn has_parsed_values(run: &Run<'_>) -> bool {
-    run.columns.iter().any(|column| run.step.work.table.cast(*column).is_some())
+    run.columns.iter().any(|column| run.step.table_changes.table.cast(*column).is_some())
 }
 
 /// Returns a statement for each column of a run whose values the server parses.
 pub(crate) fn checks(run: &Run<'_>) -> Vec<WriteStatement> {
-    let table = &*run.step.work.table;
+    let table = &*run.step.table_changes.table;
     let check = |&column: &usize| {
         // The modifier of a column is part of parsing too, such as the dimensions of a vector.
         let name = &table.columns[column].type_name;

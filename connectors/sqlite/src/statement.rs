@@ -216,11 +216,11 @@ pub(crate) fn update(
 }
 
 /// Proposes one row with the stored values of the columns that it omits, if it would change an existing row.
-pub(crate) fn trial(work: &TableChanges, columns: &[usize]) -> String {
-    let TableChanges { table, key, changes, .. } = work;
+pub(crate) fn trial(table_changes: &TableChanges, columns: &[usize]) -> String {
+    let TableChanges { table, key, changes, .. } = table_changes;
     let merge = changes.merge();
     let stored = merge.stored_columns(columns);
-    let copied = work.omitted_columns(&stored);
+    let copied = table_changes.omitted_columns(&stored);
     let parameter = |column: usize| format!("?{}", columns.partition_point(|other| *other < column) + 1);
 
     let mut selected = Vec::from_iter(stored.iter().map(|column| merge.value_sql(*column, parameter)));

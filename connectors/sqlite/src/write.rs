@@ -32,8 +32,9 @@ pub(crate) async fn write(
     plan: &BatchChanges,
 ) -> Result<Written, SinkError> {
     // Splitting a batch costs no round trips, so only a record that is alone needs a search, for its fallback.
-    let may_search =
-        batch.is_suspected() && batch.len() == 1 && plan.work.iter().any(TableChanges::may_meet_own_row);
+    let may_search = batch.is_suspected()
+        && batch.len() == 1
+        && plan.table_changes.iter().any(TableChanges::may_meet_own_row);
     if may_search {
         tx.sql().execute(SAVEPOINT).await?;
     }
@@ -76,12 +77,12 @@ async fn write_or_fall_back(
         tx.sql().execute(ROLL_BACK).await?;
     }
     step.operation = Operation::UpdateOrInsert;
-    findings.fallbacks.push(step.work_index);
+    findings.fallbacks.push(step.changes_index);
     StepWriter { tx, step: &step, missing, limit }.write_all().await
 }
 
 async fn send(tx: &mut Tx, plan: &BatchChanges, missing: &mut Vec<MissingRow>) -> Result<(), SinkError> {
-    if plan.work.is_empty() {
+    if plan.table_changes.is_empty() {
         return Ok(());
     }
     check_unaltered(tx, plan).await?;
@@ -97,7 +98,7 @@ async fn send(tx: &mut Tx, plan: &BatchChanges, missing: &mut Vec<MissingRow>) -
 async fn check_unaltered(tx: &mut Tx, plan: &BatchChanges) -> Result<(), SinkError> {
     let version = catalog::schema_version(tx).await?;
     let mut compared = std::collections::HashSet::new();
-    for TableChanges { table, .. } in &plan.work {
+    for TableChanges { table, .. } in &plan.table_changes {
         if version != table.schema_version
             && table.statement.is_none()
             && compared.insert(&table.name)
@@ -123,16 +124,16 @@ struct StepWriter<'w> {
 impl StepWriter<'_> {
     async fn write_all(&mut self) -> Result<(), SinkError> {
         let step = self.step;
-        for run in step.runs(|column| step.work.table.defaults.get(column) == Some(&None)) {
+        for run in step.runs(|column| step.table_changes.table.defaults.get(column) == Some(&None)) {
             self.write(&run).await?;
         }
         Ok(())
     }
 
     async fn trial(&mut self) -> Result<(), SinkError> {
-        let Step { work, rows, .. } = self.step;
+        let Step { table_changes, rows, .. } = self.step;
         let columns = &rows[0].group.columns;
-        self.execute(rows, columns, |_| Some(statement::trial(work, columns))).await.map(drop)
+        self.execute(rows, columns, |_| Some(statement::trial(table_changes, columns))).await.map(drop)
     }
 
     async fn write(&mut self, run: &Run<'_, Table>) -> Result<(), SinkError> {
@@ -146,7 +147,7 @@ impl StepWriter<'_> {
     }
 
     async fn write_together(&mut self, rows: &[StepRow<'_>], columns: &[usize]) -> Result<(), SinkError> {
-        let TableChanges { table, mode, key, changes, .. } = self.step.work;
+        let TableChanges { table, mode, key, changes, .. } = self.step.table_changes;
         let merge = changes.merge();
         let update = |rows| statement::update(table, key, merge, columns, rows);
 
@@ -188,7 +189,7 @@ impl StepWriter<'_> {
     }
 
     async fn insert(&mut self, rows: &[StepRow<'_>], columns: &[usize]) -> Result<(), SinkError> {
-        let TableChanges { table, mode, key, changes, .. } = self.step.work;
+        let TableChanges { table, mode, key, changes, .. } = self.step.table_changes;
         let merge = changes.merge();
         let stored = merge.stored_columns(columns);
         let text = |rows| Some(statement::insert(table, *mode, key, merge, &stored, rows));
@@ -197,7 +198,7 @@ impl StepWriter<'_> {
 
     fn report_missing(&mut self, rows: &[StepRow<'_>]) {
         let records = rows.iter().flat_map(|row| row.sources);
-        self.missing.extend(records.map(|record| (self.step.work_index, *record)));
+        self.missing.extend(records.map(|record| (self.step.changes_index, *record)));
     }
 
     /// Runs a statement over the rows in chunks, and binds these columns of each row. `text` returns the SQL
@@ -223,7 +224,7 @@ impl StepWriter<'_> {
 
     /// Returns the rows whose keys are not in the table.
     async fn absent<'p>(&mut self, mut rows: &[StepRow<'p>]) -> Result<Vec<StepRow<'p>>, SinkError> {
-        let TableChanges { table, key, .. } = self.step.work;
+        let TableChanges { table, key, .. } = self.step.table_changes;
         let mut absent = Vec::new();
         while !rows.is_empty() {
             let (chunk, rest) = rows.split_at(self.rows_of_next(rows.len(), key.len())?);
@@ -241,7 +242,7 @@ impl StepWriter<'_> {
         match statement::rows_of_next(left, variables, self.limit) {
             0 => Err(Failure::fatal(format!(
                 "table {}: a row binds {variables} variables, and this SQLite allows {} in a statement",
-                self.step.work.table.display(),
+                self.step.table_changes.table.display(),
                 self.limit
             ))
             .into()),
@@ -268,7 +269,7 @@ impl StepWriter<'_> {
 
     /// Converts a database error, and adds the operation and the table.
     fn failed(&self, error: sqlx::Error) -> SinkError {
-        let table = self.step.work.table.display();
+        let table = self.step.table_changes.table.display();
         match SinkError::from(error) {
             SinkError::Failed(mut failure) => {
                 if let Some(data) = &mut failure.data

@@ -15,11 +15,11 @@ use crate::quote;
 use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
-pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
-    let merge = work.changes.merge();
+pub(super) fn keys_max(table_changes: &TableChanges, operation: Operation) -> usize {
+    let merge = table_changes.changes.merge();
     match operation {
-        Operation::Lock if work.key.len() == 1 => 500,
-        Operation::Delete if merge.version.is_none() && work.key.len() == 1 => 500,
+        Operation::Lock if table_changes.key.len() == 1 => 500,
+        Operation::Delete if merge.version.is_none() && table_changes.key.len() == 1 => 500,
         // CASE would convert the results of an expression to a common type.
         Operation::Update if merge.has_expressions() => 1,
         // The server goes through the whole list for each row.
@@ -29,25 +29,28 @@ pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
 
 /// Returns the quoted index that a list of keys must use, if the server could consider another one. It would
 /// examine an index on a part of the key for each key, and in each partition.
-fn forced_index(work: &TableChanges, rows: &[StepRow<'_>]) -> Option<String> {
-    if work.key.len() == 1 || rows.len() == 1 || !unique::is_searchable(&work.table, &work.key) {
+fn forced_index(table_changes: &TableChanges, rows: &[StepRow<'_>]) -> Option<String> {
+    if table_changes.key.len() == 1
+        || rows.len() == 1
+        || !unique::is_searchable(&table_changes.table, &table_changes.key)
+    {
         return None;
     }
-    Some(quote::identifier(&unique::of_key(&work.table, &work.key)?.name))
+    Some(quote::identifier(&unique::of_key(&table_changes.table, &table_changes.key)?.name))
 }
 
 /// Returns the table as a SELECT or an UPDATE for these keys names it.
-pub(super) fn table_for(work: &TableChanges, rows: &[StepRow<'_>]) -> String {
-    match forced_index(work, rows) {
-        Some(index) => format!("{} FORCE INDEX ({index})", work.table.sql()),
-        None => work.table.sql(),
+pub(super) fn table_for(table_changes: &TableChanges, rows: &[StepRow<'_>]) -> String {
+    match forced_index(table_changes, rows) {
+        Some(index) => format!("{} FORCE INDEX ({index})", table_changes.table.sql()),
+        None => table_changes.table.sql(),
     }
 }
 
 impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position of each one that exists.
     pub(super) fn find(&mut self, rows: &[StepRow<'p>]) {
-        let table = table_for(self.work, rows);
+        let table = table_for(self.table_changes, rows);
         self.push("SELECT ");
         self.position(rows);
         write!(self, " FROM {table}");
@@ -58,7 +61,7 @@ impl<'p> SqlBuilder<'p> {
     /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores
     /// NULL.
     pub(super) fn read_into(&mut self, variable: &str, column: usize, row: &[StepRow<'p>]) {
-        let table = &*self.work.table;
+        let table = &*self.table_changes.table;
         write!(self, "SET {variable} = (SELECT {} FROM {}", name(table, column), table.sql());
         self.filter(row, None);
         self.push(" FOR UPDATE)");
@@ -66,7 +69,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a statement that locks rows, and stores in `@oncesink_count` how many of them exist.
     pub(super) fn count(&mut self, rows: &[StepRow<'p>]) {
-        let table = table_for(self.work, rows);
+        let table = table_for(self.table_changes, rows);
         write!(self, "SET @oncesink_count = (SELECT COUNT(*) FROM {table}");
         self.filter(rows, None);
         self.push(" FOR UPDATE)");
@@ -74,27 +77,27 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a DELETE. A key without a row is not an error.
     pub(super) fn delete(&mut self, rows: &[StepRow<'p>]) {
-        let work = self.work;
+        let table_changes = self.table_changes;
         self.push("DELETE ");
 
         // A DELETE accepts an index only in a comment, which a name must not end.
-        let names =
-            forced_index(work, rows).map(|index| format!("{} {index}", quote::identifier(&work.table.name)));
+        let names = forced_index(table_changes, rows)
+            .map(|index| format!("{} {index}", quote::identifier(&table_changes.table.name)));
         if let Some(names) = names.filter(|names| !names.contains("*/")) {
             write!(self, "/*+ INDEX({names}) */ ");
         }
 
-        write!(self, "FROM {}", work.table.sql());
-        self.filter(rows, work.changes.merge().version);
+        write!(self, "FROM {}", table_changes.table.sql());
+        self.filter(rows, table_changes.changes.merge().version);
     }
 
     /// Appends an UPDATE. Each row must set some column besides its key.
     pub(super) fn update(&mut self, rows: &[StepRow<'p>]) {
-        let work = self.work;
-        let (table, merge) = (&*work.table, work.changes.merge());
-        let mut changed = work.all_columns(rows);
-        changed.retain(|column| !work.key.contains(column));
-        write!(self, "UPDATE {} SET ", table_for(work, rows));
+        let table_changes = self.table_changes;
+        let (table, merge) = (&*table_changes.table, table_changes.changes.merge());
+        let mut changed = table_changes.all_columns(rows);
+        changed.retain(|column| !table_changes.key.contains(column));
+        write!(self, "UPDATE {} SET ", table_for(table_changes, rows));
         self.list(", ", changed.iter().copied(), |sql, column| {
             let (name, is_sum) = (name(table, column), merge.sums.contains(&column));
             let new_value = |sql: &mut Self, row| {
@@ -113,7 +116,7 @@ impl<'p> SqlBuilder<'p> {
                 [row] if is_sum || merge.fields == Some(column) => new_value(sql, *row),
                 [row] => sql.value(*row, column),
                 _ => {
-                    sql.case(rows.iter().copied().filter(|row| row.sets(work, column)), new_value);
+                    sql.case(rows.iter().copied().filter(|row| row.sets(table_changes, column)), new_value);
                     write!(sql, " ELSE {} END", branch(table, column, &name));
                 }
             }
@@ -123,7 +126,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a WHERE clause that selects the rows with these keys, unless they have a newer version.
     pub(super) fn filter(&mut self, rows: &[StepRow<'p>], version: Option<usize>) {
-        let TableChanges { table, key, .. } = self.work;
+        let TableChanges { table, key, .. } = self.table_changes;
         let text_version = version.filter(|version| is_text(table, *version));
         self.push(" WHERE (");
         match (&key[..], version.filter(|_| text_version.is_none())) {
@@ -135,7 +138,7 @@ impl<'p> SqlBuilder<'p> {
             (_, version) => self.list(" OR ", rows, |sql, row| {
                 sql.has_key(*row);
                 if let Some(version) = version {
-                    let mut new = Self::new(sql.work, false);
+                    let mut new = Self::new(sql.table_changes, false);
                     new.operand(*row, version);
                     write!(sql, " AND {}", not_older(table, version, &new.command.text));
                 }
@@ -187,7 +190,7 @@ impl<'p> SqlBuilder<'p> {
         rows: impl Iterator<Item = StepRow<'p>>,
         mut result: impl FnMut(&mut Self, StepRow<'p>),
     ) {
-        let TableChanges { table, key, .. } = self.work;
+        let TableChanges { table, key, .. } = self.table_changes;
         self.push("CASE");
         if let [column] = key[..] {
             write!(self, " {}", name(table, column));
@@ -204,7 +207,7 @@ impl<'p> SqlBuilder<'p> {
     }
 
     fn has_key(&mut self, row: StepRow<'p>) {
-        let TableChanges { table, key, .. } = self.work;
+        let TableChanges { table, key, .. } = self.table_changes;
         self.list(" AND ", key, |sql, column| {
             write!(sql, "{} = ", name(table, *column));
             sql.operand(row, *column);

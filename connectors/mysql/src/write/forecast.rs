@@ -57,7 +57,7 @@ pub(super) struct Lookup<'p> {
 }
 
 struct TableKeys<'p> {
-    work: &'p TableChanges,
+    table_changes: &'p TableChanges,
     /// The distinct keys in ascending order.
     keys: Vec<Vec<u8>>,
     /// For each key, a row that has it.
@@ -69,37 +69,39 @@ impl<'p> Lookup<'p> {
     pub(super) fn new(steps: &[Step<'p>]) -> Self {
         let mut needed: Vec<&TableChanges> = Vec::new();
         for step in steps.iter().filter(|step| needs_forecast(step)) {
-            if !needed.iter().any(|work| have_same_rows(work, step.work)) {
-                needed.push(step.work);
+            if !needed.iter().any(|table_changes| have_same_rows(table_changes, step.table_changes)) {
+                needed.push(step.table_changes);
             }
         }
 
         let mut lookup = Self::default();
         for step in steps {
-            let is_needed =
-                |work: &&TableChanges| have_same_rows(work, step.work) || is_parent(step.work, work);
-            if !lookup.locks(step.work) && needed.iter().any(is_needed) {
-                lookup.tables.push(TableKeys::new(step.work, steps));
+            let is_needed = |table_changes: &&TableChanges| {
+                have_same_rows(table_changes, step.table_changes)
+                    || is_parent(step.table_changes, table_changes)
+            };
+            if !lookup.locks(step.table_changes) && needed.iter().any(is_needed) {
+                lookup.tables.push(TableKeys::new(step.table_changes, steps));
             }
         }
         lookup
     }
 
     /// Returns whether the lookup locks all rows of these changes.
-    pub(super) fn locks(&self, work: &TableChanges) -> bool {
-        self.index_of(work).is_some()
+    pub(super) fn locks(&self, table_changes: &TableChanges) -> bool {
+        self.index_of(table_changes).is_some()
     }
 
-    fn index_of(&self, work: &TableChanges) -> Option<usize> {
-        self.tables.iter().position(|keys| have_same_rows(keys.work, work))
+    fn index_of(&self, table_changes: &TableChanges) -> Option<usize> {
+        self.tables.iter().position(|keys| have_same_rows(keys.table_changes, table_changes))
     }
 
     /// Returns the queries.
     pub(super) fn commands(&mut self, server: &ServerInfo) -> Vec<Command<'p>> {
         let mut commands = Vec::new();
         for (index, keys) in self.tables.iter_mut().enumerate() {
-            for rows in keys.rows.chunks(locking_join::keys_max(keys.work)) {
-                let mut sql = SqlBuilder::new(keys.work, false);
+            for rows in keys.rows.chunks(locking_join::keys_max(keys.table_changes)) {
+                let mut sql = SqlBuilder::new(keys.table_changes, false);
                 sql.lock_in_order(rows, server.is_mariadb);
 
                 let first = keys.expected.len();
@@ -117,7 +119,7 @@ impl<'p> Lookup<'p> {
 
     /// Returns the changes whose rows one of the [`Self::commands`] locks.
     pub(super) fn changes_of(&self, query: usize) -> Option<&'p TableChanges> {
-        Some(self.tables[self.queries.get(query)?.0].work)
+        Some(self.tables[self.queries.get(query)?.0].table_changes)
     }
 
     /// Reads the replies to [`Self::commands`], and follows each key through the steps.
@@ -139,7 +141,7 @@ impl<'p> Lookup<'p> {
 
         let mut forecast = Forecast::default();
         for step in steps {
-            if let Some(index) = self.index_of(step.work) {
+            if let Some(index) = self.index_of(step.table_changes) {
                 self.tables[index].follow(step, &mut forecast);
             }
         }
@@ -148,16 +150,17 @@ impl<'p> Lookup<'p> {
 }
 
 impl<'p> TableKeys<'p> {
-    /// Collects the keys that any step has for the table of `work`.
-    fn new(work: &'p TableChanges, steps: &[Step<'p>]) -> Self {
+    /// Collects the keys that any step has for the table of `table_changes`.
+    fn new(table_changes: &'p TableChanges, steps: &[Step<'p>]) -> Self {
         let has_keys = |step: &&Step<'p>| {
-            have_same_rows(work, step.work)
+            have_same_rows(table_changes, step.table_changes)
                 && !matches!(step.operation, Operation::Lock | Operation::Truncate)
         };
         let rows = steps.iter().filter(has_keys).flat_map(|step| &step.rows);
 
-        let (keys, rows) = BTreeMap::from_iter(rows.map(|row| (row.key(work), *row))).into_iter().unzip();
-        Self { work, keys, rows, expected: Vec::new() }
+        let (keys, rows) =
+            BTreeMap::from_iter(rows.map(|row| (row.key(table_changes), *row))).into_iter().unzip();
+        Self { table_changes, keys, rows, expected: Vec::new() }
     }
 
     fn follow(&mut self, step: &Step<'_>, forecast: &mut Forecast) {
@@ -167,9 +170,9 @@ impl<'p> TableKeys<'p> {
             Operation::Lock | Operation::Find | Operation::Update | Operation::Custom => return,
         }
 
-        let has_version = step.work.changes.merge().version.is_some();
+        let has_version = step.table_changes.changes.merge().version.is_some();
         for row in &step.rows {
-            let Ok(position) = self.keys.binary_search(&row.key(step.work)) else { continue };
+            let Ok(position) = self.keys.binary_search(&row.key(step.table_changes)) else { continue };
             let expected = &mut self.expected[position];
             forecast.0.insert(address(row), *expected);
 
@@ -177,7 +180,11 @@ impl<'p> TableKeys<'p> {
                 // A row with a newer version survives the delete.
                 (Operation::Delete, _) if has_version => Expected::Unknown,
                 (Operation::Delete, _) => Expected::NoRow,
-                (_, same @ Expected::RowWithId(_)) if upsert::id_to_spare(step.work, row).is_some() => same,
+                (_, same @ Expected::RowWithId(_))
+                    if upsert::id_to_spare(step.table_changes, row).is_some() =>
+                {
+                    same
+                }
                 _ => Expected::Row,
             };
         }
@@ -198,7 +205,9 @@ fn is_parent(parent: &TableChanges, child: &TableChanges) -> bool {
 fn needs_forecast(step: &Step<'_>) -> bool {
     match step.operation {
         Operation::Insert => upsert::spares_ids(step),
-        Operation::UpdateOrInsert => unique::is_searchable(&step.work.table, &step.work.key),
+        Operation::UpdateOrInsert => {
+            unique::is_searchable(&step.table_changes.table, &step.table_changes.key)
+        }
         _ => false,
     }
 }

@@ -31,25 +31,29 @@ pub(super) struct ProposedIds {
 }
 
 /// Returns whether a statement can name a column that some of its rows omit.
-pub(super) fn may_omit(work: &TableChanges, column: usize) -> bool {
-    work.table.omissions.accepts_default(column)
-        && (work.mode != Mode::Upsert || work.table.omissions.can_keep(column))
-        && work.changes.merge().version != Some(column)
+pub(super) fn may_omit(table_changes: &TableChanges, column: usize) -> bool {
+    table_changes.table.omissions.accepts_default(column)
+        && (table_changes.mode != Mode::Upsert || table_changes.table.omissions.can_keep(column))
+        && table_changes.changes.merge().version != Some(column)
 }
 
 /// Returns the indexes through which ON DUPLICATE KEY UPDATE can meet a row that is not the record's own. Those
 /// with a prefix or an expression come last.
-fn other_indexes(work: &TableChanges) -> Vec<&UniqueIndex> {
-    let mut indexes = unique::others(&work.table, &work.key, &work.changes.merge().accepted_indexes);
-    indexes.retain(|_| !work.key.is_empty());
+fn other_indexes(table_changes: &TableChanges) -> Vec<&UniqueIndex> {
+    let mut indexes = unique::others(
+        &table_changes.table,
+        &table_changes.key,
+        &table_changes.changes.merge().accepted_indexes,
+    );
+    indexes.retain(|_| !table_changes.key.is_empty());
     indexes.sort_by_key(|index| !index.is_whole());
     indexes
 }
 
 /// If an error comes from [`own_row_guard`], returns the message with which the server reports a duplicate.
-pub(super) fn describe_conflict(work: &TableChanges, message: &str) -> Option<String> {
+pub(super) fn describe_conflict(table_changes: &TableChanges, message: &str) -> Option<String> {
     let nth: usize = message.split_once(OTHER_ROW_MARK)?.1.get(..2)?.parse().ok()?;
-    let indexes = other_indexes(work);
+    let indexes = other_indexes(table_changes);
     let index = indexes.get(nth)?;
     // The guard cannot tell two indexes with prefixes or expressions apart.
     let is_known = index.is_whole() || nth + 1 == indexes.len();
@@ -84,10 +88,10 @@ impl<'p> SqlBuilder<'p> {
 
     /// Proposes one row with the stored values of the columns that it omits, if it would change an existing row.
     pub(super) fn trial(&mut self, rows: &[StepRow<'p>]) {
-        let work = self.work;
-        let table = &*work.table;
-        let stored = work.all_columns(rows);
-        let mut copied = work.omitted_columns(&stored);
+        let table_changes = self.table_changes;
+        let table = &*table_changes.table;
+        let stored = table_changes.all_columns(rows);
+        let mut copied = table_changes.omitted_columns(&stored);
         copied.retain(|column| table.columns[*column].insertable);
 
         let names = quote::list(table.names(&stored).chain(table.names(&copied)));
@@ -97,9 +101,9 @@ impl<'p> SqlBuilder<'p> {
             write!(self, ",{}", name(table, column));
         }
         write!(self, " FROM {}", table.sql());
-        self.filter(rows, work.changes.merge().version_among(&stored));
+        self.filter(rows, table_changes.changes.merge().version_among(&stored));
 
-        let key = name(table, work.key[0]);
+        let key = name(table, table_changes.key[0]);
         write!(self, " ON DUPLICATE KEY UPDATE {key} = VALUES({key})");
     }
 
@@ -109,21 +113,26 @@ impl<'p> SqlBuilder<'p> {
         ids: Option<&ProposedIds>,
         source: impl FnOnce(&mut Self, &[usize]),
     ) {
-        let work = self.work;
-        let columns = work.all_columns(rows);
+        let table_changes = self.table_changes;
+        let columns = table_changes.all_columns(rows);
         let named = Vec::from_iter(columns.iter().copied().chain(ids.map(|ids| ids.column)));
-        write!(self, "INSERT INTO {} ({}) ", work.table.sql(), quote::list(work.table.names(&named)));
+        write!(
+            self,
+            "INSERT INTO {} ({}) ",
+            table_changes.table.sql(),
+            quote::list(table_changes.table.names(&named))
+        );
         source(self, &columns);
 
-        if work.mode != Mode::Insert {
-            let mut guards = Vec::from_iter(own_row_guard(work));
+        if table_changes.mode != Mode::Insert {
+            let mut guards = Vec::from_iter(own_row_guard(table_changes));
             if let Some(ids) = ids.filter(|ids| ids.counts_conflicts) {
-                let id = name(&work.table, ids.column);
+                let id = name(&table_changes.table, ids.column);
                 guards.push(format!(
                     "(@oncesink_conflicts := @oncesink_conflicts + ({id} = VALUES({id}))) >= 0"
                 ));
             }
-            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns, guards));
+            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(table_changes, rows, &columns, guards));
         }
     }
 
@@ -131,9 +140,9 @@ impl<'p> SqlBuilder<'p> {
     /// If the rows of an upsert differ in their columns, each one therefore stores its number in a variable,
     /// which tells the assignments what it sets.
     fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize], ids: Option<&ProposedIds>) {
-        let work = self.work;
+        let table_changes = self.table_changes;
         let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
-        let numbered = work.key.first().filter(|_| is_mixed && work.mode == Mode::Upsert);
+        let numbered = table_changes.key.first().filter(|_| is_mixed && table_changes.mode == Mode::Upsert);
         self.push("VALUES ");
         self.list(",", rows.iter().zip(1..), |sql, (row, number): (_, usize)| {
             let mut cells = row.group.columns.iter().zip(row.group.cells(row.index)).peekable();
@@ -145,11 +154,11 @@ impl<'p> SqlBuilder<'p> {
                     sql.push(",NULL)");
                 }
                 Some((_, cell)) => sql.cell(*column, cell),
-                None if row.sets(work, *column) => sql.value(*row, *column),
+                None if row.sets(table_changes, *column) => sql.value(*row, *column),
                 None => sql.push("DEFAULT"),
             });
             if let Some(ids) = ids {
-                write!(sql, ",{}", ids.by_key.get(&row.key(work)).map_or("NULL", String::as_str));
+                write!(sql, ",{}", ids.by_key.get(&row.key(table_changes)).map_or("NULL", String::as_str));
             }
             sql.push(")");
         });
@@ -158,12 +167,12 @@ impl<'p> SqlBuilder<'p> {
 
 /// Returns the assignments of ON DUPLICATE KEY UPDATE. The first one also evaluates the `guards`.
 fn assignments(
-    work: &TableChanges,
+    table_changes: &TableChanges,
     rows: &[StepRow<'_>],
     columns: &[usize],
     mut guards: Vec<String>,
 ) -> String {
-    let (table, merge) = (&*work.table, work.changes.merge());
+    let (table, merge) = (&*table_changes.table, table_changes.changes.merge());
     let assign = |column: usize, new: &str, conditions: Vec<String>| {
         let name = name(table, column);
         if conditions.is_empty() {
@@ -173,13 +182,14 @@ fn assignments(
         format!("{name} = IF({}, {new}, {old})", conditions.join(" AND "))
     };
 
-    let is_changed = |column: &usize| work.mode == Mode::Upsert && !work.key.contains(column);
+    let is_changed =
+        |column: &usize| table_changes.mode == Mode::Upsert && !table_changes.key.contains(column);
     let mut changed: Vec<usize> = columns.iter().copied().filter(is_changed).collect();
     if changed.is_empty() {
         // Setting a column to its own value leaves the row unchanged. Unlike IGNORE, it hides no errors in
         // the new row.
         let stored = || table.columns.iter().position(|column| column.takes != AcceptedValueKind::Generated);
-        let any = work.key.first().copied().or_else(stored).unwrap_or_default();
+        let any = table_changes.key.first().copied().or_else(stored).unwrap_or_default();
         return assign(any, &format!("{}.{}", table.sql(), name(table, any)), guards);
     }
 
@@ -188,16 +198,16 @@ fn assignments(
     let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
     let all = changed.iter().map(|column| {
         let mut conditions = std::mem::take(&mut guards);
-        if is_mixed && !rows.iter().all(|row| row.sets(work, *column)) {
+        if is_mixed && !rows.iter().all(|row| row.sets(table_changes, *column)) {
             let flags: String =
-                rows.iter().map(|row| if row.sets(work, *column) { '1' } else { '0' }).collect();
+                rows.iter().map(|row| if row.sets(table_changes, *column) { '1' } else { '0' }).collect();
             conditions.push(format!("MID(_binary'{flags}', @oncesink_row, 1) = '1'"));
         }
         let name = name(table, *column);
         if merge.sums.contains(column) {
             return assign(*column, &format!("COALESCE({name}, 0) + VALUES({name})"), conditions);
         }
-        conditions.extend(version.map(|version| version_condition(work, version, *column)));
+        conditions.extend(version.map(|version| version_condition(table_changes, version, *column)));
         if merge.fields == Some(*column) {
             return assign(*column, &merge_in_mysql(&name, &format!("VALUES({name})")), conditions);
         }
@@ -208,28 +218,30 @@ fn assignments(
 
 /// Returns the condition for assigning a column of a row with a version. Columns are assigned in order. Once
 /// the version has been assigned it equals the new one, so the result is the same for the later columns.
-fn version_condition(work: &TableChanges, version: usize, column: usize) -> String {
-    let stored = name(&work.table, version);
+fn version_condition(table_changes: &TableChanges, version: usize, column: usize) -> String {
+    let stored = name(&table_changes.table, version);
     let new = format!("VALUES({stored})");
     // Texts are expensive to compare. The version comes first, and the others check whether it has been set.
-    if column != version && is_text(&work.table, version) {
+    if column != version && is_text(&table_changes.table, version) {
         format!("CAST({stored} AS BINARY) = CAST({new} AS BINARY)")
     } else {
-        not_older(&work.table, version, &new)
+        not_older(&table_changes.table, version, &new)
     }
 }
 
 /// Returns a condition that is true for the record's own row and fails for any other. The server evaluates it
 /// while the row is locked. Returns `None` if the statement cannot meet another row.
-fn own_row_guard(work: &TableChanges) -> Option<String> {
-    let others = other_indexes(work);
+fn own_row_guard(table_changes: &TableChanges) -> Option<String> {
+    let others = other_indexes(table_changes);
     let last = others.len().checked_sub(1)?;
     let matches = |names: Vec<&str>| {
         let equal = names.into_iter().map(quote::identifier).map(|name| format!("{name} = VALUES({name})"));
         equal.collect::<Vec<_>>().join(" AND ")
     };
-    let accepted = unique::accepted_columns(&work.table, &work.changes.merge().accepted_indexes);
-    let own_indexes = std::iter::once(work.table.names(&work.key).collect()).chain(accepted);
+    let accepted =
+        unique::accepted_columns(&table_changes.table, &table_changes.changes.merge().accepted_indexes);
+    let own_indexes =
+        std::iter::once(table_changes.table.names(&table_changes.key).collect()).chain(accepted);
     let is_own = own_indexes.map(matches).collect::<Vec<_>>().join(" OR ");
     // The sum must depend on the row, or the server could compute it in advance.
     let overflow = |nth: usize| format!("{OTHER_ROW_MARK}{nth:02} + IF({is_own}, 0, 1000)");

@@ -55,26 +55,26 @@ fn field(nth: usize) -> String {
     format!("oncesink_key_{nth}")
 }
 
-fn json_forms(work: &TableChanges) -> Option<Vec<JsonForm<'_>>> {
-    let form = |(nth, column): (usize, &usize)| JsonForm::of(work.table.kind(*column)?, &field(nth));
-    work.key.iter().enumerate().map(form).collect()
+fn json_forms(table_changes: &TableChanges) -> Option<Vec<JsonForm<'_>>> {
+    let form = |(nth, column): (usize, &usize)| JsonForm::of(table_changes.table.kind(*column)?, &field(nth));
+    table_changes.key.iter().enumerate().map(form).collect()
 }
 
 /// Returns the maximum number of keys for [`SqlBuilder::lock_in_order`].
-pub(super) fn keys_max(work: &TableChanges) -> usize {
-    if json_forms(work).is_some() { KEYS_MAX } else { 1 }
+pub(super) fn keys_max(table_changes: &TableChanges) -> usize {
+    if json_forms(table_changes).is_some() { KEYS_MAX } else { 1 }
 }
 
 impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position and the generated ID of each one that
     /// exists.
     pub(super) fn lock_in_order(&mut self, rows: &[StepRow<'p>], is_mariadb: bool) {
-        let work = self.work;
-        let table = &*work.table;
+        let table_changes = self.table_changes;
+        let table = &*table_changes.table;
         let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
 
-        let forms = json_forms(work).filter(|_| rows.len() > 1);
-        let Some((forms, index)) = forms.zip(unique::of_key(table, &work.key)) else {
+        let forms = json_forms(table_changes).filter(|_| rows.len() > 1);
+        let Some((forms, index)) = forms.zip(unique::of_key(table, &table_changes.key)) else {
             write!(self, "SELECT 0, {id} FROM {}", table.sql());
             self.filter(rows, None);
             return self.push(" FOR UPDATE");
@@ -85,7 +85,7 @@ impl<'p> SqlBuilder<'p> {
 
         let index = quote::identifier(&index.name);
         write!(self, " AS oncesink_keys STRAIGHT_JOIN {} AS t FORCE INDEX ({index}) ON ", table.sql());
-        self.list(" AND ", work.key.iter().zip(&forms).enumerate(), |sql, (nth, (column, form))| {
+        self.list(" AND ", table_changes.key.iter().zip(&forms).enumerate(), |sql, (nth, (column, form))| {
             let column = name(table, *column);
             match form {
                 JsonForm::Hexadecimal(converted) => write!(sql, "t.{column} = {converted}"),
@@ -99,7 +99,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a table with a numbered row for each key.
     fn json_table(&mut self, rows: &[StepRow<'p>], forms: &[JsonForm<'_>]) {
-        let key = &self.work.key;
+        let key = &self.table_changes.key;
 
         self.push("JSON_TABLE('[");
         self.list(",", rows, |sql, row| {

@@ -36,7 +36,7 @@ pub(super) async fn check<'p>(
     mut lookup: Lookup<'p>,
 ) -> Result<(IndexedOperations, Forecast), Failure> {
     let targets: BTreeMap<usize, &Table> =
-        steps.iter().map(|step| (step.work.target, &*step.work.table)).collect();
+        steps.iter().map(|step| (step.table_changes.target, &*step.table_changes.table)).collect();
     let mut tables: Vec<&Table> = targets.into_values().filter(|table| table.statement.is_none()).collect();
     tables.sort_by_key(|table| (&table.schema, &table.name));
     tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
@@ -44,7 +44,7 @@ pub(super) async fn check<'p>(
 
     // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts,
     // but replacing one can end the sharing of sessions.
-    let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.work.key.is_empty());
+    let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.table_changes.key.is_empty());
     let mut watched = tables.clone();
     watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));
     let first_triggers = commands.len();
@@ -79,9 +79,11 @@ pub(super) async fn check<'p>(
     let failed_lookup =
         replies.succeeded.len().checked_sub(first_lookup).and_then(|nth| lookup.changes_of(nth));
     let replies = replies.all().map_err(|error| match failed_lookup {
-        Some(work) => {
-            Failure::from(error).context(&format!("{} {}", Operation::Lock.keywords(), work.table.display()))
-        }
+        Some(table_changes) => Failure::from(error).context(&format!(
+            "{} {}",
+            Operation::Lock.keywords(),
+            table_changes.table.display()
+        )),
         None => error.into(),
     })?;
 
@@ -104,12 +106,12 @@ fn longest_key_lists<'s, 'p>(steps: &'s [Step<'p>]) -> BTreeMap<(usize, Operatio
     let mut longest = BTreeMap::new();
     for step in steps.iter().filter(|step| step.rows.len() >= EXPLAINED_KEYS_MIN) {
         let operations: &[Operation] = match step.operation {
-            Operation::UpdateOrInsert if step.work.mode == Mode::Upsert => &[Operation::Update],
+            Operation::UpdateOrInsert if step.table_changes.mode == Mode::Upsert => &[Operation::Update],
             Operation::Update => &[Operation::Find, Operation::Update],
             _ => std::slice::from_ref(&step.operation),
         };
         for &operation in operations {
-            let known = longest.entry((step.work.target, operation)).or_insert(step);
+            let known = longest.entry((step.table_changes.target, operation)).or_insert(step);
             if step.rows.len() > known.rows.len() {
                 *known = step;
             }
@@ -120,9 +122,9 @@ fn longest_key_lists<'s, 'p>(steps: &'s [Step<'p>]) -> BTreeMap<(usize, Operatio
 
 /// Returns the EXPLAIN for the first keys of a step, if the operation looks up keys.
 fn explain<'p>(step: &Step<'p>, operation: Operation) -> Option<Command<'p>> {
-    let work = step.work;
-    let rows = step.rows.chunks(by_key::keys_max(work, operation)).next()?;
-    let mut sql = SqlBuilder::new(work, false);
+    let table_changes = step.table_changes;
+    let rows = step.rows.chunks(by_key::keys_max(table_changes, operation)).next()?;
+    let mut sql = SqlBuilder::new(table_changes, false);
     // The session or the server may have another default format.
     sql.push("EXPLAIN FORMAT=TRADITIONAL ");
     match operation {
@@ -130,9 +132,16 @@ fn explain<'p>(step: &Step<'p>, operation: Operation) -> Option<Command<'p>> {
         Operation::Delete => sql.delete(rows),
         Operation::Update => {
             // The plan does not depend on the new values, which can be large.
-            let column =
-                work.all_columns(&step.rows).into_iter().find(|column| !work.key.contains(column))?;
-            write!(sql, "UPDATE {} SET {} = NULL", by_key::table_for(work, rows), name(&work.table, column));
+            let column = table_changes
+                .all_columns(&step.rows)
+                .into_iter()
+                .find(|column| !table_changes.key.contains(column))?;
+            write!(
+                sql,
+                "UPDATE {} SET {} = NULL",
+                by_key::table_for(table_changes, rows),
+                name(&table_changes.table, column)
+            );
             sql.filter(rows, None);
         }
         Operation::Truncate | Operation::UpdateOrInsert | Operation::Insert | Operation::Custom => {

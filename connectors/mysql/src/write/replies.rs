@@ -52,7 +52,7 @@ pub(super) fn check(
     let Replies { succeeded, error } = replies;
     for (at, (ExpectedReply { step, check }, reply)) in expected.iter().zip(&succeeded).enumerate() {
         let mut report = |records: &[RecordPosition]| {
-            missing.extend(records.iter().map(|record| (step.work_index, *record)))
+            missing.extend(records.iter().map(|record| (step.changes_index, *record)))
         };
         match check {
             Check::Matched(records) if reply.matched == 0 => report(records),
@@ -82,9 +82,10 @@ pub(super) fn check(
 
 /// Converts a database error, and adds the operation and the table.
 fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
-    let table = &step.work.table;
-    let conflict =
-        error.as_database_error().and_then(|error| insert::describe_conflict(step.work, error.message()));
+    let table = &step.table_changes.table;
+    let conflict = error
+        .as_database_error()
+        .and_then(|error| insert::describe_conflict(step.table_changes, error.message()));
     let mut failure = Failure::from(error);
     if let Some(conflict) =
         conflict.filter(|_| failure.has_cause(FailureCause::ErrorNumber(ER_DATA_OUT_OF_RANGE)))

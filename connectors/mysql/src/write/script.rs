@@ -127,9 +127,9 @@ impl<'p> Script<'p> {
 
     /// Adds the statements for a step. It fails if a row does not fit into a packet.
     pub(super) fn add_step(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
-        let Step { work, operation, rows, .. } = step;
-        let rows_max = self.keys_max(work, *operation);
-        if let Some(statement) = &work.table.statement {
+        let Step { table_changes, operation, rows, .. } = step;
+        let rows_max = self.keys_max(table_changes, *operation);
+        if let Some(statement) = &table_changes.table.statement {
             return self.add_custom(step, statement);
         }
 
@@ -137,7 +137,7 @@ impl<'p> Script<'p> {
             Operation::Lock => self.write(step, rows, rows_max, &SqlBuilder::count),
             // Use DELETE, because TRUNCATE commits implicitly.
             Operation::Truncate => {
-                self.write(step, rows, 1, &|sql, _| write!(sql, "DELETE FROM {}", work.table.sql()))
+                self.write(step, rows, 1, &|sql, _| write!(sql, "DELETE FROM {}", table_changes.table.sql()))
             }
             Operation::Find => self.add_find(step, rows),
             Operation::Delete => self.write(step, rows, rows_max, &in_order(step, SqlBuilder::delete)),
@@ -184,7 +184,7 @@ impl<'p> Script<'p> {
     /// Adds queries that show which of these rows exist. Rows that no record requires are left out.
     fn add_find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
         let needed: Vec<StepRow<'p>> = rows.iter().copied().filter(|row| !row.sources.is_empty()).collect();
-        let rows_max = self.keys_max(step.work, Operation::Find);
+        let rows_max = self.keys_max(step.table_changes, Operation::Find);
         for (rows, command) in self.build(step, &needed, rows_max, &SqlBuilder::find)? {
             self.add(step, command, Check::Found(rows.iter().map(|row| row.sources).collect()));
         }
@@ -193,15 +193,17 @@ impl<'p> Script<'p> {
 
     /// Adds the UPDATE statements for a step, and queries for the rows whose absence they would not reveal.
     fn add_update(&mut self, step: &'p Step<'p>, rows_max: usize) -> Result<(), Failure> {
-        let Step { work, rows, .. } = step;
+        let Step { table_changes, rows, .. } = step;
         let (changing, key_only): (Vec<StepRow<'p>>, Vec<StepRow<'p>>) =
-            rows.iter().partition(|row| row.has_changes(work));
+            rows.iter().partition(|row| row.has_changes(table_changes));
 
         // The number of matched rows does not say which of several is missing, or whether a row is newer.
-        let count_shows_missing_row = rows_max == 1 && work.changes.merge().version.is_none();
+        let count_shows_missing_row = rows_max == 1 && table_changes.changes.merge().version.is_none();
         self.add_find(step, if count_shows_missing_row { &key_only } else { rows })?;
 
-        for run in work.compatible_runs(&changing, |column| work.table.omissions.can_keep(column)) {
+        for run in
+            table_changes.compatible_runs(&changing, |column| table_changes.table.omissions.can_keep(column))
+        {
             for (rows, command) in self.build(step, run, rows_max, &in_order(step, SqlBuilder::update))? {
                 let check =
                     if count_shows_missing_row { Check::Matched(rows[0].sources) } else { Check::Nothing };
@@ -256,8 +258,12 @@ impl<'p> Script<'p> {
     }
 
     /// Returns how many keys one statement may have. It is 1 unless the server would use an index for several.
-    pub(super) fn keys_max(&self, work: &TableChanges, operation: Operation) -> usize {
-        if self.indexed.contains(&(work.target, operation)) { by_key::keys_max(work, operation) } else { 1 }
+    pub(super) fn keys_max(&self, table_changes: &TableChanges, operation: Operation) -> usize {
+        if self.indexed.contains(&(table_changes.target, operation)) {
+            by_key::keys_max(table_changes, operation)
+        } else {
+            1
+        }
     }
 
     /// Adds statements that may match any number of rows.
@@ -289,7 +295,7 @@ impl<'p> Script<'p> {
             let is_reusable = rows.len() == rows_max && self.is_reusable_insert(step, rows);
             let binds_values = is_reusable || bytes >= BOUND_BYTES_MIN;
             let command_if_it_fits = |binds_values| {
-                let mut sql = SqlBuilder::new(step.work, binds_values);
+                let mut sql = SqlBuilder::new(step.table_changes, binds_values);
                 append(&mut sql, rows);
                 sql.command.is_reusable = is_reusable;
                 if sql.command.fits(self.packet_max) { Some(sql.command) } else { None }
@@ -298,7 +304,7 @@ impl<'p> Script<'p> {
             if rows.len() == 1 {
                 // Bound values take half the space of hexadecimal ones, so they may still fit.
                 let command = command_if_it_fits(binds_values).or_else(|| command_if_it_fits(true));
-                built.push((rows, command.ok_or_else(|| self.too_large(step.work))?));
+                built.push((rows, command.ok_or_else(|| self.too_large(step.table_changes))?));
             } else if bytes <= STATEMENT_BYTES
                 && let Some(command) = command_if_it_fits(binds_values)
             {
@@ -318,7 +324,7 @@ impl<'p> Script<'p> {
         step.operation == Operation::Insert
             && PREPARED_ROWS.contains(&rows.len())
             && rows.iter().all(may_be_new)
-            && !step.work.changes.merge().has_expressions()
+            && !step.table_changes.changes.merge().has_expressions()
             && rows.iter().all(|row| row.has_same_columns(&rows[0]))
     }
 
@@ -331,8 +337,8 @@ impl<'p> Script<'p> {
     /// Returns the failure for a row that does not fit into any packet. It is a bad record, and not a lost
     /// connection that would be retried forever. The session is discarded, because a new one may have a
     /// higher limit.
-    fn too_large(&self, work: &TableChanges) -> Failure {
-        let table = work.table.display();
+    fn too_large(&self, table_changes: &TableChanges) -> Failure {
+        let table = table_changes.table.display();
         let message = format!(
             "a row for table {table} is larger than the server's max_allowed_packet of {} bytes",
             self.packet_max

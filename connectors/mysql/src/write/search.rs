@@ -24,7 +24,8 @@ const DURATION_MAX: Duration = Duration::from_secs(5);
 /// Returns whether every rejected statement ends its packet and leaves nothing behind. A procedure keeps its
 /// earlier changes, and IGNORE hides errors.
 pub(super) fn is_possible(plan: &BatchChanges) -> bool {
-    let mut statements = plan.work.iter().filter_map(|work| work.table.statement.as_ref());
+    let mut statements =
+        plan.table_changes.iter().filter_map(|table_changes| table_changes.table.statement.as_ref());
     statements.all(|statement| statement.verb != "CALL" && !ignored::may_hide(&custom_sql::text(statement)))
 }
 
@@ -44,7 +45,7 @@ pub(super) async fn run(tx: &mut Tx, mut steps: Vec<Step<'_>>) -> Result<Finding
     // A transaction cannot commit after a failed statement, so the steps run again in the form that has worked.
     for nth in fallbacks {
         steps[nth].operation = Operation::UpdateOrInsert;
-        findings.fallbacks.push(steps[nth].work_index);
+        findings.fallbacks.push(steps[nth].changes_index);
     }
     tx.sql().execute(START_AGAIN).await?;
     let mut script = Script::new(tx.server(), IndexedOperations::new());
@@ -56,7 +57,7 @@ pub(super) async fn run(tx: &mut Tx, mut steps: Vec<Step<'_>>) -> Result<Finding
 /// A hidden trigger may reject a stored ID, and any trigger may change the key to that of another row. The
 /// verdict on a record must then come from the server's own upsert, although that uses up an ID.
 fn add_step<'p>(script: &mut Script<'p>, step: &'p Step<'p>) -> Result<(), Failure> {
-    let behaviour = &step.work.table.behaviour;
+    let behaviour = &step.table_changes.table.behaviour;
     let may_object = behaviour.has_hidden_triggers
         || behaviour
             .triggers
@@ -94,7 +95,7 @@ async fn try_each(tx: &mut Tx, steps: &[Step<'_>], findings: &mut Findings) -> R
         let Some(step) = steps.get(nth) else { return Err(failure) };
         match fall_back(tx, step, failure).await {
             Ok(()) => fallbacks.push(nth),
-            Err(failure) if failure.is_rejection() => findings.rejected.push((step.work_index, failure)),
+            Err(failure) if failure.is_rejection() => findings.rejected.push((step.changes_index, failure)),
             Err(failure) if failure.suspected_cause().is_some() => findings.is_incomplete = true,
             Err(failure) => return Err(failure),
         }

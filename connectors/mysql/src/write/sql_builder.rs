@@ -16,15 +16,15 @@ use crate::value::EncodedParameter;
 use crate::{custom_sql, quote};
 
 pub(super) struct SqlBuilder<'p> {
-    pub(super) work: &'p TableChanges,
+    pub(super) table_changes: &'p TableChanges,
     pub(super) command: Command<'p>,
     /// Whether the values to store are bound as parameters. Keys in conditions are always literals.
     binds: bool,
 }
 
 impl<'p> SqlBuilder<'p> {
-    pub(super) fn new(work: &'p TableChanges, binds: bool) -> Self {
-        Self { work, command: Command::query(""), binds }
+    pub(super) fn new(table_changes: &'p TableChanges, binds: bool) -> Self {
+        Self { table_changes, command: Command::query(""), binds }
     }
 
     pub(super) fn push(&mut self, text: &str) {
@@ -53,7 +53,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a value to store in a column.
     pub(super) fn cell(&mut self, column: usize, cell: Option<&'p [u8]>) {
-        let value = EncodedParameter { wire: self.work.table.wires[column], cell };
+        let value = EncodedParameter { wire: self.table_changes.table.wires[column], cell };
         if self.binds {
             self.push("?");
             self.command.parameters.push(value);
@@ -64,7 +64,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends what a row stores in a column, which is its value or the column's expression.
     pub(super) fn value(&mut self, row: StepRow<'p>, column: usize) {
-        let Some(expression) = self.work.changes.merge().expression(column) else {
+        let Some(expression) = self.table_changes.changes.merge().expression(column) else {
             return self.cell(column, row.cell(column));
         };
         let text = expression.sql(|parameter| {
@@ -79,7 +79,7 @@ impl<'p> SqlBuilder<'p> {
     /// parameters, so each one is cast to the type that its value has.
     pub(super) fn parameter(&mut self, row: StepRow<'p>, column: usize) {
         let cell = row.cell(column);
-        let (type_name, bytes) = custom_sql::typed(&self.work.table, column, cell);
+        let (type_name, bytes) = custom_sql::typed(&self.table_changes.table, column, cell);
         self.push(" CAST(");
         self.cell(column, cell.and(Some(bytes)));
         write!(self, " AS {type_name})");
@@ -88,7 +88,7 @@ impl<'p> SqlBuilder<'p> {
     /// Appends a value to compare or combine with its column. Decimals and documents are sent as text and
     /// must be cast. The server would otherwise convert the column's value to a double or a text.
     pub(super) fn operand(&mut self, row: StepRow<'_>, column: usize) {
-        let table = &self.work.table;
+        let table = &self.table_changes.table;
         let cast = match table.kind(column) {
             Some(ColumnType::Decimal { bounds, .. }) => {
                 Some(format!("DECIMAL({},{})", bounds.precision, bounds.scale))

@@ -30,32 +30,35 @@ const RUNS_MAX: usize = 3;
 
 /// Returns the AUTO_INCREMENT column if a row omits it, and may propose its stored value. A trigger that
 /// reads the column expects 0 there.
-pub(super) fn id_to_spare(work: &TableChanges, row: &StepRow<'_>) -> Option<usize> {
-    let triggers = work.table.behaviour.insert_triggers.as_ref();
-    work.table
+pub(super) fn id_to_spare(table_changes: &TableChanges, row: &StepRow<'_>) -> Option<usize> {
+    let triggers = table_changes.table.behaviour.insert_triggers.as_ref();
+    table_changes
+        .table
         .copyable_id
-        .filter(|id| !row.sets(work, *id) && !triggers.is_some_and(|triggers| triggers.reads(*id)))
+        .filter(|id| !row.sets(table_changes, *id) && !triggers.is_some_and(|triggers| triggers.reads(*id)))
 }
 
 /// Returns whether some rows of an `Insert` should propose their stored IDs.
 pub(super) fn spares_ids(step: &Step<'_>) -> bool {
-    let work = step.work;
-    if !work.may_meet_own_row() {
+    let table_changes = step.table_changes;
+    if !table_changes.may_meet_own_row() {
         return false;
     }
-    let Some(id) = step.rows.iter().find_map(|row| id_to_spare(work, row)) else { return false };
+    let Some(id) = step.rows.iter().find_map(|row| id_to_spare(table_changes, row)) else { return false };
 
     // The stored ID would take precedence over a match with another row that the user has accepted.
-    let name = work.table.columns[id].name.as_str();
-    let accepted = unique::accepted_columns(&work.table, &work.changes.merge().accepted_indexes);
-    accepted.iter().all(|columns| columns.contains(&name)) && unique::is_searchable(&work.table, &work.key)
+    let name = table_changes.table.columns[id].name.as_str();
+    let accepted =
+        unique::accepted_columns(&table_changes.table, &table_changes.changes.merge().accepted_indexes);
+    accepted.iter().all(|columns| columns.contains(&name))
+        && unique::is_searchable(&table_changes.table, &table_changes.key)
 }
 
 /// Returns whether the table can observe only the order in which the new rows of a step get their IDs.
 fn may_update_first(step: &Step<'_>) -> bool {
-    let TableChanges { table, key, .. } = step.work;
+    let TableChanges { table, key, .. } = step.table_changes;
     let behaviour = &table.behaviour;
-    let written = step.work.all_columns(&step.rows);
+    let written = step.table_changes.all_columns(&step.rows);
     let may_change = |column: &usize| {
         !key.contains(column)
             && (written.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
@@ -71,7 +74,7 @@ fn may_update_first(step: &Step<'_>) -> bool {
 
     let has_unknown_code =
         behaviour.has_hidden_triggers || behaviour.triggers.iter().any(|trigger| !trigger.is_timestamp);
-    (!has_unknown_code || step.work.has_harmless_triggers())
+    (!has_unknown_code || step.table_changes.has_harmless_triggers())
         && key.iter().all(is_compared_exactly)
         && !behaviour.related_columns.iter().any(may_change)
 }
@@ -79,13 +82,14 @@ fn may_update_first(step: &Step<'_>) -> bool {
 impl<'p> Script<'p> {
     /// Adds the server's own insert or upsert.
     pub(super) fn plain_insert(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
-        let runs = step.work.compatible_runs(rows, |column| insert::may_omit(step.work, column));
+        let runs =
+            step.table_changes.compatible_runs(rows, |column| insert::may_omit(step.table_changes, column));
         runs.into_iter().try_for_each(|run| self.write(step, run, INSERT_ROWS, &SqlBuilder::insert))
     }
 
     /// Has the effect of [`Self::plain_insert`], but an existing row uses up no ID.
     pub(super) fn insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
-        let work = step.work;
+        let table_changes = step.table_changes;
         if !spares_ids(step) {
             return self.plain_insert(step, &step.rows);
         }
@@ -100,8 +104,8 @@ impl<'p> Script<'p> {
             });
         }
 
-        for run in work.compatible_runs(&rows, |column| insert::may_omit(work, column)) {
-            match id_to_spare(work, &run[0]) {
+        for run in table_changes.compatible_runs(&rows, |column| insert::may_omit(table_changes, column)) {
+            match id_to_spare(table_changes, &run[0]) {
                 Some(id) => self.insert_without_ids(step, run, id)?,
                 None => self.plain_insert(step, run)?,
             }
@@ -118,7 +122,7 @@ impl<'p> Script<'p> {
     ) -> Result<(), Failure> {
         let runs = self.split_by_forecast(rows);
         let may_mix = runs.len() > RUNS_MAX
-            && !step.work.table.ids_can_run_out()
+            && !step.table_changes.table.ids_can_run_out()
             && runs.iter().all(|(expected, _)| *expected != Expected::Unknown);
         if may_mix {
             return self
@@ -138,10 +142,10 @@ impl<'p> Script<'p> {
         let mut created = HashSet::new();
         let continues = |one: &StepRow<'p>, next: &StepRow<'p>| {
             if self.forecast.of(one) == Expected::NoRow {
-                created.insert(one.key(step.work));
+                created.insert(one.key(step.table_changes));
             }
             let needs_new_id =
-                self.forecast.of(next) == Expected::Row && created.contains(&next.key(step.work));
+                self.forecast.of(next) == Expected::Row && created.contains(&next.key(step.table_changes));
             if needs_new_id {
                 created.clear();
             }
@@ -169,7 +173,7 @@ impl<'p> Script<'p> {
             self.expected_conflicts += usize::from(counts_conflicts);
 
             let nth = ids.by_key.len();
-            let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.work)) else { continue };
+            let Entry::Vacant(entry) = ids.by_key.entry(row.key(step.table_changes)) else { continue };
             if let Expected::RowWithId(id) = expected {
                 entry.insert(id.to_string());
             } else {
@@ -189,8 +193,9 @@ impl<'p> Script<'p> {
         // A missing row cannot be locked. Writers may share the keys of an unordered step or of totals, and
         // would often create each other's rows. With a timestamp trigger, even complete records can need a
         // lookup, and writing each new row singly would be much slower than the server's upsert.
-        let prefers_one_insert = step.is_ordered || step.work.table.behaviour.has_row_triggers();
-        let expects_other_writers = !prefers_one_insert || !step.work.changes.merge().sums.is_empty();
+        let prefers_one_insert = step.is_ordered || step.table_changes.table.behaviour.has_row_triggers();
+        let expects_other_writers =
+            !prefers_one_insert || !step.table_changes.changes.merge().sums.is_empty();
 
         for (expected, rows) in self.split_by_forecast(&step.rows) {
             match expected {
@@ -208,17 +213,19 @@ impl<'p> Script<'p> {
     }
 
     fn update_existing(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
-        let work = step.work;
+        let table_changes = step.table_changes;
         let mut changing = rows.to_vec();
-        changing.retain(|row| work.mode == Mode::Upsert && row.has_changes(work));
+        changing.retain(|row| table_changes.mode == Mode::Upsert && row.has_changes(table_changes));
 
-        let matches_all = changing.len() == rows.len() && work.changes.merge().version.is_none();
+        let matches_all = changing.len() == rows.len() && table_changes.changes.merge().version.is_none();
         if !matches_all {
             self.confirm(step, rows, true)?;
         }
 
-        let most = self.keys_max(work, Operation::Update);
-        for run in work.compatible_runs(&changing, |column| work.table.omissions.can_keep(column)) {
+        let most = self.keys_max(table_changes, Operation::Update);
+        for run in
+            table_changes.compatible_runs(&changing, |column| table_changes.table.omissions.can_keep(column))
+        {
             for (rows, command) in self.build(step, run, most, &in_order(step, SqlBuilder::update))? {
                 let check = if matches_all { Check::ForecastMatches(rows.len()) } else { Check::Nothing };
                 self.add(step, command, check);
@@ -230,7 +237,7 @@ impl<'p> Script<'p> {
     /// Confirms that all of the rows exist, or that none does.
     fn confirm(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>], exist: bool) -> Result<(), Failure> {
         let is_mariadb = self.is_mariadb;
-        let most = locking_join::keys_max(step.work);
+        let most = locking_join::keys_max(step.table_changes);
         for (rows, command) in
             self.build(step, rows, most, &|sql, rows| sql.lock_in_order(rows, is_mariadb))?
         {
@@ -242,7 +249,7 @@ impl<'p> Script<'p> {
     /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.
     fn update_or_insert_one(&mut self, step: &'p Step<'p>, row: StepRow<'p>) -> Result<(), Failure> {
         self.write(step, &[row], 1, &SqlBuilder::count)?;
-        if step.work.mode == Mode::Upsert && row.has_changes(step.work) {
+        if step.table_changes.mode == Mode::Upsert && row.has_changes(step.table_changes) {
             self.write(step, &[row], 1, &|sql, row| {
                 sql.update(row);
                 sql.push(" AND @oncesink_count > 0");

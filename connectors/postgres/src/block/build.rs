@@ -35,7 +35,7 @@ struct StepKind<'c> {
 
 struct RowStep<'c> {
     kind: usize,
-    work_index: usize,
+    changes_index: usize,
     row: StepRow<'c>,
 }
 
@@ -46,24 +46,24 @@ impl<'c> BlockBuilder<'c> {
 
     /// Adds one row of a step.
     pub(crate) fn add(&mut self, step: &'c Step<'c>, row: StepRow<'c>) {
-        let table = &step.work.table;
+        let table = &step.table_changes.table;
         let used = match step.operation {
-            Operation::Lock | Operation::Find => &step.work.key,
+            Operation::Lock | Operation::Find => &step.table_changes.key,
             _ => &row.group.columns,
         };
         let id = self.kinds.len();
         let new = || StepKind { id, first: step, steps: 0, uses: vec![0; table.columns.len()] };
-        let kind = self.kinds.entry((step.work.target, Shape::new(step, used))).or_insert_with(new);
+        let kind = self.kinds.entry((step.table_changes.target, Shape::new(step, used))).or_insert_with(new);
         kind.steps += 1;
         used.iter().for_each(|column| kind.uses[*column] += 1);
         self.arrays += table.column_types(used).filter(|column_type| column_type.array_oid == 0).count();
-        self.steps.push(RowStep { kind: kind.id, work_index: step.work_index, row });
+        self.steps.push(RowStep { kind: kind.id, changes_index: step.changes_index, row });
     }
 
     /// Returns the block, unless it has no steps.
     pub(crate) fn finish(self) -> Option<Block> {
         self.steps.first()?;
-        let mut values = Values::for_tables(self.kinds.values().map(|kind| &*kind.first.work.table));
+        let mut values = Values::for_tables(self.kinds.values().map(|kind| &*kind.first.table_changes.table));
         let mut statements = Vec::new();
         let mut numbers = vec![0; self.kinds.len()];
         for ((_, shape), kind) in &self.kinds {
@@ -77,7 +77,7 @@ impl<'c> BlockBuilder<'c> {
             program.push(statement as i32);
             let subscript = program.len() as i32;
             let sources = step.row.sources.to_vec();
-            steps.push(ProgramStep { subscript, statement, work_index: step.work_index, sources });
+            steps.push(ProgramStep { subscript, statement, changes_index: step.changes_index, sources });
             step.encode(&statements[statement].inputs, &mut values, &mut program);
         }
         Some(Block { cursors: values.cursors(&program), pools: values.pool_types(), statements, steps })
@@ -86,16 +86,16 @@ impl<'c> BlockBuilder<'c> {
 
 impl<'c> StepKind<'c> {
     fn statement(&self, shape: &Shape, values: &mut Values<'c>) -> StepStatement {
-        let work = self.first.work;
+        let table_changes = self.first.table_changes;
         let columns: Vec<usize> = (0..self.uses.len()).filter(|column| self.uses[*column] > 0).collect();
         let optional: Vec<usize> =
             columns.iter().copied().filter(|column| self.uses[*column] < self.steps).collect();
         let input = |&column: &usize| {
-            let storage = values.storage(work.table.column_type(column)?);
+            let storage = values.storage(table_changes.table.column_type(column)?);
             Some(Input { column, storage, is_optional: optional.contains(&column) })
         };
         StepStatement {
-            table: Arc::clone(&work.table),
+            table: Arc::clone(&table_changes.table),
             operation: self.first.operation,
             inputs: columns.iter().filter_map(input).collect(),
             attempts: RowStatements { step: self.first, shape, columns: &columns, optional: &optional }

@@ -42,7 +42,7 @@ struct ProgramStep {
     /// The subscript at which the step begins in the program.
     subscript: i32,
     statement: usize,
-    work_index: usize,
+    changes_index: usize,
     /// The records that are bad if the row is missing.
     sources: Vec<RecordPosition>,
 }

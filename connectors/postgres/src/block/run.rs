@@ -51,14 +51,14 @@ impl Block {
             let Some(errors) = report.get(&step.subscript) else { continue };
             let statement = &self.statements[step.statement];
             let Some(last) = errors.last() else {
-                findings.missing.extend(step.sources.iter().map(|record| (step.work_index, *record)));
+                findings.missing.extend(step.sources.iter().map(|record| (step.changes_index, *record)));
                 continue;
             };
 
             if errors.len() < statement.attempts.len() {
-                findings.fallbacks.push(step.work_index);
+                findings.fallbacks.push(step.changes_index);
             } else if let Some(failure) = statement.rejection(last) {
-                findings.rejected.push((step.work_index, failure));
+                findings.rejected.push((step.changes_index, failure));
             } else {
                 findings.is_incomplete = true;
                 return;

@@ -59,17 +59,23 @@ impl RowSource {
     }
 
     /// Does the same as [`Self::new`] for a statement that finds the stored row of each key.
-    pub(super) fn for_lookup(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
-        let mut source = Self::new(&work.table, rows, columns);
-        if work.table.finds_partition_of(&work.key) {
-            source.partitioned_key = Some(partitioned::same_key(work, rows, &mut source.parameters));
+    pub(super) fn for_lookup(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+        let mut source = Self::new(&table_changes.table, rows, columns);
+        if table_changes.table.finds_partition_of(&table_changes.key) {
+            source.partitioned_key = Some(partitioned::same_key(table_changes, rows, &mut source.parameters));
         }
         source
     }
 
     /// Returns the condition that the stored row `t` has the key of the source's row `k`.
-    pub(super) fn same_key(&self, work: &TableChanges) -> String {
-        let plain = || by_key::same_key(&work.table, &work.key, by_key::column_of(&work.table, "k"));
+    pub(super) fn same_key(&self, table_changes: &TableChanges) -> String {
+        let plain = || {
+            by_key::same_key(
+                &table_changes.table,
+                &table_changes.key,
+                by_key::column_of(&table_changes.table, "k"),
+            )
+        };
         self.partitioned_key.clone().unwrap_or_else(plain)
     }
 

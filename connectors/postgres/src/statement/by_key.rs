@@ -19,9 +19,9 @@ const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
 pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
-    let table = &*run.step.work.table;
+    let table = &*run.step.table_changes.table;
     if let [column] = run.columns[..]
-        && !table.finds_partition_of(&run.step.work.key)
+        && !table.finds_partition_of(&run.step.table_changes.key)
         && let Some(is_listed) = is_listed(run, column)
     {
         let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.sql());
@@ -32,7 +32,7 @@ pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
 
 /// Returns the statements that update the given columns of existing rows.
 pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
-    let TableChanges { table, key, changes, .. } = run.step.work;
+    let TableChanges { table, key, changes, .. } = run.step.table_changes;
     let merge = changes.merge();
     let stored = merge.stored_columns(&run.columns);
     let set = assignments(table, key, merge, &stored, &[], |column| expression::value(table, merge, column));
@@ -44,14 +44,14 @@ pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
 
 /// Completes a statement that joins the table `t` with the rows `k` of a run.
 fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
-    let TableChanges { table, changes, .. } = run.step.work;
+    let TableChanges { table, changes, .. } = run.step.table_changes;
     let statement = |rows| {
-        let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
+        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns);
         let sql = format!(
             "{beginning} {} AS k ({}) WHERE {}{}{}",
             source.from(),
             expression::aliases(table, changes.merge(), &run.columns),
-            source.same_key(run.step.work),
+            source.same_key(run.step.table_changes),
             key_filter(run),
             unless_older(table, changes.merge(), &run.columns, "AND", column_of(table, "k"))
         );
@@ -62,7 +62,7 @@ fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
 
 /// Returns the condition that a column of `t` has one of the values in its array, unless the server parses them.
 fn is_listed(run: &Run<'_>, column: usize) -> Option<String> {
-    let table = &*run.step.work.table;
+    let table = &*run.step.table_changes.table;
     if !RowSource::uses_arrays(table, &run.columns) {
         return None;
     }
@@ -78,38 +78,38 @@ fn is_listed(run: &Run<'_>, column: usize) -> Option<String> {
 /// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
 /// only for a single row. That way a batch that is split far enough always has it.
 fn key_filter(run: &Run<'_>) -> String {
-    let work = run.step.work;
-    if !work.table.has_children && run.rows.len() > 1 {
+    let table_changes = run.step.table_changes;
+    if !table_changes.table.has_children && run.rows.len() > 1 {
         return String::new();
     }
-    work.key.iter().filter_map(|column| Some(format!(" AND {}", is_listed(run, *column)?))).collect()
+    table_changes.key.iter().filter_map(|column| Some(format!(" AND {}", is_listed(run, *column)?))).collect()
 }
 
 /// Returns how many rows one statement may join with the table. With a [`key_filter`], an index scan may try
 /// every combination of the listed values for each row.
 fn joined_rows_max(run: &Run<'_>) -> usize {
-    let work = run.step.work;
-    let rows_max = RowSource::rows_max(&work.table, &run.columns);
-    if !work.table.has_children {
+    let table_changes = run.step.table_changes;
+    let rows_max = RowSource::rows_max(&table_changes.table, &run.columns);
+    if !table_changes.table.has_children {
         return rows_max;
     }
-    let exponent = u32::try_from(work.key.len() + 1).unwrap_or(u32::MAX);
+    let exponent = u32::try_from(table_changes.key.len() + 1).unwrap_or(u32::MAX);
     let fits = |rows: &usize| rows.checked_pow(exponent).is_some_and(|steps| steps <= FILTER_STEPS_MAX);
     (1..=rows_max).take_while(fits).count()
 }
 
 /// Returns the ON CONFLICT clause, if the mode has one. See [`assignments`] for `optional`.
-pub(super) fn on_conflict(work: &TableChanges, columns: &[usize], optional: &[usize]) -> String {
-    let merge = work.changes.merge();
-    let table = &*work.table;
-    let key = match work.key.as_slice() {
+pub(super) fn on_conflict(table_changes: &TableChanges, columns: &[usize], optional: &[usize]) -> String {
+    let merge = table_changes.changes.merge();
+    let table = &*table_changes.table;
+    let key = match table_changes.key.as_slice() {
         [] => String::new(),
         key => format!(" ({})", quote::list(table.names(key))),
     };
-    let set = match work.mode {
+    let set = match table_changes.mode {
         Mode::Insert => return String::new(),
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &work.key, merge, columns, optional, column_of(table, "EXCLUDED")),
+        _ => assignments(table, &table_changes.key, merge, columns, optional, column_of(table, "EXCLUDED")),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
@@ -123,23 +123,23 @@ pub(super) fn on_conflict(work: &TableChanges, columns: &[usize], optional: &[us
 
 /// Selects the positions of the keys that have a row in the table `t`.
 pub(super) fn probes(run: &Run<'_>) -> Vec<WriteStatement> {
-    let TableChanges { table, key, .. } = run.step.work;
+    let TableChanges { table, key, .. } = run.step.table_changes;
     run.rows.chunks(RowSource::rows_max(table, key)).map(|rows| probe(run, rows)).collect()
 }
 
 fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
-    let TableChanges { table, key, .. } = run.step.work;
-    let source = RowSource::for_lookup(run.step.work, rows, key);
+    let TableChanges { table, key, .. } = run.step.table_changes;
+    let source = RowSource::for_lookup(run.step.table_changes, rows, key);
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.numbered(),
         quote::list(table.names(key)),
         table.sql(),
-        source.same_key(run.step.work)
+        source.same_key(run.step.table_changes)
     );
     let mut sources = Vec::new();
     for (row, position) in rows.iter().zip(1..) {
-        sources.extend(row.sources.iter().map(|record| (position, (run.step.work_index, *record))));
+        sources.extend(row.sources.iter().map(|record| (position, (run.step.changes_index, *record))));
     }
     WriteStatement::Probe { query: source.bound(sql), sources }
 }

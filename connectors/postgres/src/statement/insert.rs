@@ -17,16 +17,16 @@ const UNNEST_ROWS_MAX: usize = 200;
 
 /// A binary COPY cannot handle conflicts, apply policies, evaluate expressions or parse text.
 pub(super) fn is_worth_a_copy(run: &Run<'_>) -> bool {
-    let work = run.step.work;
+    let table_changes = run.step.table_changes;
     run.rows.len() > UNNEST_ROWS_MAX
-        && work.mode == Mode::Insert
-        && !work.table.row_security
-        && !work.changes.merge().has_expressions()
+        && table_changes.mode == Mode::Insert
+        && !table_changes.table.row_security
+        && !table_changes.changes.merge().has_expressions()
         && !parsing::has_parsed_values(run)
 }
 
 pub(super) fn copy(run: &Run<'_>) -> WriteStatement {
-    let table = &run.step.work.table;
+    let table = &run.step.table_changes.table;
     let size: usize = run.rows.iter().map(|row| row.group.row(row.index).len()).sum();
     let mut bytes = Vec::with_capacity(COPY_HEADER.len() + size + COPY_TRAILER.len());
     bytes.extend_from_slice(COPY_HEADER);
@@ -45,16 +45,21 @@ pub(super) fn copy(run: &Run<'_>) -> WriteStatement {
 
 /// Returns the statements that insert the rows, and handle conflicts as the mode says.
 pub(super) fn from_parameters(run: &Run<'_>) -> Vec<WriteStatement> {
-    let work = run.step.work;
-    let stored = work.changes.merge().stored_columns(&run.columns);
-    let into = into(&work.table, &stored);
-    let conflict = by_key::on_conflict(work, &stored, &[]);
+    let table_changes = run.step.table_changes;
+    let stored = table_changes.changes.merge().stored_columns(&run.columns);
+    let into = into(&table_changes.table, &stored);
+    let conflict = by_key::on_conflict(table_changes, &stored, &[]);
     let insert = |rows| {
-        let source = RowSource::new(&work.table, rows, &run.columns);
-        let select = expression::select(&work.table, work.changes.merge(), &run.columns, &source.from());
+        let source = RowSource::new(&table_changes.table, rows, &run.columns);
+        let select = expression::select(
+            &table_changes.table,
+            table_changes.changes.merge(),
+            &run.columns,
+            &source.from(),
+        );
         WriteStatement::Bound(source.bound(format!("INSERT INTO {into} {select}{conflict}")))
     };
-    run.rows.chunks(RowSource::rows_max(&work.table, &run.columns)).map(insert).collect()
+    run.rows.chunks(RowSource::rows_max(&table_changes.table, &run.columns)).map(insert).collect()
 }
 
 /// Returns the target of an INSERT: the table, the columns and, if needed, `OVERRIDING SYSTEM VALUE`.

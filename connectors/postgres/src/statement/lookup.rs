@@ -16,22 +16,25 @@ const ROWS_MAX: usize = 5000;
 
 /// Returns the sequences from which an existing row should not draw, if rows with these columns are written.
 /// Gaps in a large sequence are cheaper than a scan.
-pub(super) fn sequences_to_spare<'w>(work: &'w TableChanges, stored: &[usize]) -> Vec<&'w SequenceColumn> {
+pub(super) fn sequences_to_spare<'w>(
+    table_changes: &'w TableChanges,
+    stored: &[usize],
+) -> Vec<&'w SequenceColumn> {
     let is_spared = |sequence: &&SequenceColumn| {
-        work.may_meet_own_row()
+        table_changes.may_meet_own_row()
             && !stored.contains(&sequence.column)
-            && (sequence.can_run_out || !work.table.scans_for(&work.key))
+            && (sequence.can_run_out || !table_changes.table.scans_for(&table_changes.key))
     };
-    work.table.sequences.iter().filter(is_spared).collect()
+    table_changes.table.sequences.iter().filter(is_spared).collect()
 }
 
 /// Returns the server's own upsert, in which an existing row proposes its stored IDs. Unlike an update and an
 /// insert, it keeps the order of the rows and fires the insert triggers. Returns `None` if a privilege is
 /// missing.
 pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> Option<Vec<WriteStatement>> {
-    let work = run.step.work;
-    let table = &*work.table;
-    let stored = work.changes.merge().stored_columns(&run.columns);
+    let table_changes = run.step.table_changes;
+    let table = &*table_changes.table;
+    let stored = table_changes.changes.merge().stored_columns(&run.columns);
 
     let mut columns = stored.to_vec();
     let mut oids = Vec::new();
@@ -41,11 +44,11 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
     }
 
     let into = insert::into(table, &columns);
-    let conflict = by_key::on_conflict(work, &stored, &[]);
+    let conflict = by_key::on_conflict(table_changes, &stored, &[]);
     statements(run, |source, same_key| {
-        let mut values = new_values(work, &stored);
+        let mut values = new_values(table_changes, &stored);
         for (sequence, oid) in sequences.iter().zip(&oids) {
-            let stored_id = select_stored(work, &column_of(table, "t")(sequence.column), same_key);
+            let stored_id = select_stored(table_changes, &column_of(table, "t")(sequence.column), same_key);
             values += &format!(", COALESCE({stored_id}, pg_catalog.nextval('{oid}'::pg_catalog.regclass))");
         }
         format!("INSERT INTO {into} SELECT {values} FROM {source}{conflict}")
@@ -57,14 +60,14 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
 pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     const ROWS: &str = "\"oncesink rows\"";
     const EXISTS: &str = "\"oncesink exists\"";
-    let work @ TableChanges { table, key, changes, .. } = run.step.work;
+    let table_changes @ TableChanges { table, key, changes, .. } = run.step.table_changes;
     let merge = changes.merge();
     let stored = merge.stored_columns(&run.columns);
 
     let set = by_key::assignments(table, key, merge, &stored, &[], |column| {
         expression::value(table, merge, column)
     });
-    let has_update = work.mode == Mode::Upsert && !set.is_empty();
+    let has_update = table_changes.mode == Mode::Upsert && !set.is_empty();
     if has_update && run.rows.len() > 1 && order_of_updates_matters(run, &stored) {
         return None;
     }
@@ -80,11 +83,11 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let insert = format!(
         "INSERT INTO {} SELECT {} FROM {ROWS} AS k WHERE NOT k.{EXISTS}{}",
         insert::into(table, &stored),
-        new_values(work, &stored),
-        by_key::on_conflict(work, &stored, &[])
+        new_values(table_changes, &stored),
+        by_key::on_conflict(table_changes, &stored, &[])
     );
     statements(run, |source, same_key| {
-        let found = select_stored(work, "1", same_key);
+        let found = select_stored(table_changes, "1", same_key);
         let update = if has_update { update(same_key) } else { String::new() };
         format!(
             "WITH {ROWS} AS MATERIALIZED (SELECT k.*, EXISTS {found} AS {EXISTS} FROM {source}){update} {insert}"
@@ -102,35 +105,36 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     }
 
     statements(run, |source, same_key| {
-        let found = select_stored(run.step.work, "1", same_key);
+        let found = select_stored(run.step.table_changes, "1", same_key);
         format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
     })
 }
 
 /// Returns whether the table could notice in which order these columns of the rows are updated.
 pub(super) fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
-    let TableChanges { table, key, .. } = run.step.work;
+    let TableChanges { table, key, .. } = run.step.table_changes;
     let may_change = |column: &usize| {
         !key.contains(column)
             && (stored.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
     };
     let is_observed = (table.behaviour.triggers_observe_order(&table.columns)
-        && !run.step.work.has_harmless_triggers())
+        && !run.step.table_changes.has_harmless_triggers())
         || table.behaviour.related_columns.iter().any(may_change);
     let may_repeat_key = !key.iter().all(|column| table.knows_equal_keys(*column));
     is_observed || may_repeat_key
 }
 
-fn new_values(work: &TableChanges, stored: &[usize]) -> String {
-    let value = |column: &usize| expression::value(&work.table, work.changes.merge(), *column);
+fn new_values(table_changes: &TableChanges, stored: &[usize]) -> String {
+    let value =
+        |column: &usize| expression::value(&table_changes.table, table_changes.changes.merge(), *column);
     Vec::from_iter(stored.iter().map(value)).join(", ")
 }
 
 /// Returns a subquery on the stored row `t` that has the key of `k`. `insert-ignore` lacks the privilege to
 /// lock it.
-fn select_stored(work: &TableChanges, value: &str, same_key: &str) -> String {
-    let table = &*work.table;
-    let lock = if work.mode.folds() { table.row_lock() } else { "" };
+fn select_stored(table_changes: &TableChanges, value: &str, same_key: &str) -> String {
+    let table = &*table_changes.table;
+    let lock = if table_changes.mode.folds() { table.row_lock() } else { "" };
     format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
 }
 
@@ -138,15 +142,16 @@ fn select_stored(work: &TableChanges, value: &str, same_key: &str) -> String {
 /// key. Returns `None` for the tables of TimescaleDB and Citus, which need the key as a constant to
 /// choose a chunk or a shard.
 fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<WriteStatement>> {
-    let TableChanges { table, changes, .. } = run.step.work;
+    let TableChanges { table, changes, .. } = run.step.table_changes;
     if (table.has_children || table.row_lock().is_empty()) && !table.lacks_plpgsql {
         return None;
     }
 
     let aliases = expression::aliases(table, changes.merge(), &run.columns);
     let statement = |rows| {
-        let source = RowSource::for_lookup(run.step.work, rows, &run.columns);
-        let sql = sql(&format!("{} AS k ({aliases})", source.from()), &source.same_key(run.step.work));
+        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns);
+        let sql =
+            sql(&format!("{} AS k ({aliases})", source.from()), &source.same_key(run.step.table_changes));
         WriteStatement::WithLookup(BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) })
     };
     Some(run.rows.chunks(ROWS_MAX.min(RowSource::rows_max(table, &run.columns))).map(statement).collect())

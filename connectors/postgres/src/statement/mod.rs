@@ -65,25 +65,26 @@ pub(crate) struct BinaryParameter {
 /// Returns whether the rows of a run may refer to each other. They may then be valid only in one statement,
 /// because the server checks foreign keys at its end.
 pub(crate) fn is_self_referential(run: &Run<'_>) -> bool {
-    let table = &*run.step.work.table;
+    let table = &*run.step.table_changes.table;
     run.rows.len() > 1 && table.behaviour.may_refer_to(table)
 }
 
 /// Returns the statements for a whole run, or `None` if it can only be written row by row.
 pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    let Step { work, operation, .. } = *run.step;
-    let table = &*work.table;
+    let Step { table_changes, operation, .. } = *run.step;
+    let table = &*table_changes.table;
     let has_types = run.columns.iter().all(|column| table.column_type(*column).is_some());
     let is_ordered = run.step.is_ordered && run.rows.len() > 1;
-    let needs_single_rows =
-        is_ordered && table.triggers_need_single_rows(work.mode == Mode::Upsert) && !is_self_referential(run);
+    let needs_single_rows = is_ordered
+        && table.triggers_need_single_rows(table_changes.mode == Mode::Upsert)
+        && !is_self_referential(run);
     let lacks_key_filter =
         table.has_children && !RowSource::uses_arrays(table, &run.columns) && !table.lacks_plpgsql;
 
     match operation {
         Operation::Truncate | Operation::Custom => None,
         Operation::Insert | Operation::UpdateOrInsert
-            if needs_single_rows || work.changes.merge().stored_columns(&run.columns).is_empty() =>
+            if needs_single_rows || table_changes.changes.merge().stored_columns(&run.columns).is_empty() =>
         {
             None
         }
@@ -108,11 +109,11 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 /// matter. A generated ID, for example, needs only the order of inserts. For a single row, the planner sees
 /// the value of the partition column, and chooses that column's index if the statistics lack the value.
 fn prefers_joined_update(run: &Run<'_>) -> bool {
-    let work = run.step.work;
-    let table = &*work.table;
-    let stored = work.changes.merge().stored_columns(&run.columns);
+    let table_changes = run.step.table_changes;
+    let table = &*table_changes.table;
+    let stored = table_changes.changes.merge().stored_columns(&run.columns);
 
-    table.finds_partition_of(&work.key)
+    table.finds_partition_of(&table_changes.key)
         && !table.behaviour.triggers_observe_order(&table.columns)
         && !lookup::order_of_updates_matters(run, &stored)
 }
@@ -120,9 +121,12 @@ fn prefers_joined_update(run: &Run<'_>) -> bool {
 /// Returns statements with the effect of the server's own insert or upsert. An existing row draws no number from
 /// a sequence, unless the sequence is large and only single rows could avoid that.
 fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    let work = run.step.work;
-    let table = &*work.table;
-    let sequences = lookup::sequences_to_spare(work, &work.changes.merge().stored_columns(&run.columns));
+    let table_changes = run.step.table_changes;
+    let table = &*table_changes.table;
+    let sequences = lookup::sequences_to_spare(
+        table_changes,
+        &table_changes.changes.merge().stored_columns(&run.columns),
+    );
     if sequences.is_empty() {
         return Some(insert::from_parameters(run));
     }

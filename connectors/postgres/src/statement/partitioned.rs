@@ -34,19 +34,19 @@ pub(super) fn as_single_row(from: &str) -> String {
 /// Returns the condition that the stored row `t` has the key of `k`, for these rows, and adds its parameters.
 /// It excludes partitions only if the statement is planned for these parameters.
 pub(super) fn same_key(
-    work: &TableChanges,
+    table_changes: &TableChanges,
     rows: &[StepRow<'_>],
     parameters: &mut Vec<BinaryParameter>,
 ) -> String {
-    let table = &*work.table;
+    let table = &*table_changes.table;
     let is_partition_column =
         |column: &usize| table.partitioning.columns.contains(&table.columns[*column].name);
-    let partition_columns = Vec::from_iter(work.key.iter().copied().filter(is_partition_column));
+    let partition_columns = Vec::from_iter(table_changes.key.iter().copied().filter(is_partition_column));
 
-    let mut conditions = equalities(work, &partition_columns);
+    let mut conditions = equalities(table_changes, &partition_columns);
     conditions
         .extend(partition_columns.iter().filter_map(|column| has_value_of(table, *column, rows, parameters)));
-    conditions.push(cost_for_each_row(&column_of(table, "t")(work.key[0])));
+    conditions.push(cost_for_each_row(&column_of(table, "t")(table_changes.key[0])));
     conditions.join(" AND ")
 }
 
@@ -59,15 +59,16 @@ pub(super) fn same_key(
 ///
 /// The server cannot combine an array with another column to choose a partition. With a hash of several
 /// columns, it would always search all of them. Such a column is therefore listed only for the second reason.
-fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
-    let table = &*work.table;
+fn equalities(table_changes: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
+    let table = &*table_changes.table;
     let name = |column: usize| &table.columns[column].name;
     let first_indexed = table
-        .index_within(&work.key)
+        .index_within(&table_changes.key)
         .and_then(<[String]>::first)
         .filter(|first| !table.composite_hash_columns.contains(first));
 
-    let has_own_index = |column: &usize| work.key.len() > 1 && table.indexed_columns.contains(name(*column));
+    let has_own_index =
+        |column: &usize| table_changes.key.len() > 1 && table.indexed_columns.contains(name(*column));
     let repeated = partition_columns.iter().copied().find(has_own_index);
 
     let equality = |&column: &usize| {
@@ -83,7 +84,7 @@ fn equalities(work: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
             by_key::same_key(table, &[column], column_of(table, "k"))
         }
     };
-    work.key.iter().map(equality).collect()
+    table_changes.key.iter().map(equality).collect()
 }
 
 /// The server finds no partition through an array that it has to convert first, as one of `varchar`.

@@ -39,15 +39,15 @@ pub(crate) struct Shape {
 impl Shape {
     /// Returns the shape of a row that has these columns.
     pub(crate) fn new(step: &Step<'_>, columns: &[usize]) -> Self {
-        let Step { work, operation, .. } = *step;
-        let table = &*work.table;
-        let merge = work.changes.merge();
+        let Step { table_changes, operation, .. } = *step;
+        let table = &*table_changes.table;
+        let merge = table_changes.changes.merge();
         let inserts = matches!(operation, Operation::Insert | Operation::UpdateOrInsert);
-        let updates = (operation == Operation::Update || (inserts && work.mode == Mode::Upsert))
+        let updates = (operation == Operation::Update || (inserts && table_changes.mode == Mode::Upsert))
             && merge
                 .stored_columns(columns)
                 .iter()
-                .any(|column| by_key::is_assigned(table, &work.key, *column));
+                .any(|column| by_key::is_assigned(table, &table_changes.key, *column));
         let may_be_optional = |column: usize| {
             let omission = table.omissions.get(column).filter(|_| !merge.is_parameter(column));
             table.column_type(column).is_some()
@@ -104,7 +104,7 @@ impl RowStatements<'_> {
     }
 
     fn commands(&self) -> RowCommands {
-        let table = &*self.step.work.table;
+        let table = &*self.step.table_changes.table;
         let report = Some(REPORT_MISSING.to_owned());
         match (self.shape.operation, &table.statement) {
             (_, Some(custom)) if custom.needs_row => {
@@ -126,9 +126,9 @@ impl RowStatements<'_> {
 
     /// Has the effect of the server's own insert or upsert, but an existing row draws no number from a sequence.
     fn upsert(&self) -> RowCommands {
-        let work = self.step.work;
-        let sequences = lookup::sequences_to_spare(work, &self.stored());
-        if !sequences.is_empty() && work.table.behaviour.insert_triggers.is_none() {
+        let table_changes = self.step.table_changes;
+        let sequences = lookup::sequences_to_spare(table_changes, &self.stored());
+        if !sequences.is_empty() && table_changes.table.behaviour.insert_triggers.is_none() {
             return self.look_up(self.update(), Some(self.insert(&[])));
         }
 
@@ -142,12 +142,12 @@ impl RowStatements<'_> {
     /// An UPDATE alone would not find a row if its version is newer, or if a trigger suppresses the change.
     fn look_up(&self, if_found: Option<String>, if_missing: Option<String>) -> RowCommands {
         let first = format!("PERFORM 1 {}", self.own_row());
-        let locks_row = self.step.work.mode.folds();
+        let locks_row = self.step.table_changes.mode.folds();
         RowCommands { first, locks_row, finds_partition: self.finds_partition(), if_found, if_missing }
     }
 
     fn finds_partition(&self) -> bool {
-        self.step.work.table.finds_partition_of(&self.step.work.key)
+        self.step.table_changes.table.finds_partition_of(&self.step.table_changes.key)
     }
 
     /// Returns the command for a statement that finds the stored row.
@@ -156,7 +156,7 @@ impl RowStatements<'_> {
     }
 
     fn update(&self) -> Option<String> {
-        let TableChanges { table, key, changes, .. } = self.step.work;
+        let TableChanges { table, key, changes, .. } = self.step.table_changes;
         self.shape.updates.then(|| {
             let new = |column| self.new_value(column);
             let set = by_key::assignments(table, key, changes.merge(), &self.stored(), self.optional, new);
@@ -172,10 +172,10 @@ impl RowStatements<'_> {
 
     /// Returns an INSERT that proposes the stored values of the `copied` columns.
     fn insert(&self, copied: &[usize]) -> String {
-        let work = self.step.work;
-        let table = &*work.table;
+        let table_changes = self.step.table_changes;
+        let table = &*table_changes.table;
         let stored = self.stored();
-        let conflict = by_key::on_conflict(work, &stored, self.optional);
+        let conflict = by_key::on_conflict(table_changes, &stored, self.optional);
         if stored.is_empty() {
             return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
         }
@@ -190,10 +190,10 @@ impl RowStatements<'_> {
 
     /// Proposes the row with the stored values of the omitted columns, and undoes what the triggers have done.
     fn trial(&self) -> String {
-        let work = self.step.work;
-        let table = &*work.table;
+        let table_changes = self.step.table_changes;
+        let table = &*table_changes.table;
         let stored = self.stored();
-        let mut copied = work.omitted_columns(&stored);
+        let mut copied = table_changes.omitted_columns(&stored);
         copied.retain(|column| table.copyable.contains(column));
 
         let old = by_key::column_of(table, "t");
@@ -206,17 +206,21 @@ impl RowStatements<'_> {
             values.join(", "),
             self.own_row(),
             self.unless_older(),
-            quote::list(table.names(&work.key))
+            quote::list(table.names(&table_changes.key))
         ));
         format!("BEGIN {insert}; RAISE SQLSTATE 'OSINK'; EXCEPTION WHEN SQLSTATE 'OSINK' THEN END; ")
     }
 
     fn stored(&self) -> Vec<usize> {
-        self.step.work.changes.merge().stored_columns(self.columns).into_owned()
+        self.step.table_changes.changes.merge().stored_columns(self.columns).into_owned()
     }
 
     fn new_value(&self, column: usize) -> String {
-        self.step.work.changes.merge().value_sql(column, |column| value(&self.step.work.table, column))
+        self.step
+            .table_changes
+            .changes
+            .merge()
+            .value_sql(column, |column| value(&self.step.table_changes.table, column))
     }
 
     /// Returns the new value of a column, or `other` for a row that omits it.
@@ -231,15 +235,17 @@ impl RowStatements<'_> {
     }
 
     fn same_key(&self) -> String {
-        by_key::same_key(&self.step.work.table, &self.step.work.key, |column| self.new_value(column))
+        by_key::same_key(&self.step.table_changes.table, &self.step.table_changes.key, |column| {
+            self.new_value(column)
+        })
     }
 
     fn own_row(&self) -> String {
-        format!("FROM {} AS t WHERE {}", self.step.work.table.sql(), self.same_key())
+        format!("FROM {} AS t WHERE {}", self.step.table_changes.table.sql(), self.same_key())
     }
 
     fn unless_older(&self) -> String {
-        let TableChanges { table, changes, .. } = self.step.work;
+        let TableChanges { table, changes, .. } = self.step.table_changes;
         by_key::unless_older(table, changes.merge(), self.columns, "AND", |column| self.new_value(column))
     }
 }

@@ -11,7 +11,7 @@ use crate::table::mode::Mode;
 impl<T: Table> Step<'_, T> {
     /// Warns if this step has partial records for a table whose triggers our account cannot see.
     pub fn warn_about_hidden_triggers(&self) {
-        if !self.work.table.behaviour().has_hidden_triggers {
+        if !self.table_changes.table.behaviour().has_hidden_triggers {
             return;
         }
 
@@ -21,7 +21,7 @@ impl<T: Table> Step<'_, T> {
             operation => operation == Operation::UpdateOrInsert,
         };
         if has_partial_record {
-            self.work.warn_about_bypassed_triggers();
+            self.table_changes.warn_about_bypassed_triggers();
         }
     }
 }

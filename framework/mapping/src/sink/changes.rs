@@ -14,7 +14,7 @@ use crate::table::mode::Mode;
 #[derive(Debug)]
 pub struct BatchChanges<T> {
     /// One entry for each table that changes.
-    pub work: Vec<TableChanges<T>>,
+    pub table_changes: Vec<TableChanges<T>>,
     /// The counts of what happened to the records.
     pub written: Written,
 }
@@ -37,7 +37,10 @@ pub struct TableChanges<T> {
 impl<T: Table> BatchChanges<T> {
     /// See [`Database::truncates`](super::Database::truncates).
     pub fn truncates(&self) -> Vec<(&T, RecordPosition)> {
-        self.work.iter().filter_map(|work| Some((&*work.table, work.changes.truncate()?))).collect()
+        self.table_changes
+            .iter()
+            .filter_map(|table_changes| Some((&*table_changes.table, table_changes.changes.truncate()?)))
+            .collect()
     }
 
     /// Encodes a batch. `same` lists keys that differ in their bytes but are equal for the database.
@@ -49,25 +52,25 @@ impl<T: Table> BatchChanges<T> {
     }
 
     pub(super) fn from_encoded(mappings: &TopicMappings<T>, encoded: EncodedBatch) -> Self {
-        let work = encoded.targets.into_iter().map(|(index, changes)| {
+        let table_changes = encoded.targets.into_iter().map(|(index, changes)| {
             let target = &mappings.targets()[index];
             let table = Arc::clone(&target.table);
             TableChanges { table, mode: target.mode, key: target.key.clone(), changes, target: index }
         });
-        Self { work: work.collect(), written: encoded.written }
+        Self { table_changes: table_changes.collect(), written: encoded.written }
     }
 
     /// Returns changes that only insert rows into one table.
     #[doc(hidden)]
     pub fn inserting(table: &Arc<T>, changes: Changes) -> Self {
-        let work = TableChanges {
+        let table_changes = TableChanges {
             table: Arc::clone(table),
             mode: Mode::Insert,
             key: Vec::new(),
             changes,
             target: 0,
         };
-        Self { work: vec![work], written: Written::default() }
+        Self { table_changes: vec![table_changes], written: Written::default() }
     }
 }
 

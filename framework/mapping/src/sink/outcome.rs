@@ -13,14 +13,14 @@ use crate::batch::encode::{missing_rows, none_unmatched};
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
-/// The `work_index` of a step, and a record whose row it did not find.
+/// The `changes_index` of a step, and a record whose row it did not find.
 pub type MissingRow = (usize, RecordPosition);
 
 /// What is needed to judge the result of a batch once its rows have been freed.
 #[derive(Debug)]
 pub struct BatchSummary<T> {
-    /// The mode and the table of each entry in [`BatchChanges::work`]. A custom statement has no table.
-    work: Vec<(Mode, Option<Arc<T>>)>,
+    /// The mode and the table of each entry in [`BatchChanges::table_changes`]. A custom statement has no table.
+    table_changes: Vec<(Mode, Option<Arc<T>>)>,
     /// Whether a record can remove a row with one step, and then turn out to be bad in another.
     bad_record_may_remove_rows: bool,
     written: Written,
@@ -31,20 +31,26 @@ pub struct BatchSummary<T> {
 
 impl<T: Table> BatchChanges<T> {
     pub fn summary(&self) -> BatchSummary<T> {
-        let work = self
-            .work
-            .iter()
-            .map(|work| (work.mode, (!work.changes.is_statement).then(|| Arc::clone(&work.table))));
-        let bad_record_may_remove_rows = self.work.iter().any(|work| {
-            work.changes.has_multi_step_record && (work.changes.is_statement || work.changes.has_deletes())
+        let table_changes = self.table_changes.iter().map(|table_changes| {
+            (
+                table_changes.mode,
+                (!table_changes.changes.is_statement).then(|| Arc::clone(&table_changes.table)),
+            )
+        });
+        let bad_record_may_remove_rows = self.table_changes.iter().any(|table_changes| {
+            table_changes.changes.has_multi_step_record
+                && (table_changes.changes.is_statement || table_changes.changes.has_deletes())
         });
 
         BatchSummary {
-            work: work.collect(),
+            table_changes: table_changes.collect(),
             bad_record_may_remove_rows,
             written: self.written.clone(),
-            rows: self.work.iter().map(|work| work.changes.order.len()).sum(),
-            has_multi_step_record: self.work.iter().any(|work| work.changes.has_multi_step_record),
+            rows: self.table_changes.iter().map(|table_changes| table_changes.changes.order.len()).sum(),
+            has_multi_step_record: self
+                .table_changes
+                .iter()
+                .any(|table_changes| table_changes.changes.has_multi_step_record),
         }
     }
 }
@@ -75,9 +81,9 @@ impl<T: Table> BatchSummary<T> {
     /// row has not created that row for later steps.
     fn certain<'m>(&self, missing: &'m [MissingRow]) -> &'m [MissingRow] {
         let mut end = 0;
-        for of_work in missing.chunk_by(|one, next| one.0 == next.0) {
-            end += of_work.len();
-            if self.work[of_work[0].0].0 == Mode::Upsert {
+        for of_one_table in missing.chunk_by(|one, next| one.0 == next.0) {
+            end += of_one_table.len();
+            if self.table_changes[of_one_table[0].0].0 == Mode::Upsert {
                 break;
             }
         }
@@ -86,10 +92,10 @@ impl<T: Table> BatchSummary<T> {
 
     pub(super) fn bad_records(&self, batch: &Batch, missing: &[MissingRow]) -> Vec<BadRecord> {
         let mut by_table: Vec<(Option<String>, Vec<&RecordPosition>)> = Vec::new();
-        for of_work in missing.chunk_by(|one, next| one.0 == next.0) {
-            let (_, table) = &self.work[of_work[0].0];
+        for of_one_table in missing.chunk_by(|one, next| one.0 == next.0) {
+            let (_, table) = &self.table_changes[of_one_table[0].0];
             let name = table.as_ref().map(|table| table.display());
-            let records = of_work.iter().map(|(_, record)| record);
+            let records = of_one_table.iter().map(|(_, record)| record);
             match by_table.iter_mut().find(|(known, _)| *known == name) {
                 Some((_, known)) => known.extend(records),
                 None => by_table.push((name, records.collect())),

@@ -76,16 +76,18 @@ impl<T: Table> Step<'_, T> {
     /// Splits the rows for a database whose statements bind the same columns for every row. No run updates a
     /// key twice.
     pub fn runs(&self, defaults_to_null: impl Fn(usize) -> bool) -> Vec<Run<'_, T>> {
-        let work = self.work;
+        let table_changes = self.table_changes;
         let run = |rows, columns| Run { step: self, rows, columns };
         match self.operation {
-            Operation::Lock | Operation::Find => vec![run(&self.rows[..], work.key.clone())],
-            Operation::Insert if work.mode != Mode::Upsert && !work.changes.merge.has_expressions() => {
-                let runs = work.compatible_runs(&self.rows, defaults_to_null);
-                runs.into_iter().map(|rows| run(rows, work.all_columns(rows))).collect()
+            Operation::Lock | Operation::Find => vec![run(&self.rows[..], table_changes.key.clone())],
+            Operation::Insert
+                if table_changes.mode != Mode::Upsert && !table_changes.changes.merge.has_expressions() =>
+            {
+                let runs = table_changes.compatible_runs(&self.rows, defaults_to_null);
+                runs.into_iter().map(|rows| run(rows, table_changes.all_columns(rows))).collect()
             }
-            Operation::Insert if !work.changes.is_merged && work.mode == Mode::Upsert => {
-                let runs = work.runs_with_distinct_keys(&self.rows);
+            Operation::Insert if !table_changes.changes.is_merged && table_changes.mode == Mode::Upsert => {
+                let runs = table_changes.runs_with_distinct_keys(&self.rows);
                 runs.into_iter().map(|rows| run(rows, rows[0].group.columns.clone())).collect()
             }
             _ => {

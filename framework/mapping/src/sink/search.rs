@@ -32,7 +32,7 @@ pub struct Search<T> {
     changes: BatchChanges<T>,
 }
 
-/// What a connector has observed while it ran some steps. The numbers are their `work_index`.
+/// What a connector has observed while it ran some steps. The numbers are their `changes_index`.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Findings {
@@ -67,7 +67,8 @@ impl<T: Table> Search<T> {
         let search =
             Self { changes: BatchChanges::from_encoded(mappings, mappings.encode_by_record(batch).ok()?) };
         let can_name_records = failure.is_rejection() && !is_one_record;
-        let is_worth_it = (is_one_record || search.changes.work.len() <= CHANGES_PER_ROW_MAX * merged.rows)
+        let is_worth_it = (is_one_record
+            || search.changes.table_changes.len() <= CHANGES_PER_ROW_MAX * merged.rows)
             && (can_name_records || search.steps().iter().any(|step| step.has_fallback));
         is_worth_it.then_some(search)
     }
@@ -76,11 +77,12 @@ impl<T: Table> Search<T> {
     pub fn steps(&self) -> Vec<Step<'_, T>> {
         let mut steps = Vec::new();
         for step in self.changes.steps() {
-            let work = step.work;
+            let table_changes = step.table_changes;
             for row in &step.rows {
                 let has_fallback = step.operation == Operation::Insert
-                    && work.may_meet_own_row()
-                    && (work.may_ignore_rows() || !work.omitted_columns(&row.columns(work)).is_empty());
+                    && table_changes.may_meet_own_row()
+                    && (table_changes.may_ignore_rows()
+                        || !table_changes.omitted_columns(&row.columns(table_changes)).is_empty());
                 steps.push(Step { rows: vec![*row], has_fallback, ..step });
             }
         }
@@ -94,8 +96,8 @@ impl<T: Table> Search<T> {
         }
 
         let mut bad = self.changes.summary().bad_records(batch, &findings.missing);
-        for (work_index, failure) in findings.rejected {
-            bad.push(self.bad_record(batch, work_index, failure)?);
+        for (changes_index, failure) in findings.rejected {
+            bad.push(self.bad_record(batch, changes_index, failure)?);
         }
         if !bad.is_empty() {
             return Some(Err(SinkError::Bad(bad)));
@@ -107,13 +109,13 @@ impl<T: Table> Search<T> {
         findings
             .fallbacks
             .into_iter()
-            .for_each(|index| self.changes.work[index].warn_about_bypassed_triggers());
+            .for_each(|index| self.changes.table_changes[index].warn_about_bypassed_triggers());
         Some(Ok(self.changes.written.clone()))
     }
 
     /// Describes a rejection in the same words as the engine does for a record that fails alone.
-    fn bad_record(&self, batch: &Batch, work_index: usize, failure: Failure) -> Option<BadRecord> {
-        let position = self.changes.work[work_index].changes.record?;
+    fn bad_record(&self, batch: &Batch, changes_index: usize, failure: Failure) -> Option<BadRecord> {
+        let position = self.changes.table_changes[changes_index].changes.record?;
         let place = batch.parts()[position.part].topic_partition().clone();
 
         let Failure { message, sql_state, data, .. } = failure.context("write");

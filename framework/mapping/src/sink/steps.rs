@@ -54,9 +54,9 @@ impl Operation {
 /// One operation on some rows of a target.
 #[non_exhaustive]
 pub struct Step<'p, T> {
-    pub work: &'p TableChanges<T>,
-    /// The index of `work` in [`BatchChanges::work`].
-    pub work_index: usize,
+    pub table_changes: &'p TableChanges<T>,
+    /// The index of `table_changes` in [`BatchChanges::table_changes`].
+    pub changes_index: usize,
     pub operation: Operation,
     /// There is at least one row. Only in an ordered `Insert` can a key be written twice, and then the two
     /// rows are in different groups.
@@ -81,8 +81,8 @@ impl<T: Table> Step<'_, T> {
     /// Returns whether the fallback begins with a trial. See [`Search`](super::Search).
     pub fn needs_trial(&self) -> bool {
         self.has_fallback
-            && self.work.mode == Mode::Upsert
-            && self.work.table.behaviour().insert_triggers.is_some()
+            && self.table_changes.mode == Mode::Upsert
+            && self.table_changes.table.behaviour().insert_triggers.is_some()
     }
 }
 
@@ -103,30 +103,30 @@ impl<'p> StepRow<'p> {
     }
 
     /// Returns the key of the row, in the form in which the keys of a batch are compared.
-    pub fn key<T: Table>(self, work: &TableChanges<T>) -> Vec<u8> {
+    pub fn key<T: Table>(self, table_changes: &TableChanges<T>) -> Vec<u8> {
         let mut key = Vec::new();
-        for column in &work.key {
-            append_key(&*work.table, *column, self.cell(*column).unwrap_or_default(), &mut key);
+        for column in &table_changes.key {
+            append_key(&*table_changes.table, *column, self.cell(*column).unwrap_or_default(), &mut key);
         }
         key
     }
 
     /// Returns the columns of the table that the row sets, in ascending order.
-    pub fn columns<T>(self, work: &TableChanges<T>) -> Cow<'p, [usize]> {
-        work.changes.merge.stored_columns(&self.group.columns)
+    pub fn columns<T>(self, table_changes: &TableChanges<T>) -> Cow<'p, [usize]> {
+        table_changes.changes.merge.stored_columns(&self.group.columns)
     }
 
     /// Returns whether the row has a value or an expression for a column of the table.
-    pub fn sets<T>(self, work: &TableChanges<T>, column: usize) -> bool {
-        match work.changes.merge.expression(column) {
+    pub fn sets<T>(self, table_changes: &TableChanges<T>, column: usize) -> bool {
+        match table_changes.changes.merge.expression(column) {
             Some(expression) => expression.applies_to(&self.group.columns),
             None => self.group.columns.binary_search(&column).is_ok(),
         }
     }
 
     /// Returns whether the row sets any column besides its key.
-    pub fn has_changes<T>(self, work: &TableChanges<T>) -> bool {
-        self.columns(work).iter().any(|column| !work.key.contains(column))
+    pub fn has_changes<T>(self, table_changes: &TableChanges<T>) -> bool {
+        self.columns(table_changes).iter().any(|column| !table_changes.key.contains(column))
     }
 
     #[inline]
@@ -139,7 +139,7 @@ impl<'p> StepRow<'p> {
 struct PendingRow<'p> {
     /// Where in the batch the change comes from.
     position: BatchPlace,
-    work_index: usize,
+    changes_index: usize,
     operation: Operation,
     row: StepRow<'p>,
 }
@@ -148,40 +148,40 @@ impl<T: Table> BatchChanges<T> {
     /// Returns the steps that apply these changes.
     pub fn steps(&self) -> Vec<Step<'_, T>> {
         let mut steps = Vec::new();
-        let mut work_index = 0;
-        for interleaved in self.work.chunk_by(are_interleaved) {
+        let mut changes_index = 0;
+        for interleaved in self.table_changes.chunk_by(are_interleaved) {
             // The rows of plain inserts are already in order, and sorting them would cost a copy.
-            if let [work] = interleaved
-                && work.changes.is_one_each
-                && work.changes.truncate.is_none()
+            if let [table_changes] = interleaved
+                && table_changes.changes.is_one_each
+                && table_changes.changes.truncate.is_none()
             {
-                let rows = work.changes.order.iter().map(|row| step_row(work, row));
-                self.append(&mut steps, work_index, write_operation(work), rows);
-                work_index += 1;
+                let rows = table_changes.changes.order.iter().map(|row| step_row(table_changes, row));
+                self.append(&mut steps, changes_index, write_operation(table_changes), rows);
+                changes_index += 1;
                 continue;
             }
 
             let mut rows = Vec::new();
-            for work in interleaved {
-                steps.extend(lock_step(work, work_index));
-                self.collect_rows(work_index, &mut rows);
-                work_index += 1;
+            for table_changes in interleaved {
+                steps.extend(lock_step(table_changes, changes_index));
+                self.collect_rows(changes_index, &mut rows);
+                changes_index += 1;
             }
             match interleaved[0].changes.write_order {
                 WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
                 // The deletes of one value come before its rows.
                 WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(|row| {
                     let change = row.operation.writes_rows().then_some(row.position.change);
-                    (row.position.value, change, row.work_index, row.operation)
+                    (row.position.value, change, row.changes_index, row.operation)
                 }),
             }
 
-            for run in rows
-                .chunk_by(|one, next| (one.work_index, one.operation) == (next.work_index, next.operation))
-            {
+            for run in rows.chunk_by(|one, next| {
+                (one.changes_index, one.operation) == (next.changes_index, next.operation)
+            }) {
                 self.append(
                     &mut steps,
-                    run[0].work_index,
+                    run[0].changes_index,
                     run[0].operation,
                     run.iter().map(|pending| pending.row),
                 );
@@ -190,15 +190,15 @@ impl<T: Table> BatchChanges<T> {
         steps
     }
 
-    fn collect_rows<'p>(&'p self, work_index: usize, rows: &mut Vec<PendingRow<'p>>) {
-        let work = &self.work[work_index];
-        let changes = &work.changes;
-        let writes = write_operations(work);
+    fn collect_rows<'p>(&'p self, changes_index: usize, rows: &mut Vec<PendingRow<'p>>) {
+        let table_changes = &self.table_changes[changes_index];
+        let changes = &table_changes.changes;
+        let writes = write_operations(table_changes);
         let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
         let pending = |operation: Operation, position, row| {
             let position =
                 if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { position };
-            PendingRow { position, work_index, operation, row }
+            PendingRow { position, changes_index, operation, row }
         };
         if let Some((_, position)) = changes.truncate {
             static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
@@ -215,7 +215,7 @@ impl<T: Table> BatchChanges<T> {
                 RowSet::Updates => Operation::Update,
                 RowSet::Groups => writes[row.group],
             };
-            pending(operation, row.place, step_row(work, row))
+            pending(operation, row.place, step_row(table_changes, row))
         }));
     }
 
@@ -223,12 +223,12 @@ impl<T: Table> BatchChanges<T> {
     fn append<'p>(
         &'p self,
         steps: &mut Vec<Step<'p, T>>,
-        work_index: usize,
+        changes_index: usize,
         operation: Operation,
         rows: impl ExactSizeIterator<Item = StepRow<'p>>,
     ) {
-        let work = &self.work[work_index];
-        let is_ordered = match work.changes.write_order {
+        let table_changes = &self.table_changes[changes_index];
+        let is_ordered = match table_changes.changes.write_order {
             WriteOrder::ByKey => false,
             WriteOrder::RowsByRecord => operation.writes_rows(),
             WriteOrder::AllByRecord => true,
@@ -237,16 +237,16 @@ impl<T: Table> BatchChanges<T> {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
-                && last.work.changes.record == work.changes.record
-                && last.work.target == work.target
-                && last.work.changes.merge.version == work.changes.merge.version
+                && last.table_changes.changes.record == table_changes.changes.record
+                && last.table_changes.target == table_changes.target
+                && last.table_changes.changes.merge.version == table_changes.changes.merge.version
         };
         match steps.last_mut().filter(continues) {
             _ if rows.len() == 0 => {}
             Some(last) => last.rows.extend(rows),
             None => steps.push(Step {
-                work,
-                work_index,
+                table_changes,
+                changes_index,
                 operation,
                 rows: rows.collect(),
                 is_ordered,
@@ -268,79 +268,92 @@ fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
 
 /// Returns a step that locks rows in the order of their keys, if they are then changed in another order.
 /// Transactions that change the same rows would otherwise deadlock.
-fn lock_step<T: Table>(work: &TableChanges<T>, work_index: usize) -> Option<Step<'_, T>> {
-    let changes = &work.changes;
+fn lock_step<T: Table>(table_changes: &TableChanges<T>, changes_index: usize) -> Option<Step<'_, T>> {
+    let changes = &table_changes.changes;
     // A table with cascades has a stage for every delete, so no single step could lock all of its rows.
-    let is_needed = work.mode.folds()
+    let is_needed = table_changes.mode.folds()
         && changes.is_first_pass
         && changes.write_order != WriteOrder::ByKey
-        && !work.table.deletes_reach_other_rows()
+        && !table_changes.table.deletes_reach_other_rows()
         && !changes.order.is_sorted_by_key(|row| row.place);
     is_needed.then(|| {
-        let rows = changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(work, row) }).collect();
-        Step { work, work_index, operation: Operation::Lock, rows, is_ordered: false, has_fallback: false }
+        let rows = changes
+            .order
+            .iter()
+            .map(|row| StepRow { sources: &[], ..step_row(table_changes, row) })
+            .collect();
+        Step {
+            table_changes,
+            changes_index,
+            operation: Operation::Lock,
+            rows,
+            is_ordered: false,
+            has_fallback: false,
+        }
     })
 }
 
 /// Returns the operation that writes a complete row.
-fn write_operation<T>(work: &TableChanges<T>) -> Operation {
-    match work.mode {
-        _ if work.changes.is_statement => Operation::Custom,
+fn write_operation<T>(table_changes: &TableChanges<T>) -> Operation {
+    match table_changes.mode {
+        _ if table_changes.changes.is_statement => Operation::Custom,
         Mode::Update => Operation::Update,
         _ => Operation::Insert,
     }
 }
 
 /// Returns the operation that writes the rows of each group.
-fn write_operations<T: Table>(work: &TableChanges<T>) -> Vec<Operation> {
-    let groups = work.changes.groups.groups();
-    if !work.may_meet_own_row() {
-        return vec![write_operation(work); groups.len()];
+fn write_operations<T: Table>(table_changes: &TableChanges<T>) -> Vec<Operation> {
+    let groups = table_changes.changes.groups.groups();
+    if !table_changes.may_meet_own_row() {
+        return vec![write_operation(table_changes); groups.len()];
     }
 
     let operation = |looks_up| if looks_up { Operation::UpdateOrInsert } else { Operation::Insert };
-    let behaviour = work.table.behaviour();
+    let behaviour = table_changes.table.behaviour();
     if let Some(triggers) = &behaviour.insert_triggers {
-        let update_runs_triggers = work.mode == Mode::Upsert && triggers.insert_only.is_empty();
+        let update_runs_triggers = table_changes.mode == Mode::Upsert && triggers.insert_only.is_empty();
         let needs_lookup = |group: &RowGroup| {
             // A record that has only its key causes no UPDATE, so it would reach no trigger at all.
-            let has_changes = group.columns.len() > work.key.len();
-            is_partial(work, group, &triggers.needed_columns, &behaviour.checked_columns)
+            let has_changes = group.columns.len() > table_changes.key.len();
+            is_partial(table_changes, group, &triggers.needed_columns, &behaviour.checked_columns)
                 || (update_runs_triggers
                     && has_changes
-                    && is_partial(work, group, &triggers.read_columns, &triggers.read_columns))
+                    && is_partial(table_changes, group, &triggers.read_columns, &triggers.read_columns))
         };
         return groups.iter().map(|group| operation(needs_lookup(group))).collect();
     }
 
     // Without such triggers, a lookup does not change the result of a complete row, so all rows share a step.
     let needs_lookup = |group: &RowGroup| {
-        let may_leave_row_unchanged = work.may_ignore_rows() || group.columns.len() == work.key.len();
+        let may_leave_row_unchanged =
+            table_changes.may_ignore_rows() || group.columns.len() == table_changes.key.len();
         (behaviour.conflicts_fire_triggers && may_leave_row_unchanged)
-            || is_partial(work, group, &behaviour.checked_columns, &behaviour.checked_columns)
+            || is_partial(table_changes, group, &behaviour.checked_columns, &behaviour.checked_columns)
     };
-    vec![operation(work.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]
+    vec![operation(table_changes.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]
 }
 
 /// Returns whether the rows of a group omit one of the `needed` columns, or add to an `inspected` one.
 fn is_partial<T: Table>(
-    work: &TableChanges<T>,
+    table_changes: &TableChanges<T>,
     group: &RowGroup,
     needed: &[usize],
     inspected: &[usize],
 ) -> bool {
-    let merge = &work.changes.merge;
+    let merge = &table_changes.changes.merge;
     let stored = merge.stored_columns(&group.columns);
     let is_omitted = |column: &usize| {
-        work.table.columns()[*column].takes != AcceptedValueKind::Generated && !stored.contains(column)
+        table_changes.table.columns()[*column].takes != AcceptedValueKind::Generated
+            && !stored.contains(column)
     };
     needed.iter().any(is_omitted)
         || merge.accumulated_columns().any(|column| stored.contains(column) && inspected.contains(column))
 }
 
 #[inline]
-fn step_row<'p, T>(work: &'p TableChanges<T>, row: &PlacedRow) -> StepRow<'p> {
-    let selected = work.changes.selected(row.set, row.group);
+fn step_row<'p, T>(table_changes: &'p TableChanges<T>, row: &PlacedRow) -> StepRow<'p> {
+    let selected = table_changes.changes.selected(row.set, row.group);
     StepRow {
         group: selected.group,
         index: selected.rows[row.nth],
