@@ -131,10 +131,12 @@ impl CaFile {
         if authorities.is_empty() {
             return Err(tls_error("the CA file has no certificate"));
         }
+
         let mut stream = diagnose::reach_within(&self.host, self.port, timeout).map_err(sqlx::Error::Io)?;
         if !(self.request_tls)(&mut stream).map_err(sqlx::Error::Io)? {
             return Err(tls_error("server does not support TLS"));
         }
+
         match client(authorities, &self.host).map_err(tls_error)?.connect(stream) {
             Ok(mut stream) => {
                 // An orderly end keeps an error out of the server's log.

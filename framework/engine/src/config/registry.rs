@@ -24,6 +24,7 @@ pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
     let ignored = section.optional("ignore_rules", section::strings).unwrap_or_default();
     let [glue_region, glue_role] =
         GLUE.map(|key| section.optional(key, |node| section::non_empty(node).map(str::to_owned)));
+
     // An option that could not be read must not also be reported as missing.
     let is_flawed =
         LOGIN.iter().chain(&FILES).any(|key| section.problems.is_invalid(&format!("schema_registry.{key}")));
@@ -39,6 +40,7 @@ pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
             .map_err(|why| section.problems.add(&section.at, format!("schema_registry: {why}")))
             .ok()
     });
+
     section.finish();
     schemas
 }

@@ -80,6 +80,7 @@ impl ResolvedConfig {
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
         let config = Config::parse_files(files, environment, known, false)?;
+
         let (nobody, mut problems) = (Environment::default(), ConfigProblems::default());
         let examples = [REFERENCE, RELAY_REFERENCE].concat();
         let (reference, _) = layers::parse(&examples, DEFAULT, &mut problems)?;
@@ -89,6 +90,7 @@ impl ResolvedConfig {
         let reference =
             ConfigLayers::read(&ConfigFiles::of_text(&examples, DEFAULT), &nobody, &mut problems)?
                 .tree(&nobody, &mut problems);
+
         let mut keys = Vec::new();
         let mut printer = ResolvedPrinter { reference: &reference, kinds: known.kinds, keys: &mut keys };
         printer.kafka(table_in(&root, &["kafka"]).clone(), &config);
@@ -98,6 +100,7 @@ impl ResolvedConfig {
             let [top, _] = sink.keys_in_file();
             printer.section(&[top, &sink.name], table_in(&root, &[top, &sink.name]));
         }
+
         note_shared_memory(&mut keys, &config);
         Ok(Self { keys })
     }
@@ -127,6 +130,7 @@ impl ResolvedConfig {
         let mut text = String::from(
             "# Secrets are shown as ***. Options without a comment come from the configuration file.\n",
         );
+
         let mut section: &[String] = &[];
         for key in &self.keys {
             let Some((name, parents)) = key.path.split_last() else { continue };
@@ -135,6 +139,7 @@ impl ResolvedConfig {
                 let path: Vec<String> = section.iter().map(|part| toml_key(part)).collect();
                 text.push_str(&format!("\n[{}]\n", path.join(".")));
             }
+
             // A dotted librdkafka property needs no quotes, unless its name is a prefix of another or the
             // other way round.
             let begins =
@@ -144,10 +149,12 @@ impl ResolvedConfig {
             let bare =
                 parents == ["kafka"] && !others.any(|other| begins(name, other) || begins(other, name));
             let name = if bare { name.clone() } else { toml_key(name) };
+
             let line = format!("{name} = {}", key.toml);
             text.push_str(&if key.remark.is_empty() { line } else { format!("{line:<40} # {}", key.remark) });
             text.push('\n');
         }
+
         text
     }
 }
@@ -181,6 +188,7 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         let keys = Dict::from([("unknown_schema_wait".to_owned(), show_duration(wait).into())]);
         reference.insert("schema_registry".to_owned(), keys.into());
     }
+
     let sinks = reference.remove("sinks").and_then(figment::value::Value::into_dict).unwrap_or_default();
     let example = sinks.get("example").and_then(figment::value::Value::as_dict).cloned().unwrap_or_default();
     let of_sink = |sink: &SinkSection| {
@@ -202,11 +210,13 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         }
         (sink.name.clone(), figment::value::Value::from(keys))
     };
+
     let (relays, sinks): (Vec<_>, Vec<_>) = config.sinks.iter().partition(|sink| sink.relay.is_some());
     let of_relay = reference.remove("relays").and_then(|relays| relays.find("example"));
     let relays: Dict =
         relays.iter().filter_map(|relay| Some((relay.name.clone(), of_relay.clone()?))).collect();
     reference.insert("relays".to_owned(), relays.into());
+
     let sinks: Dict = sinks.into_iter().map(of_sink).collect();
     reference.insert("sinks".to_owned(), sinks.into());
     reference
@@ -227,10 +237,12 @@ impl ResolvedPrinter<'_> {
                 flat.insert(name, node);
             }
         });
+
         // A variable may set the brokers under another of their names, and then overrides the file.
         let aliases: Vec<String> = flat.keys().filter(|name| kafka::is_brokers(name)).cloned().collect();
         let variable = aliases.iter().any(|name| flat.get(name).is_some_and(|node| node.at.is_variable()));
         flat.retain(|name, node| !variable || !kafka::is_brokers(name) || node.at.is_variable());
+
         for (name, value) in &config.kafka.properties {
             if !flat.contains_key(name) && !kafka::is_brokers(name) {
                 let at = Location::line(DEFAULT, 0);
@@ -238,6 +250,7 @@ impl ResolvedPrinter<'_> {
                 flat.insert(name.clone(), ConfigNode { at, path: name.clone(), value });
             }
         }
+
         let mut names: Vec<&String> = flat.keys().collect();
         names.sort_by_key(|name| !kafka::is_brokers(name));
         for name in names {
@@ -302,6 +315,7 @@ impl ResolvedPrinter<'_> {
         if !node.at.is_variable() || path == ["kafka"] || (is_registry && key != "ignore_rules") {
             return node.value.clone();
         }
+
         let written = text.expose().trim();
         let is_list = matches!(key, "topics" | "key" | "ignore_rules") || written.starts_with('[');
         match self.example(path, key).map(|known| &known.value) {

@@ -40,6 +40,7 @@ pub(super) fn memory(
     let limit = payload_limit(memory, writers);
     let needed = |payload: u64| show_bytes(payload * 3 * writers as u64);
     let plural = if writers == 1 { "" } else { "s" };
+
     if limit < LEAST_PAYLOAD {
         problems.add(
             memory_at,

@@ -363,6 +363,7 @@ fn dedupe(section: &mut SectionReader<'_>) -> Option<DedupeOptions> {
             other => Err(format!("expected a string or a list of strings, found {}", other.kind())),
         }
     });
+
     let window = section.optional("dedupe_for", |node| match is_given {
         true => section::duration(node, SECOND, HOUR * 24 * 3650),
         false => {
@@ -371,6 +372,7 @@ fn dedupe(section: &mut SectionReader<'_>) -> Option<DedupeOptions> {
                 .to_owned())
         }
     });
+
     let dedupe = dedupe?;
     Some(match window {
         Some(window) => dedupe.within(window),
@@ -457,12 +459,14 @@ pub(super) fn bad_records_max(node: &ConfigNode) -> Result<Option<BadRecordsMax>
     if text == "none" {
         return Ok(None);
     }
+
     let Some((share, number)) = text.split_once(" of ") else {
         let number = section::integer(node, 1, MOST).map_err(|message| {
             format!("{message}; write a number, as in 10_000, \"90 % of 1000\", or \"none\"")
         })?;
         return Ok(Some(BadRecordsMax { number: number.unsigned_abs(), share: 100 }));
     };
+
     let digits = |text: &str| text.trim().replace('_', "").parse::<u64>().ok();
     let share = share.trim().strip_suffix('%').and_then(digits).filter(|share| (1..=100).contains(share));
     let number = digits(number).filter(|number| (1..=MOST.unsigned_abs()).contains(number));

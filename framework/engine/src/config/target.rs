@@ -240,6 +240,7 @@ fn to_kafka(mut section: SectionReader<'_>, kind: &SinkKind) -> TargetSection {
             section.optional::<()>(key, |_| Err(format!("{why}. Remove this option")));
         }
     }
+
     TargetSection {
         kind: kind.name.to_owned(),
         url: Secret::literal(""),

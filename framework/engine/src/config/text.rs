@@ -33,6 +33,7 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
              (Get-Content FILE) | Set-Content -Encoding utf8 FILE",
         ));
     }
+
     String::from_utf8(bytes).map_err(|error| {
         let at = error.utf8_error().valid_up_to();
         let bytes = error.as_bytes();

@@ -34,6 +34,7 @@ impl SinkConfig {
     pub(crate) fn validate(&self) -> Result<(), Failure> {
         let (at, mut problems) = (Location::file("settings"), ConfigProblems::default());
         self.validate_kafka(&at, &mut problems);
+
         let batch_bytes = self.batch.bytes as u64;
         let mistakes = [
             ("topics", self.topics.is_empty().then(|| "must name at least one topic".to_owned())),
@@ -59,10 +60,12 @@ impl SinkConfig {
                 problems.add_invalid(&at, &format!("sinks.{}.{key}", self.name), mistake);
             }
         }
+
         if problems.is_empty() {
             let chosen = (batch_bytes != defaults::BATCH_BYTES).then_some((batch_bytes, &at));
             rules::memory(&self.name, self.writers, (self.memory, &at), chosen, &mut problems);
         }
+
         problems.or(Some(())).map_err(|error| Failure::configuration(error.without_locations()))
     }
 

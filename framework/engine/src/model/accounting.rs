@@ -156,6 +156,7 @@ impl Written {
         if let Some(unread) = self.topics.keys().find(|topic| !given.contains_key(topic)) {
             return Err(format!("counts records of topic {unread:?}, of which the batch has none"));
         }
+
         let whole = self.topics.is_empty() && self.all == batch.len();
         let mut opened = opened(batch, policy);
         for (topic, given) in given {
@@ -167,6 +168,7 @@ impl Written {
             if counts.total() != given {
                 return Err(self.difference(topic, &counts, given, batch.len()));
             }
+
             if let Some(topic_counts) = opened.get_mut(topic) {
                 topic_counts.counts.add(&counts);
                 topic_counts.rows =
@@ -176,6 +178,7 @@ impl Written {
         if !whole && self.all > 0 {
             return Err(self.difference("", &self.total(), batch.len(), batch.len()));
         }
+
         let topic_counts: Vec<TopicCounts> = opened.into_values().collect();
         match topic_counts.iter().find(|topic_counts| topic_counts.total() != topic_counts.read) {
             Some(topic_counts) => Err(unbalanced(topic_counts)),

@@ -78,8 +78,10 @@ impl Account {
                 (key.clone(), format!("{key}: {met}"))
             })
             .collect();
+
         remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
         remarks.extend(self.misread.iter().chain(&self.envelope_warnings).cloned());
+
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
             remarks.push((
@@ -90,6 +92,7 @@ impl Account {
                 ),
             ));
         }
+
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));
             let text = format!(
@@ -99,6 +102,7 @@ impl Account {
             );
             remarks.push((format!("unknown_fields {names}"), text));
         }
+
         remarks
     }
 }

@@ -322,6 +322,7 @@ impl TablePreparation {
         {
             return Ok(false);
         }
+
         let Some(Foreseen { alterations: needed, sink }) = foreseen else { return Ok(true) };
         if let Some((alteration, outcome)) = self.tried.take().filter(|(tried, _)| needed.contains(tried)) {
             return Err(match outcome {
@@ -338,6 +339,7 @@ impl TablePreparation {
                 Err(failure) => alteration.refused(failure),
             });
         }
+
         for alteration in needed {
             let outcome = tables.alter(&alteration).await;
             if let (Ok(()), Some(warning)) = (&outcome, sink.alteration_warning(&alteration)) {

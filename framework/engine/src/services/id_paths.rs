@@ -35,6 +35,7 @@ pub async fn change_paths<S: Store>(
             "its store does not record where event ids come from".to_owned(),
         ));
     };
+
     let members = monitor.members(group).await;
     if members.map_err(|error| Failure::new(Class::Transient, format!("Kafka: {error}")))? > 0 {
         return Err(CommandError::Refused(format!(
@@ -42,6 +43,7 @@ pub async fn change_paths<S: Store>(
              process stays a member until its session times out"
         )));
     }
+
     let old = paths.recorded().await?;
     let deleted = match (stored, old) {
         (StoredIdsAction::Forget, _) => paths.delete_ids().await?,
@@ -54,6 +56,7 @@ pub async fn change_paths<S: Store>(
         }
         (StoredIdsAction::Keep, _) => 0,
     };
+
     let action = if stored == StoredIdsAction::Keep { "keep-ids" } else { "forget-ids" };
     paths.record(&new, Some(&format!("{action}: {reason}"))).await?;
     Ok(deleted)

@@ -103,6 +103,7 @@ async fn read_range(
 ) -> Result<(), String> {
     reader.switch_to(place);
     reader.begin(left.from)?;
+
     loop {
         let piece = match reader.next(&mut left).await {
             Ok(Some(part)) => RangeChunk::Records(part),
@@ -114,6 +115,7 @@ async fn read_range(
                 else {
                     return Err(error);
                 };
+
                 let removed = Interval { from: left.from, to: log_start.min(left.to) };
                 left.from = removed.to;
                 reader.begin(left.from)?;

@@ -46,10 +46,12 @@ impl Path {
                  partition, offset, timestamp"
             ))
         };
+
         let names = names(text).ok_or_else(unknown)?;
         let (first, below) = names.split_first().ok_or_else(unknown)?;
         let rest: Vec<String> = below.iter().map(|name| name.text.to_owned()).collect();
         let index = below.iter().position(PathSegment::is_index);
+
         match (first.text, rest.as_slice()) {
             ("value" | "key", _) if index.is_some() => Err(array_index_error(text, first.text, &rest, index)),
             ("value", _) => Ok(Self::Value(rest)),

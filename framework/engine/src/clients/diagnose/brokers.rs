@@ -143,6 +143,7 @@ pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option
         return brokers
             .find_map(|(host, port)| Some(with_address(host, port, listener(host, port, config)?)));
     };
+
     let what = match hint {
         ConnectionErrorCause::ServerCertificate | ConnectionErrorCause::ClientCertificate => {
             certificates(hint, host, port, config)?

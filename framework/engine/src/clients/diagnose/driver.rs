@@ -37,6 +37,7 @@ pub async fn cause(attempt: FailedConnection) -> Option<String> {
             "the server does not support TLS. Enable TLS on the server, or change {mode} in the target's url"
         ));
     }
+
     if let Some(flaw) = flaw(&files, &keys) {
         return Some(flaw);
     }
@@ -47,10 +48,12 @@ pub async fn cause(attempt: FailedConnection) -> Option<String> {
             keys.key
         ));
     }
+
     // A server that rejects a client certificate closes the connection, and its alert may be lost.
     if broke && files.certificate.is_none() && !super::refuses_a_certificate(&driver_message) {
         return None;
     }
+
     let probe_task = tokio::task::spawn_blocking(move || {
         let probe_result = probe_tls(&host, port, &files, verify);
         (probe_result, super::explain_probe(&probe_result, &host, &files, &keys))

@@ -29,6 +29,7 @@ impl TlsFiles {
         if let Some(ca) = self.ca.as_deref().filter(|ca| !ca.is_dir()) {
             certificates(ca, keys.ca)?;
         }
+
         let (certificate, key) = match (&self.certificate, &self.key) {
             (None, None) => return Ok(()),
             (Some(certificate), Some(key)) => (certificate, key),
@@ -39,6 +40,7 @@ impl TlsFiles {
         };
         let certificates = certificates(certificate, keys.certificate)?;
         let Some(own) = certificates.first() else { return Ok(()) };
+
         let pem = read(key, keys.key)?;
         // An encrypted key is left to the driver, which has its password.
         if !contains(&pem, "ENCRYPTED") {
@@ -54,6 +56,7 @@ impl TlsFiles {
                 ));
             }
         }
+
         if Asn1Time::days_from_now(0).is_ok_and(|now| *own.not_after() < *now) {
             return Err(format!(
                 "the client certificate in {} ({}) has expired; it was valid until {}",

@@ -133,6 +133,7 @@ impl RebalanceState {
                 self.rejoining_until = Some(now + REJOIN_MAX);
                 self.give_up(places)
             }
+
             MembershipInput::Subscribe(topics) => {
                 self.subscription = Some(topics);
                 Vec::new()
@@ -148,6 +149,7 @@ impl RebalanceState {
                 self.defer(DeferredCommand::Unassign(places))
             }
             MembershipInput::Unassign { places, .. } => unassign(places),
+
             MembershipInput::Tick => match &self.waiting {
                 Some(waiting) if waiting.deadline <= now => {
                     let places = waiting.places.clone();

@@ -287,6 +287,7 @@ impl ConsumerSettings {
         if let Some(instance) = &self.instance_id {
             config.set("group.instance.id", instance);
         }
+
         match self.protocol {
             GroupProtocol::Cooperative => {
                 config

@@ -123,11 +123,13 @@ impl StoreState {
         if settings.start != StartPolicy::Earliest {
             return Err(Failure::fatal(format!("sinks.{}.start: {ONLY_EARLIEST}", settings.name)));
         }
+
         let source = settings.clone();
         let properties: PropertySource = Arc::new(move || source.properties());
         let last_timeout = LastTimeout::default();
         let monitor = Monitor::heeding(Arc::clone(&properties), &last_timeout);
         let keeps_letters = settings.on_bad_record == OnBadRecord::DeadLetter;
+
         Ok(Self {
             sink: Arc::clone(&settings.name),
             group: Arc::clone(&settings.group),

@@ -179,12 +179,14 @@ impl<'c> RegistryClient<'c> {
                 RegistryReply::Forbidden => is_forbidden = true,
             }
         }
+
         if is_forbidden {
             return Err(FORBIDDEN.to_owned());
         }
         if !self.witnesses.is_empty() {
             return Err(LOST.to_owned());
         }
+
         match self.subjects(url) {
             Ok(0) => {
                 Err("is empty, or shows no subject to this login. Restore its schemas under their old ids, \

@@ -41,6 +41,7 @@ impl Schemas {
         let (mut missing_schemas, now) = (locked(&self.0.missing_schemas), Instant::now());
         let open = self.still_open(slices, &missing_schemas, wait);
         let Some((first, state)) = open.first_key_value() else { return FetchProgress::Done };
+
         let mut progress = FetchProgress::Pending(pending(settings, first, state, wait));
         let (mut due, mut timeout) = (Vec::new(), TIMEOUT);
         for (id, state) in open {
@@ -55,6 +56,7 @@ impl Schemas {
                 RequestState::Unasked | RequestState::Unknown => due.push((None, id)),
             }
         }
+
         due.retain(|(again, _)| *again <= Some(now));
         if !missing_schemas.is_fetching && !due.is_empty() {
             due.sort_unstable();

@@ -54,6 +54,7 @@ impl<'r> ReferenceResolver<'r> {
     ) -> Result<Arc<RegisteredSchema>, String> {
         let language = stored.language()?;
         let named = stored.references.unwrap_or_default();
+
         self.bytes += stored.schema.len();
         self.bytes += named
             .iter()
@@ -70,11 +71,13 @@ impl<'r> ReferenceResolver<'r> {
                 "returns a schema whose references form a cycle or are more than {DEPTH_MAX} levels deep"
             ));
         }
+
         self.depth += 1;
         let references =
             named.into_iter().map(|one| self.follow(&one, context).map(|schema| (one.name, schema)));
         let references = references.collect::<Result<_, _>>()?;
         self.depth -= 1;
+
         Ok(Arc::new(RegisteredSchema::new(language, stored.schema, references)))
     }
 
@@ -87,6 +90,7 @@ impl<'r> ReferenceResolver<'r> {
         if let Some(schema) = self.fetched.get(&path) {
             return Ok(Arc::clone(schema));
         }
+
         let stored: SchemaResponse = match self.http.get(self.url, &path)? {
             RegistryReply::Found(stored) => stored,
             RegistryReply::NotFound => {
@@ -99,6 +103,7 @@ impl<'r> ReferenceResolver<'r> {
                 return Err(format!("{FORBIDDEN} (the schema refers to the subject {subject:?})"));
             }
         };
+
         let context = contexts::prefix(stored.subject.as_ref().unwrap_or(&subject)).to_owned();
         let schema = self.resolve(stored, &context)?;
         self.fetched.insert(path, Arc::clone(&schema));

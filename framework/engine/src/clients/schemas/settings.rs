@@ -51,6 +51,7 @@ impl RegistrySettings {
         if urls.contains('@') {
             return Err("the URL must not contain credentials. Set username and password instead".to_owned());
         }
+
         let urls: Vec<String> =
             urls.split(',').map(|url| url.trim().trim_end_matches('/').to_owned()).collect();
         if !urls.iter().all(|url| is_plain(url)) {
@@ -59,6 +60,7 @@ impl RegistrySettings {
                     .to_owned(),
             );
         }
+
         let first_host = urls[0].parse::<Uri>().ok().and_then(|uri| Some(uri.host()?.to_ascii_lowercase()));
         let glue_region = first_host.and_then(|host| Some(aws::region_in_host(&host, "glue")?.to_owned()));
         Ok(Self {

@@ -108,10 +108,12 @@ impl TopicTemplate {
             if column.is_empty() {
                 return Err(format!("${{{name}}} needs a column, but columns.{name} is empty"));
             }
+
             pieces.extend([TemplatePiece::Text(before.to_owned()), piece]);
             text = rest;
         }
         pieces.push(TemplatePiece::Text(text.to_owned()));
+
         let (rule, word) = (Self(pieces), Some("x".to_owned()));
         rule.of(&Event { aggregate_type: word.clone(), event_type: word, ..Event::default() })?;
         Ok(rule)

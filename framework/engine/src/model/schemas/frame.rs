@@ -77,6 +77,7 @@ impl<'a> Record<'a> {
         file: SchemaId,
     ) -> Result<Option<FramedPayload<'a>>, String> {
         let Some(bytes) = bytes else { return Ok(None) };
+
         if let Some(files) = self.lookups.files.get() {
             match files.get(file) {
                 Some(_) if self.headers.last(name).is_some() => {
@@ -92,12 +93,14 @@ impl<'a> Record<'a> {
                 None => {}
             }
         }
+
         if self.lookups.served.get().is_some_and(|(cache, _)| cache.is_glue) {
             let offsets = self.siblings.iter().map(|entry| entry.offset);
             return glue::frame(bytes, || {
                 self.lookups.inflated.place(offsets, self.offset, file == KEY_FILE)
             });
         }
+
         let Some(header) = self.headers.last(name) else { return Ok(number(bytes)) };
         match number_or_guid(header) {
             Some((id, _)) => Ok(Some((id, bytes))),

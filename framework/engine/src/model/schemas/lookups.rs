@@ -106,12 +106,14 @@ impl SchemaLookups {
         if !schemas.has_registry {
             return schemas.known(id).ok_or(SchemaUnavailableCause::NoRegistry);
         }
+
         let lookup = SchemaKey { id, subject: Some(subject) };
         match schemas.fetched(&lookup) {
             Some(FetchedSchema { rule: Some(rule), .. }) => return Err(SchemaUnavailableCause::Rule(rule)),
             Some(FetchedSchema { schema, rule: None }) => return Ok(schema),
             None => {}
         }
+
         let mut open = locked(&self.open);
         if open.unknown.contains(&lookup) {
             open.hidden_at.extend(schemas.may_hide_schemas.load(Ordering::SeqCst).then_some(offset));

@@ -397,11 +397,13 @@ pub fn reset_one(
             )));
         }
     }
+
     match (expect, row) {
         (Some(expect), Some(row)) => expected(place, expect, row.offset)?,
         (Some(_), None) => return Err(CommandError::Refused(format!("{place} has no stored offset"))),
         (None, _) => {}
     }
+
     Ok(OffsetMove { place: place.clone(), old: row.map(|row| row.offset), new: Some(to) })
 }
 

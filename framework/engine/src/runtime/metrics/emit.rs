@@ -51,6 +51,7 @@ impl TopicMetricHandles {
                 dead_lettered(group, topic, reason).absolute(0);
             }
         }
+
         let gap = |cause: &'static str| counter!(names::OFFSET_GAPS, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "cause" => cause);
         Self {
             read: count(names::RECORDS_READ),

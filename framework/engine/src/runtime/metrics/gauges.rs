@@ -67,9 +67,11 @@ impl GaugeRecorder {
                     current.insert(series, value);
                 }
             }
+
             labels.push(("state", partition.state.to_owned()));
             current.insert((STATE.0, labels), 1.0);
         }
+
         for sink in self.source.sink_series() {
             let labels = vec![("group", sink.group), ("sink", sink.sink)];
             for (cause, count) in sink.standstills {
@@ -78,6 +80,7 @@ impl GaugeRecorder {
             }
             current.insert((UP.0, labels), f64::from(sink.up));
         }
+
         current
     }
 }

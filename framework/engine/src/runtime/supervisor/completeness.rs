@@ -84,6 +84,7 @@ impl CompletenessTracker {
                 stored
                     .extend(store.rows(&others).await?.into_iter().map(|row| (row.place, Some(row.offset))));
             }
+
             let marks = self.with_ends(marks).await?;
             let reached = |mark: Mark| {
                 let stored: Vec<Option<i64>> = mark.places().map(|place| *stored.get(&place)?).collect();
@@ -92,6 +93,7 @@ impl CompletenessTracker {
             let reached: Vec<Mark> = marks.into_iter().filter_map(reached).collect();
             if reached.is_empty() { Ok(()) } else { store.note_complete(&reached).await }
         };
+
         tokio::time::timeout(ROUND_MAX, round)
             .await
             .unwrap_or_else(|_| Err(Failure::fatal("no answer in time")))

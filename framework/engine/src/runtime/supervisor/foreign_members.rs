@@ -198,9 +198,11 @@ impl<S: Store> ForeignMemberWatcher<S> {
         if is_idle {
             return Some(());
         }
+
         let rows = self.store.rows(&Vec::from_iter(ends.keys().cloned())).await.ok()?;
         let mut rows: HashMap<_, _> = rows.into_iter().map(|row| (row.place.clone(), row)).collect();
         let now = Instant::now();
+
         for (place, ends) in ends {
             let row = rows.remove(place);
             let known = observed.remove(place).filter(|known| known.row == row);

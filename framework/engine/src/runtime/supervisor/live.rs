@@ -468,17 +468,20 @@ impl LiveSink {
         if self.ended.load(Ordering::Relaxed) {
             return Ok(());
         }
+
         let standing = self.stall_lines_at(now);
         let because = |what: String| Err([vec![what], standing.clone()].concat().join("\n"));
         let mut partitions = self.partitions().clone();
         partitions.retain(|_, shown| shown.state != ASSIGNED_ELSEWHERE);
         let stall_table = self.stall_table();
+
         if stall_table.lasting(now).any(|(scope, ..)| *scope == StallScope::Sink) {
             return Err(standing.join("\n"));
         }
         if !self.joined.load(Ordering::Relaxed) {
             return because(format!("group {}: not joined yet", self.group));
         }
+
         let mut stands =
             partitions.iter().map(|(place, shown)| (place, shown, stall_table.lasts(place, now)));
         if let Some((place, ..)) =
@@ -486,6 +489,7 @@ impl LiveSink {
         {
             return because(format!("group {}: {place} is not claimed yet", self.group));
         }
+
         // A topic that waits for its table is not subscribed to, so it says nothing about those that are.
         let is_subscribed =
             |scope: &StallScope, cause| matches!(scope, StallScope::Topic(_)) && cause != StallCause::Table;
@@ -495,6 +499,7 @@ impl LiveSink {
             true => topics > 0 && topics >= self.topics.load(Ordering::Relaxed),
             false => stands.all(|(.., stands)| stands),
         };
+
         // All partitions use the same database. An idle partition does not show that it works, only a commit
         // does.
         let stored = *self.stored.lock().unwrap_or_else(PoisonError::into_inner);

@@ -191,6 +191,7 @@ impl<K> Sampler<K> {
         let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
         let mut ranges = in_time(self.unread(sampled)).await?;
         let first = self.read::<S>(topic, &ranges).await?;
+
         let foreseen =
             sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
         let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
@@ -199,6 +200,7 @@ impl<K> Sampler<K> {
         if !sampled.is_new() || (bad.is_none() && plain.is_none()) {
             return Ok(None);
         }
+
         // An old topic may begin with records of another kind.
         for (_, ends) in &mut ranges {
             ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
@@ -207,6 +209,7 @@ impl<K> Sampler<K> {
         if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
             return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
         }
+
         let foreseen = sink
             .foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))
             .map_err(refused_ddl)?;

@@ -336,6 +336,7 @@ impl StallTable {
                 );
             }
         }
+
         let due = notes.into_iter().filter(|(place, say)| match (self.noted.get(*place), say) {
             // The reason of an unclaimed row is stored as an event, and only once per stall.
             (Some(_), Some((_, true))) => false,

@@ -226,12 +226,14 @@ impl StatusLogger {
     fn log_repeated_stop(&mut self, place: &TopicPartition, reason: &str, offset: i64) -> bool {
         let topic = &*place.topic;
         let partition = place.partition;
+
         // A partition that stops again after `resume` gets a new explanation.
         self.explained_stops.retain(|stop| {
             let includes =
                 stop.first == *place || (&*stop.first.topic == topic && stop.others.contains(&partition));
             stop.at.elapsed() < EXPLANATION_KEPT && !includes
         });
+
         let same =
             self.explained_stops.iter_mut().find(|stop| stop.reason == reason && &*stop.first.topic == topic);
         let Some(stop) = same else {
@@ -244,6 +246,7 @@ impl StatusLogger {
             self.explained_stops.push(stop);
             return false;
         };
+
         let mut line = format!("{place}@{offset} stopped: the reason is the same as for {}", stop.first);
         if stop.others.is_empty() {
             let resume = command_hints::command(format_args!("resume {} {topic}", self.name));

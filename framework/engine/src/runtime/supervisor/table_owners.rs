@@ -70,6 +70,7 @@ pub(super) async fn refuse_conflicts<S: Store, K: Sink<S>>(
             let message = conflict.swapped_message(&settings.group);
             return Err(Failure::configuration(format!("sinks.{name}: {message}")));
         }
+
         // Without permission to describe the other group, only its offsets can show that it is in use.
         let is_running = async { monitor.members(&conflict.other_group).await.is_ok_and(|count| count > 0) };
         if !settings.into_rows
@@ -198,6 +199,7 @@ fn find_conflicts(
     }
     known
         .extend(owners.current.iter().filter(|now| new.contains(now)).map(|now| (now.key(), &*now.table_id)));
+
     let mut conflicts = Vec::new();
     for filled in &owners.current {
         let holders: BTreeSet<&str> = known
@@ -209,6 +211,7 @@ fn find_conflicts(
             .collect();
         let others: Vec<&str> = holders.iter().copied().filter(|holder| *holder != filled.group).collect();
         let is_swapped = !others.is_empty() && !holders.contains(&*filled.group);
+
         if !is_swapped && known.get(&filled.key()) != Some(&&*filled.table_id) {
             new.push(filled.clone());
         }
@@ -222,6 +225,7 @@ fn find_conflicts(
             }
         }));
     }
+
     (conflicts, new)
 }
 

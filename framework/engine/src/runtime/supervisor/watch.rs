@@ -230,6 +230,7 @@ async fn poll_rows<S: Store>(
         if quiet.is_empty() {
             continue;
         }
+
         let places: Vec<TopicPartition> = quiet.keys().cloned().collect();
         if let Ok(Ok(rows)) = tokio::time::timeout(LOOK_MAX, store.rows(&places)).await {
             let there: HashSet<&TopicPartition> = rows.iter().map(|row| &row.place).collect();
@@ -238,6 +239,7 @@ async fn poll_rows<S: Store>(
                 .filter(|(place, _)| !there.contains(place))
                 .map(|(place, known)| (place.clone(), *known))
                 .collect();
+
             let known = rows.into_iter().filter_map(|row| Some((quiet.get(&row.place).copied()?, row)));
             let _ = to_supervisor
                 .send(BackgroundTaskResult::Rows(known.map(|(known, row)| (row, known)).collect()));

@@ -173,10 +173,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 return (TransactionOutcome::RolledBack(failure.context("encode")), None);
             }
         }
+
         let session = match self.session_after_encoding(session, began.elapsed()).await {
             Ok(session) => session,
             Err(failure) => return (TransactionOutcome::RolledBack(failure), None),
         };
+
         let mut took = PhaseDurations::default();
         let ended = transaction(self, &*sink.sink, session, &dedupe_plan.new, &mut took).await;
         self.took = took;
@@ -235,12 +237,14 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             if !self.reread && topics.is_subset(&sink.topics) {
                 return Ok(SinkConnection { session, sink });
             }
+
             topics.extend(sink.topics.iter().cloned());
             let previous_sink = (!self.reread).then_some(&*sink.sink);
             if let Ok(connection) = self.open(Some(session), previous_sink, &topics).await {
                 return Ok(connection);
             }
         }
+
         match self.open(None, None, &topics).await {
             // A missing table must not block the topics of other tables.
             Err(failure) if failure.class == Class::SickObject && topics.len() > self.topics().len() => {
@@ -281,6 +285,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             Some(session) => session,
             None => self.connect().await?,
         };
+
         let opening = async {
             let config = (self.config)().map_err(refused_while_running)?;
             open_reusing::<S, K>(&self.store, session, previous_sink, config, topics)
@@ -289,6 +294,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         };
         let (session, sink) =
             tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())??;
+
         let sink = OpenedSink {
             sink: Arc::new(sink),
             topics: Arc::new(topics.clone()),

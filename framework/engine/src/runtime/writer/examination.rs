@@ -118,6 +118,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     /// and further apart and include the last one, so that a long run of failing records is passed.
     fn controls(&self, suspect: &Part) -> Vec<Part> {
         let Some(needed) = self.statements(suspect) else { return Vec::new() };
+
         let (place, offset) = (suspect.topic_partition(), suspect.interval().from);
         let candidates: Vec<(&Part, i64)> = self
             .parts
@@ -130,6 +131,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
         let uses_needed = |control: &Part| {
             self.statements(control).is_some_and(|used| needed.iter().all(|id| used.contains(id)))
         };
+
         let (mut controls, mut next) = (Vec::new(), 0);
         for (index, (part, at)) in candidates.iter().enumerate() {
             if (index >= next || index + 1 == candidates.len())
@@ -161,11 +163,13 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
             () = gate.withdrawn() => return Err(ExaminationAborted),
             connected = self.attempt.connected(self.connection.take()) => connected.map_err(|_| ExaminationAborted)?,
         };
+
         self.attempt.sink = Some(sink.clone());
         if sink.encode::<S>(&mut self.attempt.batch).is_err() {
             self.connection = Some(SinkConnection { session, sink });
             return Ok(SingleRecordResult::Irrelevant);
         }
+
         let (result, session) = trial(&self.attempt, &*sink.sink, session).await;
         self.connection = session.map(|session| SinkConnection { session, sink });
         match result {

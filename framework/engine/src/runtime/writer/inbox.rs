@@ -58,6 +58,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             Ok(ids) => ids,
             Err(without) => return (TransactionOutcome::Bad(without), Some(session)),
         };
+
         // A record that cannot be encoded never gets as far as inserting its id, yet it is not bad if it is a
         // duplicate. So an encoding error also requires a lookup.
         let mut looks = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
@@ -72,6 +73,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             if !known.is_empty() {
                 inbox.lookup_first_batches.store(LOOKUP_FIRST_BATCHES, Ordering::Relaxed);
             }
+
             let dedupe_plan = ids.sift(&known);
             self.batch.leave_out(&dedupe_plan.duplicates);
             match self.encode_and_write(sink, session, &dedupe_plan).await {

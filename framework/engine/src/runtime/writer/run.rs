@@ -264,6 +264,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let until = self.next_due();
         let may_drain = self.may_drain();
         let Self { attempt, examination, settle, .. } = self;
+
         tokio::select! {
             biased;
             instruction = instructions.recv() => WriterWakeup::Instruction(instruction),

@@ -52,9 +52,11 @@ impl SchemaWait {
             }
             FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
         };
+
         if self.reported_at.is_some_and(|reported_at| reported_at.elapsed() < USUAL) {
             return SchemaWaitStatus::Continues(None);
         }
+
         if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
             tracing::warn!("{why}; the records that need the schema are waiting");
             self.logged.push(why.clone());

@@ -34,9 +34,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if managed.is_empty() {
             return Ok(true);
         }
+
         let (is_new, topics) = (sink.number == self.next_number, self.topics());
         // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
+
         let needed = match sink.encode::<S>(&mut self.batch) {
             Err(SinkError::Failed(failure))
                 if matches!(failure.class, Class::StaleCatalog | Class::SickObject) =>
@@ -52,6 +54,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             }
             _ => None,
         };
+
         let tables = tables::of(&*self.store).map_err(TransactionOutcome::RolledBack)?;
         self.call("making tables", rounds.is_ready::<S, K>(&*tables, &managed, needed))
             .await?

@@ -103,6 +103,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
         Ok(Err(failure)) => return (TransactionOutcome::RolledBack(failure.context("BEGIN")), None),
         Err(outcome) => return (outcome, abandon(store, id)),
     };
+
     let topic_counts = match attempt.body(sink, &mut tx, ids, took).await {
         Ok(topic_counts) => topic_counts,
         Err(stop) => return end_early(store, tx, id, stop).await,
@@ -110,6 +111,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
     if !attempt.gate.pass() {
         return (TransactionOutcome::Withdrawn, roll_back(store, tx).await);
     }
+
     let began = Instant::now();
     let answer = tokio::time::timeout(attempt.call_max, store.commit(tx)).await;
     took.commit = began.elapsed();
@@ -309,6 +311,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if letters.is_empty() {
             return Ok(());
         }
+
         if let Some(limit) = self.store.letter_room(tx) {
             let too_large: Vec<BadRecord> =
                 letters.iter().filter_map(|letter| letter.beyond(&limit)).collect();
@@ -316,6 +319,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 return Err(TransactionAbortReason::Write(TransactionOutcome::DeadLetterTooLarge(too_large)));
             }
         }
+
         let kept = self.store.dead_letters(tx, &letters);
         let kept = self.call("dead letters", kept).await.map_err(TransactionAbortReason::Dropped)?;
         kept.map_err(|failure| {

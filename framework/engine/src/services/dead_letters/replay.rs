@@ -102,6 +102,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
         after_commit: AfterCommitQueue::new(&settings.name, settings.timeout),
         report: ReplayReport::default(),
     };
+
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
     replay.publish_progress();
     replay.after_commit.finish().await;

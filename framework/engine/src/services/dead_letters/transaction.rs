@@ -184,6 +184,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let session = self.connect().await?;
         let mut tx = self.timed(begin_for(&**self.store, &pass.sink, session)).await?;
+
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
                 .mark_and_write(pass, &mut tx, batch, dedupe_plan, &offsets)
@@ -191,6 +192,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 .map(|()| !are_unfetched(batch.parts())),
             false => Ok(false),
         };
+
         match &written {
             Ok(true) => {
                 self.commit(tx, offsets).await.map_err(|failure| match failure.commit_refusal() {
@@ -279,18 +281,21 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 return Err(inbox::overtaken().into());
             }
         }
+
         let calls = CallSupervisor::of_connector(K::KIND, self.settings.timeout);
         let write = calls.write(sink, tx, batch);
         let written = self.timed(write).await.map_err(|error| match error {
             SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.certain(refused)),
             SinkError::Failed(failure) => as_data_error(classify_missing_row(failure)).into(),
         })?;
+
         let guarded = self.timed(self.store.guard(tx)).await;
         guarded
             .map_err(
                 |failure| if K::IS_BUILT_IN { failure } else { classify_guard_failure(failure, K::KIND) },
             )
             .map_err(as_data_error)?;
+
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
                 "the record counts do not add up: the connector {:?} {difference}",

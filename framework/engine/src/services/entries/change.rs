@@ -109,6 +109,7 @@ impl Change {
         let locks: Vec<String> = places.iter().map(|place| keys.lock(place)).collect();
         let all: Vec<String> =
             places.iter().map(|place| keys.partition(place)).chain(locks.clone()).collect();
+
         loop {
             self.load(all.clone()).await?;
             let mut is_locked = false;
@@ -122,6 +123,7 @@ impl Change {
             if !is_locked {
                 return Ok(());
             }
+
             for key in &all {
                 self.read.remove(key);
                 self.writes.remove(key);

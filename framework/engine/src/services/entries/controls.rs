@@ -90,6 +90,7 @@ impl GroupEntries {
     ) -> Result<Vec<OffsetMove>, Failure> {
         let mut places = self.stored_partitions(None).await?;
         places.retain(|place| scopes.iter().any(|scope| scope.contains(place)));
+
         let (mut change, state_reason) = (self.change(), stored_reason(&self.who, reason));
         loop {
             change.load_partitions(&places).await?;
@@ -107,6 +108,7 @@ impl GroupEntries {
                 }
                 all.push(moved);
             }
+
             change.add_events(PAUSED, reason, &changed).await?;
             if change.commit().await? {
                 return Ok(all);

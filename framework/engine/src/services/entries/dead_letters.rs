@@ -53,10 +53,12 @@ impl Change {
         let (place, headers) = (letter.topic_partition(), letter.headers());
         let key = self.entries.keys.letter(place, letter.offset());
         let previous: Option<LetterEntry> = self.get(&key)?;
+
         if let Some(previous) = previous.as_ref().filter(|previous| previous.status == NEW) {
             add_to_count(counts, &previous.reason, -1);
         }
         add_to_count(counts, letter.code(), 1);
+
         let entry = LetterEntry {
             status: NEW.to_owned(),
             reason: letter.code().to_owned(),
@@ -68,6 +70,7 @@ impl Change {
             bytes: i64::try_from(letter.bytes() + headers.as_ref().map_or(0, Vec::len)).unwrap_or(i64::MAX),
         };
         self.put(key, &entry)?;
+
         let [key, value, headers] =
             [letter.key(), letter.value(), headers.as_deref()].map(|bytes| Some(BASE64.encode(bytes?)));
         let record = LetterRecordEntry { timestamp: letter.timestamp(), key, value, headers };
@@ -188,6 +191,7 @@ impl DeadLetterStore for GroupEntries {
         let to_keys = |Interval { from, to }| self.keys.letter(place, from)..self.keys.letter(place, to);
         let mut ranges =
             Vec::from_iter(selected_intervals(selection, place, within).into_iter().map(to_keys));
+
         let mut letters = Vec::new();
         while letters.len() < limit
             && let Some(range) = ranges.iter_mut().find(|range| range.start < range.end)
@@ -211,6 +215,7 @@ impl DeadLetterStore for GroupEntries {
                 }
             }
         }
+
         letters.truncate(limit);
         Ok(letters)
     }

@@ -21,6 +21,7 @@ impl Change {
         if moves.is_empty() {
             return Ok(());
         }
+
         let counter = self.entries.keys.last_event_id();
         let mut id: i64 = self.read(&counter).await?.unwrap_or(0);
         for moved in moves {
@@ -38,6 +39,7 @@ impl Change {
             };
             self.put(self.entries.keys.event(id), &event)?;
         }
+
         self.put(counter, &id)
     }
 
@@ -76,6 +78,7 @@ impl GroupEntries {
                 reason: event.reason,
             }));
         }
+
         events.truncate(limit);
         Ok(events)
     }

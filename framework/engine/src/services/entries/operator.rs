@@ -30,6 +30,7 @@ impl GroupEntries {
             let mut entry = change.existing_partition(place).await?;
             let (row, state_reason) = (entry.for_command(), entry.state_reason.as_deref());
             let moved = operator_rules::skipped_record(place, expect, &row, state_reason)?;
+
             if operator_rules::waits_at_record(&row, state_reason) {
                 // The stored leader epoch is that of the previous record, and may have ended with it.
                 entry.leader_epoch = None;
@@ -37,6 +38,7 @@ impl GroupEntries {
             entry.offset = moved.new.unwrap_or(entry.offset);
             entry.raise_fence();
             entry.set_state(StoredState::Waiting, None);
+
             change.put_partition(place, &entry)?;
             change.add_events(EventKind::Skipped.name(), reason, std::slice::from_ref(&moved)).await?;
             if change.commit().await? {
@@ -57,16 +59,19 @@ impl GroupEntries {
         loop {
             let mut entry = change.existing_partition(place).await?;
             let moved = operator_rules::resumed(place, &entry.for_command())?;
+
             entry.raise_fence();
             entry.set_state(StoredState::Waiting, None);
             entry.dead_letter_until = dead_letter_until.or(entry.dead_letter_until);
             change.put_partition(place, &entry)?;
             change.set_pauses(&[PauseScope::Partition(place.clone())], None).await?;
+
             change.add_events(RESUMED, reason, std::slice::from_ref(&moved)).await?;
             if dead_letter_until.is_some() {
                 let range = OffsetMove { new: dead_letter_until, ..moved.clone() };
                 change.add_events(DEAD_LETTER_RANGE, reason, &[range]).await?;
             }
+
             if change.commit().await? {
                 return Ok(moved);
             }
@@ -89,6 +94,7 @@ impl GroupEntries {
             let recorded: Option<TopicEntry> = change.read(&key).await?;
             let count = recorded.as_ref().map(|topic| topic.partitions);
             let mut topic = recorded.unwrap_or_default();
+
             let moves = match reset.to {
                 ResetTarget::One { partition, expect, to } => {
                     let place = TopicPartition::new(reset.topic.name.clone(), partition);
@@ -105,12 +111,14 @@ impl GroupEntries {
                     operator_rules::reset_all(reset.topic, to, &Vec::from_iter(offsets))
                 }
             };
+
             (topic.id, topic.complete_until) = (unless_empty(&reset.topic.id), None);
             topic.resets += 1;
             change.put(key.clone(), &topic)?;
             if count.is_none() {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
+
             change.move_offsets(reset, &moves, original.is_some()).await?;
             change.add_events(EventKind::Reset.name(), reset.reason, &moves).await?;
             if change.commit().await? {
@@ -129,11 +137,13 @@ impl GroupEntries {
         let differs = |stored: &Option<String>, current: &str| {
             !current.is_empty() && stored.as_deref().is_some_and(|stored| stored != current)
         };
+
         let (mut change, key) = (self.change(), self.keys.topic(&current.name));
         loop {
             if let Some(topic) = change.read::<TopicEntry>(&key).await? {
                 change.put(key.clone(), &TopicEntry { id: unless_empty(&current.id), ..topic })?;
             }
+
             let mut moves = Vec::new();
             for (place, mut entry) in change.topic_partitions(&current.name).await? {
                 if operator_rules::is_other_cluster(entry.cluster_id.as_deref(), cluster_id)
@@ -145,10 +155,12 @@ impl GroupEntries {
                 change.put_partition(&place, &entry)?;
                 moves.push(OffsetMove { place, old: Some(entry.offset), new: Some(entry.offset) });
             }
+
             if moves.is_empty() {
                 let why = format!("{} has no stored offset in group {}", current.name, self.group);
                 return Err(CommandError::Refused(why));
             }
+
             change.add_events(EventKind::Reset.name(), reason, &moves).await?;
             if change.commit().await? {
                 return Ok(moves);
@@ -235,17 +247,20 @@ impl Change {
     ) -> Result<(), Failure> {
         self.load_partitions(&Vec::from_iter(moves.iter().map(|moved| moved.place.clone()))).await?;
         let pauses = self.read_pauses().await?;
+
         for OffsetMove { place, new, .. } in moves {
             let Some(to) = *new else {
                 self.delete(self.entries.keys.partition(place));
                 continue;
             };
+
             let mut entry = self.partition(place)?.unwrap_or_else(|| new_partition(place, to, &pauses));
             // The reason for such a pause refers to the offset that is being replaced.
             let halt = HaltKind::of(entry.state.as_deref(), entry.state_reason.as_deref());
             if halt == Some(HaltKind::TooManyBadRecords) {
                 entry.set_state(StoredState::Waiting, None);
             }
+
             entry.offset = to;
             entry.leader_epoch = None;
             entry.record_timestamp = entry.record_timestamp.filter(|_| keeps_times);

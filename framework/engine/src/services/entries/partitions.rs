@@ -53,12 +53,14 @@ impl GroupEntries {
                 // The topic was created again, and its claims will be refused.
                 return Ok(());
             }
+
             let offsets = if is_first { &starts.first } else { &starts.beginning };
             let new = (0..).zip(offsets).filter(|(partition, _)| *partition >= topic.partitions);
             let new = new.map(|(partition, offset)| {
                 (TopicPartition::new(starts.topic.name.clone(), partition), *offset)
             });
             let (new, pauses) = (Vec::from_iter(new), change.read_pauses().await?);
+
             // The topic's entry is expected to be unchanged, so nobody else has created these partitions.
             for (place, offset) in &new {
                 let mut entry = new_partition(place, *offset, &pauses);
@@ -66,16 +68,19 @@ impl GroupEntries {
                 change.put_partition(place, &entry)?;
                 topic.partitions = place.partition + 1;
             }
+
             topic.id.clone_from(&current_id);
             change.put(key.clone(), &topic)?;
             if is_first {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
+
             if is_first && (starts.policy != StartPolicy::Earliest || offsets.iter().any(|at| *at != 0)) {
                 let moves = new.into_iter().map(|(place, at)| OffsetMove { place, old: None, new: Some(at) });
                 let reason = "the first start of the sink on this topic";
                 change.add_events(EventKind::Started.name(), reason, &Vec::from_iter(moves)).await?;
             }
+
             if change.commit().await? {
                 return Ok(());
             }

@@ -43,21 +43,25 @@ impl GroupEntries {
         let mut survey = EntrySurvey::default();
         self.require_format().await?;
         let is_wanted = |found: &String| group.is_none_or(|group| group == found);
+
         // The topics are read first, so that a first claim in between does not look like a deleted entry.
         for (key, topic) in self.read_range::<TopicEntry>(keys::below(keys::TOPIC)).await? {
             let topics = survey.recorded.entry(keys::group_of(&key)?).or_default();
             topics.insert(keys::topic_of(&key)?, topic.partitions);
         }
         survey.recorded.retain(|found, _| is_wanted(found));
+
         let mut groups = BTreeSet::from_iter(survey.recorded.keys().cloned());
         for group in &groups {
             self.of_group(group).survey_partitions(&mut survey).await?;
         }
+
         // The pauses are read after the partitions, so that one that was just paused comes with its pause.
         for (key, pauses) in self.read_range(keys::below(keys::PAUSES)).await? {
             survey.pauses.insert(keys::group_of(&key)?, to_pauses(pauses));
         }
         survey.pauses.retain(|found, _| is_wanted(found));
+
         groups.extend(survey.pauses.keys().cloned());
         for group in groups {
             survey.events.extend(self.of_group(&group).recent_events(&EventFilter::default(), events).await?);

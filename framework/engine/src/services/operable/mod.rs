@@ -196,12 +196,14 @@ pub trait OperableStore: Store + Sized {
         if rows.iter().any(other) {
             return Err(CommandError::Refused(other_log(&topic.name)));
         }
+
         let mut moves = Vec::new();
         for row in rows {
             let to =
                 ResetTarget::One { partition: row.place.partition, expect: Some(row.offset), to: row.offset };
             moves.extend(self.reset(&ResetRequest { topic, cluster_id, to, reason }).await?);
         }
+
         if moves.is_empty() {
             let why = format!("{} has no stored offset in group {group}", topic.name);
             return Err(CommandError::Refused(why));

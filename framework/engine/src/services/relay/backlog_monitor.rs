@@ -94,6 +94,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
         relay.resume(&mut self.connection).await;
         let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
         let backlog = outbox.backlog(&mut tx).await?;
+
         let claim = self.running.held.borrow().map(|held| held.fence);
         let deleted = if claim.is_some() { outbox.deleted_rows(&mut tx).await? } else { None };
         let own = relay.section.outbox.own_deletes.get();
@@ -103,6 +104,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
         );
         self.warn_of_new_remarks(outbox.remarks());
         relay.end(&mut self.connection, tx, outbox).await?;
+
         if let Some((first, _)) = backlog.positions.filter(|(first, _)| *first <= floor) {
             tracing::warn!(
                 "{}: an event has appeared at position {first}, after the relay had passed position {floor}. \
@@ -206,6 +208,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
         due.retain(|_, (_, at)| at.elapsed() >= READABLE_AFTER);
         let places: Vec<_> = due.keys().cloned().collect();
         let Ok(ends) = relay.monitor.ends(&places).await else { return };
+
         for ((place, written), ends) in due.into_iter().zip(ends) {
             if let Some(ends) =
                 ends.ok().filter(|ends| (ends.last_stable..ends.high_watermark).contains(&(written.0 - 1)))
@@ -213,6 +216,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
                 if written.1.elapsed() < OVERDUE {
                     continue;
                 }
+
                 let why = format!(
                     "events that were committed to {place} cannot be read: a transaction is open there at \
                      offset {}. Use kafka-transactions.sh describe-producers to find its producer. If that \

@@ -146,6 +146,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         if interval.is_empty() {
             return Ok(None);
         }
+
         let relay = &self.running.relay;
         let failed = |why: String| transient(format!("reading the ledger {}: {why}", relay.ledger.topic));
         // The reader is put back only after a success, so that a failure leads to a client with current
@@ -157,12 +158,14 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
                 reader.map_err(|error| failed(error.to_string()))?
             }
         };
+
         reader.begin(interval.from).map_err(failed)?;
         let mut last = None;
         while let Some(part) = reader.next(&mut interval).await.map_err(failed)? {
             let offset = part.records().filter(&matches).last().map(|record| record.offset());
             last = offset.map(|offset| LastRecord { part, offset }).or(last);
         }
+
         self.reader = Some(reader);
         Ok(last)
     }

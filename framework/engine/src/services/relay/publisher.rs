@@ -137,6 +137,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         if !live.stall_table().holds(&scope, StallCause::Table) {
             tracing::info!("{}: this process publishes", relay.settings.name);
         }
+
         let (mut failures, mut idle) = (0, Duration::ZERO);
         loop {
             let began = Instant::now();
@@ -158,6 +159,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                     continue;
                 }
             };
+
             (failures, self.running.progress().stopped) = (0, None);
             live.clear_stall(&scope, StallCause::Outbox);
             sleep(pause).await;
@@ -269,6 +271,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let _ = timeout(APPLY_MAX, running.applied(active.applied)).await;
         let began = Instant::now();
         let (mut tx, outbox) = self.begin_transaction().await?;
+
         // Ask the same server that is scanned. After a failover, deleted rows reappear before the sink
         // notices.
         let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
@@ -276,12 +279,14 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             return Err(transient(trouble::not_applied(active.applied)));
         };
         active.end = active.end.max(stored);
+
         if running.progress().floor.lags() && began >= self.floor_due {
             self.floor_due = began + FLOOR_EVERY;
             if let Some(writers) = outbox.writers(&mut tx).await? {
                 running.progress().floor.writers(writers);
             }
         }
+
         let floor = running.progress().floor.at;
         outbox.look(&mut tx, floor, page).await?;
         let found = page.events.first().zip(page.events.last());
@@ -300,6 +305,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let section = &self.running.relay.section;
         let (mut refused, mut missing) = (self.refused.take(), HashMap::new());
         let (mut routed, mut names) = (Vec::with_capacity(events.len()), 0);
+
         for event in events {
             let (mut address, mut waits) = match refused.take_if(|(position, ..)| *position == event.position)
             {
@@ -313,6 +319,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 address = missing.get(topic).cloned().flatten().map_or(address, Err);
                 waits = address.is_err();
             }
+
             let why = address.as_ref().err();
             // A missing or forbidden topic is not the event's fault, so no policy makes the event dead.
             let stops = why.filter(|_| waits || section.on_bad_event == OnBadRecord::Stop);
@@ -320,6 +327,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             if !routed.is_empty() && (stops.is_some() || names > ENTRIES_BYTES_MAX) {
                 break;
             }
+
             if let Some(why) = stops {
                 address = Err(self.running.relay.timed(self.stop_at(event.position, why)).await?);
             }

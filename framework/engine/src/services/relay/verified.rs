@@ -147,6 +147,7 @@ impl<K> VerifiedOutbox<K> {
         };
         let receipt = LedgerReceipt::decode(header, &ledger)
             .ok_or_else(|| record.reject(format!("its header {HEADER} is damaged")))?;
+
         let (verifier, events) = (Arc::clone(&self.verifier), receipt.events.clone());
         let reading = tokio::spawn(async move { timeout(BACKGROUND_MAX, verifier.verify(&events)).await });
         let Ok(Ok(Ok(read))) = timeout(TRANSACTION_WAIT, reading).await else {
@@ -156,6 +157,7 @@ impl<K> VerifiedOutbox<K> {
         if aborted.is_empty() {
             return Ok(None);
         }
+
         let (kept, _) =
             receipt.select(&ledger, |place| place.is_none_or(|place| !aborted.contains_key(place)));
         tracing::warn!(

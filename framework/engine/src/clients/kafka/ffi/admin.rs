@@ -217,6 +217,7 @@ pub(in crate::clients::kafka) fn describe_topics<C: InterruptibleContext>(
     let names = names
         .map_err(|_| AdminError::new(ErrorCode::InvalidTopic, "the topic name contains a null character"))?;
     let mut pointers: Vec<*const c_char> = names.iter().map(|name| name.as_ptr()).collect();
+
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBETOPICS, timeout);
     let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the names outlive the call, which copies them. The client, collection, options and queue are
@@ -231,6 +232,7 @@ pub(in crate::clients::kafka) fn describe_topics<C: InterruptibleContext>(
         ));
         native::rd_kafka_DescribeTopics(client.client().native_ptr(), topics.0, options.0, asked.queue.0);
     }
+
     let event = asked.answer()?;
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
@@ -259,6 +261,7 @@ unsafe fn topic_description(topic: *const native::rd_kafka_TopicDescription_t) -
             let error = AdminError { code: code.into(), reason };
             return TopicDescription { name, found: Err(error.clone()), output: Err(error) };
         }
+
         let output = Ok(output(topic));
         let mut count = 0;
         let operations = native::rd_kafka_TopicDescription_authorized_operations(topic, &raw mut count);
@@ -269,6 +272,7 @@ unsafe fn topic_description(topic: *const native::rd_kafka_TopicDescription_t) -
             );
             return TopicDescription { name, found: Err(refused), output };
         }
+
         let mut partitions = 0;
         native::rd_kafka_TopicDescription_partitions(topic, &raw mut partitions);
         let id = topic_id(native::rd_kafka_TopicDescription_topic_id(topic));
@@ -336,12 +340,14 @@ fn ask_offsets<'a, C: ConsumerContext>(
     use native::rd_kafka_IsolationLevel_t::{
         RD_KAFKA_ISOLATION_LEVEL_READ_COMMITTED, RD_KAFKA_ISOLATION_LEVEL_READ_UNCOMMITTED,
     };
+
     let (spec, isolation) = match query {
         OffsetQuery::LogStart => (Offset::Beginning, RD_KAFKA_ISOLATION_LEVEL_READ_UNCOMMITTED),
         OffsetQuery::HighWatermark => (Offset::End, RD_KAFKA_ISOLATION_LEVEL_READ_UNCOMMITTED),
         OffsetQuery::LastStable => (Offset::End, RD_KAFKA_ISOLATION_LEVEL_READ_COMMITTED),
         OffsetQuery::AtTime(time) => (Offset::Offset(time), RD_KAFKA_ISOLATION_LEVEL_READ_UNCOMMITTED),
     };
+
     let mut list = TopicPartitionList::new();
     for place in places {
         // The values -2 and -1 and timestamps are passed on unchanged. Only a negative timestamp is rejected,
@@ -351,6 +357,7 @@ fn ask_offsets<'a, C: ConsumerContext>(
             let _ = list.add_partition_offset(&place.topic, place.partition, Offset::Beginning);
         }
     }
+
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_LISTOFFSETS, timeout);
     let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the client, list, options and queue are valid, and the call copies the list. We own the error
@@ -399,6 +406,7 @@ fn listed_offsets(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<ListedO
         if result.is_null() {
             return Err(AdminError { code: ErrorCode::Fail, reason: "unexpected response type".into() });
         }
+
         let mut count = 0;
         let infos = native::rd_kafka_ListOffsets_result_infos(result, &raw mut count);
         let answers = (0..count).map(|index| {

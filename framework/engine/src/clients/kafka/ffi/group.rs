@@ -147,10 +147,12 @@ unsafe fn group_description(
                 return Err(AdminError { code: code.into(), reason });
             }
         }
+
         let mut count = 0;
         let operations =
             native::rd_kafka_ConsumerGroupDescription_authorized_operations(group, &raw mut count);
         let readable = may_read(operations, count);
+
         let kind = native::rd_kafka_ConsumerGroupDescription_type(group);
         let state = native::rd_kafka_ConsumerGroupDescription_state(group);
         let members = (0..native::rd_kafka_ConsumerGroupDescription_member_count(group))

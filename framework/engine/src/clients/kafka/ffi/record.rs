@@ -118,6 +118,7 @@ impl NativeEvent {
             native::rd_kafka_topic_partition_destroy(place);
             found
         };
+
         match ErrorCode::from(code) {
             ErrorCode::NoError => QueueItem::Other,
             ErrorCode::PartitionEOF => QueueItem::End { topic, partition, offset },

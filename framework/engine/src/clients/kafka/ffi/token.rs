@@ -97,6 +97,7 @@ impl TokenHandle {
     ) -> bool {
         let client = locked(&self.0);
         let Some(client) = &*client else { return true };
+
         let mut extensions: Vec<*const c_char> = extensions.iter().map(|text| text.as_ptr()).collect();
         // The error message may quote the token, so it is discarded.
         let mut words = [0 as c_char; 256];

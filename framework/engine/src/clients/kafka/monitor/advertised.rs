@@ -11,6 +11,7 @@ pub(super) fn unreachable_advertised_address(words: &str, brokers: &str) -> Opti
     // called "bootstrap".
     let (address, number) = name.split_once("://").map_or(name, |(_, rest)| rest).rsplit_once('/')?;
     number.parse::<i32>().ok()?;
+
     let with_port = |broker: &str| {
         let broker = broker.split_once("://").map_or(broker, |(_, rest)| rest).trim();
         let has_port = broker.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
@@ -20,6 +21,7 @@ pub(super) fn unreachable_advertised_address(words: &str, brokers: &str) -> Opti
     if given.any(|given| given.eq_ignore_ascii_case(address)) {
         return None;
     }
+
     let who = if brokers.contains(',') { format!("one of {brokers}") } else { brokers.to_owned() };
     let why = if what.starts_with("Failed to resolve") {
         format!("its host name cannot be resolved ({what})")

@@ -128,6 +128,7 @@ impl MonitorState {
         if locked(&self.secrets).is_look_due() {
             self.renew();
         }
+
         let client = Arc::clone(&locked(&self.client));
         let listener = client.context();
         if !listener.answered.load(Ordering::Relaxed)
@@ -136,12 +137,14 @@ impl MonitorState {
             self.renew();
             return Err(lack.into());
         }
+
         let began = Instant::now();
         let answer = question(&client);
         if let (Err(_), Some((last_timeout, _))) = (&answer, &self.last_timeout) {
             last_timeout.failed(began);
         }
         ffi::serve(&client);
+
         answer
             .inspect(|_| {
                 listener.answered.store(true, Ordering::Relaxed);

@@ -42,6 +42,7 @@ impl Monitor {
         if let Some(refusal) = self.unsupported_protocol(protocol).await? {
             return Ok(Some(refusal));
         }
+
         let properties = locked(&self.0.properties).clone();
         let asked = group.to_owned();
         let described = self.ask(move |client| match ffi::describe_group(client, &asked, TIMEOUT) {
@@ -49,6 +50,7 @@ impl Monitor {
             described => Ok(described),
         });
         let described = described.await?;
+
         let refused = |code| Ok(refusal::of_group(code, group, &properties));
         match described {
             Err(error) if error.code == ErrorCode::GroupAuthorizationFailed => return refused(error.code),
@@ -61,6 +63,7 @@ impl Monitor {
             }
             _ => {}
         }
+
         let session = properties.get("session.timeout.ms").and_then(|text| text.parse().ok());
         match session {
             Some(session) if protocol == GroupProtocol::Cooperative && !self.takes(session).await? => {

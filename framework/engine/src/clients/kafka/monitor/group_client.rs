@@ -84,10 +84,12 @@ impl GroupClient {
         if places.is_empty() {
             return Ok(Vec::new());
         }
+
         let mut list = TopicPartitionList::new();
         for place in places {
             list.add_partition(&place.topic, place.partition);
         }
+
         self.ask(move |client| {
             let mut found = Vec::new();
             for element in client.committed_offsets(list, timeout)?.elements() {

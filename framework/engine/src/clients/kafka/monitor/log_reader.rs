@@ -131,5 +131,6 @@ fn piece(reader: &PartitionReader, mut slice: SliceBuilder, within: Interval) ->
             ReaderEvent::Disconnected(_) | ReaderEvent::Idle => {}
         }
     }
+
     Ok(Part::whole(Arc::new(slice.build())))
 }

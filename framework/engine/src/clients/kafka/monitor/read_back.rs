@@ -37,6 +37,7 @@ impl Monitor {
         let mut states = ReceiptCheckResult::all(receipt, RecordCommitState::Open);
         let mut decided = TransactionReceipt::new();
         let deadline = Instant::now() + wait;
+
         loop {
             let mut open = states.with(RecordCommitState::Open);
             let places: Vec<TopicPartition> = open.keys().cloned().collect();
@@ -53,11 +54,13 @@ impl Monitor {
                 open.remove(&place);
                 states.0.insert(place, (end, RecordCommitState::Unknown));
             }
+
             if open.is_empty() || Instant::now() >= deadline {
                 break;
             }
             tokio::time::sleep(POLL_EVERY).await;
         }
+
         if !decided.is_empty() {
             states.0.extend(self.reading(group, move |config| judge(config, &decided)).await?.0);
         }
@@ -163,6 +166,7 @@ fn fetch_topic(
         list.add_partition_offset(&place.topic, place.partition, Offset::Offset(end - 1)).map_err(failed)?;
     }
     client.assign(&list).map_err(failed)?;
+
     let mut waiting: BTreeMap<i32, _> = wanted.iter().map(|entry| (entry.0.partition, entry)).collect();
     let (mut found, mut deadline) = (TransactionReceipt::new(), Instant::now() + FETCH_MAX);
     while let Some((_, (late, _))) = waiting.first_key_value() {
@@ -172,6 +176,7 @@ fn fetch_topic(
         if Instant::now() >= deadline {
             return Err(failed(format!("{late} could not be read within {} s", FETCH_MAX.as_secs())));
         }
+
         let (partition, offset) = match client.poll(POLL_EVERY) {
             Some(Ok(message)) => (message.partition(), Some(message.offset())),
             Some(Err(KafkaError::PartitionEOF(partition))) => (partition, None),
@@ -181,16 +186,19 @@ fn fetch_topic(
             Some(Err(error)) if !is_of_a_connection(&error) => return Err(failed(error)),
             _ => continue,
         };
+
         let Some((place, end)) = waiting.remove(&partition) else { continue };
         if offset.map(after) == Some(*end) {
             found.insert(place.clone(), *end);
         }
+
         // Otherwise the rest of this partition would be fetched while we wait for the others.
         let mut finished = TopicPartitionList::new();
         finished.add_partition(&place.topic, place.partition);
         client.pause(&finished).map_err(failed)?;
         deadline = Instant::now() + FETCH_MAX;
     }
+
     Ok(Some(found))
 }
 

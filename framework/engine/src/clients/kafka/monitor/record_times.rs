@@ -126,6 +126,7 @@ impl RecordTimeReader {
         found: &mut HashMap<TopicPartition, NextRecord>,
     ) -> KafkaResult<()> {
         self.reader.assign(topic, offsets.clone())?;
+
         while !offsets.is_empty() && Instant::now() < deadline {
             let (partition, next) = match self.reader.poll() {
                 ReaderEvent::Record(record) if record.topic() == &**topic => {
@@ -136,6 +137,7 @@ impl RecordTimeReader {
                 ReaderEvent::Failed(error) if !is_harmless(&error) => return Err(error),
                 _ => continue,
             };
+
             if offsets.remove(&partition).is_some() {
                 found.insert(TopicPartition::new(Arc::clone(topic), partition), next);
                 let mut finished = TopicPartitionList::new();

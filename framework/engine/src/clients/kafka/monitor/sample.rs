@@ -53,6 +53,7 @@ impl Monitor {
         if wanted.is_empty() || each == 0 {
             return Ok(Vec::new());
         }
+
         let (sender, sample) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
             // The sample is sent before the client is closed, which takes a tenth of a second.

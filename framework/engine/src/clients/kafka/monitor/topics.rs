@@ -79,6 +79,7 @@ impl Monitor {
         if names.is_empty() {
             return Ok(Vec::new());
         }
+
         let asked = names.clone();
         let answers = self
             .ask(move |client| {
@@ -86,6 +87,7 @@ impl Monitor {
                 ffi::describe_topics(client, &names, permissions, TIMEOUT)
             })
             .await?;
+
         for answer in &answers {
             let mut forbidden = locked(&self.0.forbidden);
             match &answer.found {
@@ -98,6 +100,7 @@ impl Monitor {
                 _ => {}
             }
         }
+
         let mut found: HashMap<String, Result<(Option<String>, i32), AdminError>> =
             answers.into_iter().map(|answer| (answer.name, answer.found)).collect();
         let properties = locked(&self.0.properties).clone();

@@ -112,12 +112,14 @@ impl ProducerContext for DeliveryContext {
             Ok(record) => {
                 let (topic, partition, end) = (record.topic(), record.partition(), after(record.offset()));
                 reports.delivered += 1;
+
                 if reports.partitions.len() <= number {
                     reports.partitions.resize(number + 1, -1);
                 }
                 if let Some(known) = reports.partitions.get_mut(number) {
                     *known = partition;
                 }
+
                 match reports.ends.last_mut() {
                     Some((place, known)) if place.partition == partition && &*place.topic == topic => {
                         *known = end

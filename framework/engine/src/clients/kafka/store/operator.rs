@@ -76,6 +76,7 @@ impl Kafka {
         let found = self.0.offsets.latest(&self.places(&topics).await?).await?;
         // A process that has left the group can no longer record that it has ended.
         let has_ended = !self.has_members().await?;
+
         let row = |(place, stored): (TopicPartition, StoredOffset)| StatusRow {
             group: self.0.group.to_string(),
             place,

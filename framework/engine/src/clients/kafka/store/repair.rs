@@ -110,6 +110,7 @@ impl Kafka {
         let mut repaired = CheckedOffsets { offsets: StoredOffsets::new(), warnings: HashMap::new() };
         // Partitions that were written by one transaction share a receipt.
         let mut read: BTreeMap<TransactionReceipt, ReceiptCheckResult> = BTreeMap::new();
+
         for (place, found) in found {
             let completed = locked(&self.0.repairs).completed(place, found);
             let mut stored = completed.unwrap_or_else(|| found.clone());
@@ -125,6 +126,7 @@ impl Kafka {
                 if records.any(RecordCommitState::Open) && self.waited_for(place) < OPEN_WAIT {
                     return Ok(None);
                 }
+
                 let warning = repair(&self.0.sink, place, &mut stored, written, &records);
                 let moved_on = (stored.offset > found.offset).then(|| {
                     format!(
@@ -137,6 +139,7 @@ impl Kafka {
             }
             repaired.offsets.insert(place.clone(), stored);
         }
+
         Ok(Some(repaired))
     }
 
@@ -159,6 +162,7 @@ fn repair(
     let StoredReceipt { from, to, complete, .. } = written;
     let copies = format!("the copies of offsets {from} to {}", to - 1);
     let (aborted, open) = (records.with(RecordCommitState::Aborted), records.with(RecordCommitState::Open));
+
     if complete && aborted == written.receipt() {
         (stored.offset, stored.leader_epoch, stored.record_timestamp) = (from, None, None);
         Some(format!("Kafka committed the offset but aborted {copies}, so they are copied again"))

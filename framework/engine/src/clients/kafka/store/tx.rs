@@ -185,6 +185,7 @@ impl Tx {
         if let Some((class, message)) = &self.unsent {
             return Err(Failure::new(*class, message));
         }
+
         let open = self.open.as_mut().ok_or_else(not_open)?;
         let flushed = open.transaction.flush().await;
         let TransactionProgress { lease, receipt, .. } = open.recovery.progress()?;
@@ -198,6 +199,7 @@ impl Tx {
                 |failure| Failure::new(Class::SickObject, format!("a dead letter cannot be kept: {failure}"));
             return Err(if is_of_a_letter { of_letter(failure) } else { failure });
         }
+
         open.clears_leftovers =
             lease.needs_abort(&self.store.0.monitor, &open.transaction).await.map_err(from_kafka)?;
         if open.clears_leftovers {
@@ -205,6 +207,7 @@ impl Tx {
                        records of a failed transaction cannot be committed with it";
             return Err(Failure::new(Class::Transient, why));
         }
+
         if let (0, Some(since)) = (self.sent, lease.idle_since) {
             tokio::time::sleep_until((since + REST).into()).await;
         }
@@ -215,6 +218,7 @@ impl Tx {
         let Some(OpenTransaction { transaction, mut recovery, has_offsets: true, .. }) = self.open else {
             return Err(CommitFailure::RolledBack(Failure::fatal("commit was called before guard")));
         };
+
         let progress = recovery.progress().map_err(CommitFailure::RolledBack)?;
         progress.stage = TransactionStage::CommitSent;
         let survivor = match transaction.commit().await {
@@ -226,11 +230,13 @@ impl Tx {
                 return Err(CommitFailure::InDoubt(progress.lease.failure(&trouble)));
             }
         };
+
         progress.stage = TransactionStage::CommitConfirmed;
         // The offsets become visible a moment after the answer. Until then, the supervisor would take them
         // for rewound.
         let found = self.store.0.offsets.decided(&progress.change.places()).await;
         let is_applied = found.ok().flatten().is_some_and(|found| progress.change.is_applied(&found));
+
         // The producer survives only a commit without a retry, which rules out a change of the coordinator.
         if is_applied && survivor.is_some() {
             if let Some(TransactionProgress { mut lease, receipt, .. }) = recovery.finish() {
@@ -239,6 +245,7 @@ impl Tx {
             }
             return Ok(());
         }
+
         drop(survivor);
         if recovery.recover().await {
             return Ok(());
@@ -251,9 +258,11 @@ impl Tx {
         let Some(OpenTransaction { transaction, mut recovery, clears_leftovers, .. }) = self.open else {
             return;
         };
+
         let receipt = transaction.ends();
         let aborted = transaction.try_abort().await;
         let Ok(progress) = recovery.progress() else { return };
+
         match aborted {
             // Offsets may have been left without their marker, which the recovery checks.
             Ok(survivor)

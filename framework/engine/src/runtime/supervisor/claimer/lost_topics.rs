@@ -8,6 +8,7 @@ impl<S: Store> Claimer<S> {
         if lost.is_empty() {
             return Ok(());
         }
+
         let places: Vec<TopicPartition> = lost.iter().map(|request| request.place.clone()).collect();
         if let Some(is_empty) = &self.empty_target_check
             && self.read("reading the offsets", self.store.rows(&places)).await?.is_empty()
@@ -16,11 +17,13 @@ impl<S: Store> Claimer<S> {
             self.send_result(ClaimResult::TargetEmptied);
             return Ok(());
         }
+
         for ClaimRequest { place, claim } in lost.iter().cloned() {
             if self.store.seat().is_some() {
                 self.send_halt(&place, claim, Claim::Missing);
                 continue;
             }
+
             let reason = "its offset row is missing, and so is the record of its topic, although the topic was \
                           claimed before. They were deleted, the target has lost its data, or row-level security \
                           hides them, which check reports. Whatever is still in the target is written again by a \

@@ -17,6 +17,7 @@ impl<S: Store> Claimer<S> {
     pub(super) async fn check(self: Arc<Self>, claimed: Vec<ClaimedRow>) {
         self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
+
         self.with_ends(claimed, |ClaimedRow { want, claim, row }, ends| {
             if row.paused {
                 tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
@@ -145,12 +146,14 @@ impl<S: Store> Claimer<S> {
     /// Checks an invalid position a second time, and then continues or stops the partition.
     async fn confirm(self: Arc<Self>, want: Wanted, claim: ClaimNumber, row: Claimed) {
         tokio::time::sleep(CONFIRM_AFTER).await;
+
         let mut found = None;
         self.with_ends(vec![ClaimedRow { want: want.clone(), claim, row: row.clone() }], |_, ends| {
             found = Some(ends)
         })
         .await;
         let Some(ends) = found else { return };
+
         let place = want.place.clone();
         let reason = match PositionValidity::new(row.offset, &ends) {
             PositionValidity::Readable => return self.send_result(ClaimResult::claimed(want, claim, row)),
@@ -179,6 +182,7 @@ impl<S: Store> Claimer<S> {
                 row.offset, ends.high_watermark
             ),
         };
+
         self.send_result(ClaimResult::stopped(place, claim, &row, reason));
     }
 

@@ -42,6 +42,7 @@ impl<S: Store> Claimer<S> {
             if rows.is_empty() {
                 return;
             }
+
             match self.read("reading the events", source.dead_letter_ranges()).await {
                 Ok(found) => return self.remember_ranges(&rows, &found),
                 Err(failure) => {
@@ -55,6 +56,7 @@ impl<S: Store> Claimer<S> {
                     }
                 }
             }
+
             attempts += 1;
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
         }

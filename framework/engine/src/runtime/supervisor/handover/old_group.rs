@@ -54,10 +54,12 @@ impl PredecessorGroup {
         if unread > 0 {
             self.refuse_members(unread == self.0.places.len()).await?;
         }
+
         let mut committed = self.offsets_if_idle(store).await?;
         // Check again after reading the offsets, because another process of this sink may have taken and
         // marked them since.
         let new = self.new_places(settings, store).await?;
+
         let mut takeover = TakeoverOffsets::default();
         if !new.is_empty() {
             self.refuse_unfit(settings, &new, &committed)?;
@@ -67,6 +69,7 @@ impl PredecessorGroup {
             let read = committed.iter().filter(|one| one.offset > 0 && new.contains(&one.place));
             takeover.resumed = read.map(|one| Arc::clone(&one.place.topic)).collect();
         }
+
         committed.retain(|one| !one.metadata.starts_with(TAKEN));
         Ok(TakeoverOffsets { unmarked: committed, ..takeover })
     }
@@ -83,6 +86,7 @@ impl PredecessorGroup {
         let takeover = self.look(settings, store).await?;
         let names: Vec<Arc<str>> = takeover.topics.keys().cloned().collect();
         let facts = self.0.monitor.topics(&names).await.map_err(starts::from_kafka)?;
+
         for (facts, partitions) in facts.into_iter().zip(takeover.topics.values()) {
             let (TopicState::Exists { id, .. }, Some(target)) = (facts.state, targets.get(&facts.name))
             else {
@@ -91,6 +95,7 @@ impl PredecessorGroup {
                     format!("the brokers do not currently know topic {}", facts.name),
                 ));
             };
+
             let topic = TopicIdentity {
                 name: facts.name,
                 id: id.unwrap_or_default().into(),
@@ -99,6 +104,7 @@ impl PredecessorGroup {
             let (first, beginning) = partitions.iter().map(|(first, ends)| (*first, ends.log_start)).unzip();
             store.register(identity, &Starts { topic, policy: settings.start, first, beginning }).await?;
         }
+
         if !names.is_empty() {
             tracing::info!("{}: {}", settings.name, self.describe(&takeover));
         }
@@ -214,6 +220,7 @@ impl PredecessorGroup {
         let taker = committed
             .iter()
             .find_map(|one| one.metadata.strip_prefix(TAKEN).filter(|_| new.contains(&one.place)));
+
         let why = if committed.is_empty() {
             "has no offset for any topic of this sink. Check the name: the group of a Kafka Connect \
              connector is connect-NAME. Offsets expire when a group has had no member for 7 days. If the \
@@ -234,6 +241,7 @@ impl PredecessorGroup {
         } else {
             return Ok(());
         };
+
         Err(self.0.refusal(&why))
     }
 

@@ -38,6 +38,7 @@ impl MirroredGroup {
     /// mirror matches the stored offsets.
     pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
         self.refuse_connect().await?;
+
         let (stored, committed) = self.0.offsets(store).await?;
         if let Some(ahead) = list_conflicts(&stored, &committed, |theirs, ours| {
             theirs.metadata != MIRRORED && theirs.offset > ours
@@ -52,6 +53,7 @@ impl MirroredGroup {
         if stored.is_empty() {
             return Ok(Ok("no offset is stored yet".to_owned()));
         }
+
         let mirrored: OffsetMap = committed.into_iter().map(|one| (one.place, one.offset)).collect();
         let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
         Ok(match listed(differing.map(|(place, _)| place.to_string())) {

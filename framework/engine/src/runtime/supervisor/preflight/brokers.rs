@@ -56,6 +56,7 @@ pub(super) async fn existing_topics(
     loop {
         asked += 1;
         let facts = monitor.topics(topics).await.map_err(starts::from_kafka)?;
+
         let mut partitions = BTreeMap::new();
         let mut unknown = Vec::new();
         let mut ids = TopicIdSupport::Told;
@@ -76,6 +77,7 @@ pub(super) async fn existing_topics(
                 }
             }
         }
+
         if unknown.is_empty() || asked >= UNKNOWN_CONFIRMED {
             return Ok(ExistingTopics { partitions, unknown, ids });
         }

@@ -30,9 +30,11 @@ pub(crate) fn empty_target_check<S: Store, K: Sink<S>>(
     if !store.is_volatile() || settings.start == StartPolicy::Latest || settings.start_group.is_some() {
         return None;
     }
+
     let mut settings = settings.clone();
     settings.base.into_rows = false;
     let shared = (settings, Arc::clone(store), Arc::clone(config), subscription.clone());
+
     Some(Box::new(move || {
         let (settings, store, config, subscription) = shared.clone();
         Box::pin(async move {

@@ -20,11 +20,13 @@ pub(super) async fn expired_history<S: Store>(
 ) -> Result<BTreeMap<Arc<str>, String>, Failure> {
     let reads_everything = settings.start == StartPolicy::Earliest && settings.start_group.is_none();
     let Some(tables) = store.tables().filter(|_| reads_everything) else { return Ok(BTreeMap::new()) };
+
     let mut others = tables.earlier_readers().await?;
     others.retain(|(_, place, _)| topics.get(&place.topic).is_some_and(|count| place.partition < *count));
     // Of several groups in a partition, the one that started first has lost the most.
     others.sort_by(|one, other| (&one.1, one.2).cmp(&(&other.1, other.2)));
     others.dedup_by(|next, kept| next.1 == kept.1);
+
     let places = Vec::from_iter(others.iter().map(|(_, place, _)| place.clone()));
     let mut lost = BTreeMap::new();
     for ((group, place, read), ends) in
@@ -36,6 +38,7 @@ pub(super) async fn expired_history<S: Store>(
             lost.entry(place.topic).or_insert((group, 0)).1 += offsets;
         }
     }
+
     let warning = |(topic, (group, offsets)): (Arc<str>, (String, i64))| {
         let message = format!(
             "Kafka has deleted {offsets} of the offsets that consumer group {group:?} has read. If this sink \

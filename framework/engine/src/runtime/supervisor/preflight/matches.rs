@@ -136,6 +136,7 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
         if candidates.is_empty() {
             return Ok(filled);
         }
+
         let new_patterns = self.new_patterns().await?;
         let partitions = named.clone().into_iter().chain(candidates.clone()).collect();
         let OpenedTargets { sink, tables } = &writable.opened;
@@ -143,6 +144,7 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
             if self.matches_any(&new_patterns, topic) {
                 continue;
             }
+
             let only = BTreeSet::from([Arc::clone(topic)]);
             match refuse_filled_targets(self.settings, self.store, sink.as_ref(), &partitions, tables, &only)
                 .await
@@ -154,6 +156,7 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
                 Err(failure) => return Err(failure),
             }
         }
+
         // If no topic would be left, the caller's own check refuses the start.
         Ok(if filled.len() == tables.len() { LeftOutTopics::new() } else { filled })
     }

@@ -23,6 +23,7 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
     may_record: bool,
 ) -> Result<(), Failure> {
     let Some((groups, sink)) = store.other_groups().zip(opened.sink.as_ref()) else { return Ok(()) };
+
     let others = groups.find(&opened.tables).await?;
     for OtherGroup { group, topic, target, progress, .. } in &others {
         let has_written = match progress {
@@ -30,6 +31,7 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
             OtherGroupProgress::WroteSince => true,
             OtherGroupProgress::WroteFirst => past.contains(topic),
         };
+
         // Without permission to describe the other group, only its offsets can show that it is in use.
         let is_running = async { monitor.members(group).await.is_ok_and(|count| count > 0) };
         if !settings.into_rows
@@ -45,5 +47,6 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
             )));
         }
     }
+
     if may_record { groups.accept(&others).await } else { Ok(()) }
 }

@@ -32,6 +32,7 @@ impl<S: Store> PatternRegistrar<'_, S> {
         if patterns.is_empty() {
             return Ok(());
         }
+
         let recorded = self.store.recorded(&patterns).await?;
         for (pattern, _) in topics.patterns().iter().zip(recorded).filter(|(_, known)| known.is_none()) {
             let names: Vec<Arc<str>> =
@@ -46,6 +47,7 @@ impl<S: Store> PatternRegistrar<'_, S> {
             for facts in self.monitor.topics(&new).await.map_err(starts::from_kafka)? {
                 self.record(facts).await?;
             }
+
             let name = Arc::clone(pattern.text());
             let topic = TopicIdentity { target: Arc::clone(&name), name, id: "".into() };
             let starts =
@@ -77,6 +79,7 @@ pub(super) async fn report_missing_topics<S: Store>(
     live: Option<&LiveSink>,
 ) -> Result<(), Failure> {
     let Some(live) = live else { return Ok(()) };
+
     for (topic, recorded) in unknown.iter().zip(store.recorded(unknown).await?) {
         let is_foreign =
             |row: &StoredIdentity| row.place.topic == *topic && row.is_of_other_cluster(cluster_id);
@@ -100,6 +103,7 @@ pub(super) async fn report_missing_topics<S: Store>(
                 crate::util::command_hints::command(reset)
             )
         };
+
         live.raise_stall(StallScope::Topic(Arc::clone(topic)), StallCause::Topic, ABSENT, &why, "");
     }
     Ok(())

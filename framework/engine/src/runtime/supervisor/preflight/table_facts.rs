@@ -21,6 +21,7 @@ pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
     let Some((sink, recorder)) = sink.zip(store.tables()) else { return Ok(()) };
     let accepts_rows =
         settings.into_rows || settings.start_group.is_some() || settings.start == StartPolicy::Latest;
+
     let mut declarations = BTreeSet::new();
     let mut unchecked = BTreeMap::new();
     for (topic, _) in targets {
@@ -33,12 +34,14 @@ pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
             if !only_inserts || declares_inserts {
                 declarations.insert((Arc::clone(topic), table.access.clone()));
             }
+
             let is_table = only_inserts || matches!(table.access, TableAccess::Changes(_));
             if is_table && (accepts_rows || !table.must_start_empty) {
                 unchecked.insert(table.name.clone(), (topic, table));
             }
         }
     }
+
     if !declarations.is_empty() {
         recorder.declare_access(declarations).await?;
     }
@@ -56,10 +59,12 @@ async fn record_initial_rows<S: Store>(
     if tables.is_empty() {
         return Ok(());
     }
+
     let counts = store.recorded(&Vec::from_iter(targets.iter().map(|(topic, _)| Arc::clone(topic)))).await?;
     for ((_, target), _) in targets.iter().zip(counts).filter(|(_, partitions)| *partitions > Some(0)) {
         target_tables(target).for_each(|name| drop(tables.remove(name)));
     }
+
     for (name, (topic, table)) in tables {
         match recorder.record_initial_rows(topic, &table).await {
             Ok(()) => {}

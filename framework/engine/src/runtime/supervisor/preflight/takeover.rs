@@ -30,6 +30,7 @@ impl InheritedTables {
         if tables.is_empty() {
             return Ok(Self(tables));
         }
+
         // Adopted offsets have no record of their topic until the sink first claims it.
         let topics: Vec<Arc<str>> = partitions.keys().cloned().collect();
         let unrecorded = partitions.iter().zip(store.recorded(&topics).await?);
@@ -39,6 +40,7 @@ impl InheritedTables {
                 (0..*count).map(|nth| TopicPartition::new(Arc::clone(topic), nth))
             })
             .collect();
+
         let rows = if places.is_empty() { Vec::new() } else { store.rows(&places).await? };
         let adopted: BTreeSet<&str> =
             rows.iter().filter(|row| row.offset > 0).map(|row| &*row.place.topic).collect();

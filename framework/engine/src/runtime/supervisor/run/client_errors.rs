@@ -81,6 +81,7 @@ impl<S: Store> Supervisor<S> {
                 ));
                 SessionEnd::Ended(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
             }
+
             FatalErrorKind::UnreleasedInstanceId => {
                 // The previous holder may be the process that a rollout is about to stop.
                 self.live.rollout().is_admitted = true;
@@ -97,6 +98,7 @@ impl<S: Store> Supervisor<S> {
                 );
                 SessionEnd::ClientLost
             }
+
             // The cause has already been logged, with its fix.
             FatalErrorKind::Other(_)
                 if self.live.stall_table().is_logged(&StallScope::Sink, StallCause::Group) =>

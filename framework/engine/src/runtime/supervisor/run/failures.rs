@@ -40,6 +40,7 @@ pub(super) fn report_given_up(
                 "{place}: its offset row is locked by another transaction; other partitions continue"
             )
         }
+
         GiveUpReason::Broken(ReadInterruption::Truncated { .. }) => {
             log_partition!(
                 warn,
@@ -56,6 +57,7 @@ pub(super) fn report_given_up(
             let outlook = "; reading again from the stored offset";
             live.raise_stall(place.into(), StallCause::Topic, &problem, &problem, outlook);
         }
+
         GiveUpReason::Waiting { bad } => report_retried_record(bad, &settings.name, live),
         GiveUpReason::Rewound { .. }
         | GiveUpReason::UnexpectedOffset { .. }

@@ -12,12 +12,14 @@ impl PartitionMachine {
         if self.is_ending {
             return;
         }
+
         for place in places {
             if let Some(partition) = self.partitions.get_mut(&place) {
                 partition.tenure = tenure;
                 self.take_out(&place, AfterRelease::Claim, effects);
                 continue;
             }
+
             let claim = self.next_claim();
             let partition = AssignedPartition {
                 lifecycle: PartitionState::Claiming,

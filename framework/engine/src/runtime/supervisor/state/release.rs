@@ -14,6 +14,7 @@ impl PartitionMachine {
                 let claim = partition.claim;
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
             }
+
             match partition.owning_writer() {
                 Some(writer) => {
                     partition.lifecycle = PartitionState::Leaving { writer };
@@ -24,6 +25,7 @@ impl PartitionMachine {
                 }
             }
         }
+
         self.pending_revoke = Some(PendingRevoke { places, waiting });
         effects.push(PartitionEffect::AwaitRevoke);
         self.answer_revoke_if_released(effects);

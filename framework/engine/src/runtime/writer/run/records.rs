@@ -55,6 +55,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     Ok(builder) => builder,
                     Err(at) => return self.missing(place.clone(), at, from),
                 };
+
                 let before = builder.buffered_bytes();
                 builder.push(
                     record.offset(),
@@ -64,6 +65,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     record.value(),
                     record.headers(),
                 );
+
                 let bytes = builder.buffered_bytes() - before;
                 self.batch_builder.pushed(bytes, now);
                 self.buffered_counts.touch();

@@ -45,6 +45,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let is_serializable = |opened: &OpenedSink<K>| opened.sink.isolation() == Isolation::Serializable;
         self.expects_conflicts = self.sink.as_ref().is_some_and(is_serializable)
             || (batch.has_record_handler() && batch.len() > 1);
+
         let target = if batch.has_record_handler() { RECORD_HANDLER_TARGET } else { TARGET };
         let timing = WriteTiming {
             parts: batch.parts(),
@@ -53,6 +54,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             target: target.min(self.settings.timeout / 3),
             ended: Instant::now(),
         };
+
         match outcome {
             TransactionOutcome::Committed(_) => self.state.size.committed(&timing),
             TransactionOutcome::RolledBack(failure) if self.is_conflict(failure) => {

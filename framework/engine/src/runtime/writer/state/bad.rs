@@ -94,6 +94,7 @@ impl WriterState {
             self.queue.push_front(left);
             return;
         }
+
         let Some(claimed) = transaction.parts.pop() else { return };
         let only = claimed.part.records().next().map(|record| record.offset());
         match only {

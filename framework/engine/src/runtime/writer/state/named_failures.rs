@@ -17,6 +17,7 @@ impl WriterState {
         let Some(position @ (place, offset)) = &error.record else { return Some(transaction) };
         let has_record = |claimed: &ClaimedPart| claimed.place() == place && claimed.part.holds(*offset);
         let Some(index) = transaction.parts.iter().position(has_record) else { return Some(transaction) };
+
         if waits(error.suspicion, &transaction.parts[index].part, *offset) {
             let claimed = transaction.parts.remove(index);
             let bad = error.description.clone().of(place.clone(), *offset);
@@ -31,9 +32,11 @@ impl WriterState {
             self.queue.push_front(transaction);
             return None;
         }
+
         if transaction.size() == 1 {
             return Some(transaction);
         }
+
         let earlier = transaction.records_before(position);
         if let Some(later) = transaction.split_off(earlier + 1) {
             self.queue.push_front(later);

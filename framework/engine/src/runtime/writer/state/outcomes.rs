@@ -129,6 +129,7 @@ impl WriterState {
                 broken = partition.broken;
             }
         }
+
         effects.push(WriterEffect::Report(WriterReport::Stored {
             place: place.clone(),
             claim,
@@ -136,6 +137,7 @@ impl WriterState {
             fence: claimed.fence,
             records: claimed.part.read(),
         }));
+
         if let Some(reason) = broken {
             let place = place.clone();
             effects.push(WriterEffect::Report(WriterReport::Gone {

@@ -44,10 +44,12 @@ impl WriterState {
                 return self.queue.push_front(transaction);
             }
         }
+
         // A handler's own verdict does not depend on the table definitions that the sink has read.
         if !transaction.reopened && !records.iter().all(BadRecord::has_custom_code) {
             return self.reopen(transaction, WriterEffect::Reread, effects);
         }
+
         self.retract_after_first(&mut transaction, &records);
         records.retain(|bad| transaction.part_with(bad).is_some());
         self.provisional.extend(records.iter().map(position));

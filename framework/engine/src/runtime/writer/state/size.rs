@@ -107,9 +107,11 @@ impl TransactionSize {
             remaining if is_long => remaining - 1,
             remaining => remaining.max(MEASURE_FIXED_COST_AFTER),
         };
+
         if total == 0 {
             return;
         }
+
         self.after_conflicts = self.after_conflicts.saturating_add(total.div_ceil(4));
         if total == 1 || timing.took < self.fixed_cost {
             self.fixed_cost = timing.took;
@@ -117,6 +119,7 @@ impl TransactionSize {
         if self.lower_if_slow(timing) {
             return;
         }
+
         for (scope, records) in topics.into_iter().chain([(LimitScope::Transaction, total)]) {
             let fitting = self.fitting(records, timing);
             let current = self.limit(&scope);

@@ -29,12 +29,14 @@ impl WriterState {
         let Some(mut transaction) = self.named_failure(transaction, &error, effects) else {
             return self.start_next(effects);
         };
+
         if !transaction.errors.contains(&error.code) {
             transaction.errors.push(error.code);
             transaction.reopened = true;
             effects.push(WriterEffect::Reopen);
             return self.back_off(transaction, effects);
         }
+
         let is_unexplained = error.suspicion == SuspectedCause::Unexplained;
         if transaction.size() > EXAMINED_MAX && self.is_retried(&transaction) {
             // The partition probably still fails at its first record, which one transaction can show.
@@ -51,6 +53,7 @@ impl WriterState {
             self.size.ceiling.restore();
             self.fails_alone(transaction, error, effects);
         }
+
         self.start_next(effects);
     }
 
