@@ -302,6 +302,7 @@ impl<'b> ExtractedRow<'_, 'b> {
                 "the value is not an object with unique field names",
             ));
         };
+
         let converter = &mapping.converters[mapping.converters.len() - 1];
         let source = match mapping.section.is_debezium {
             true => ValueProducerKind::Debezium(self.step.input.value),
@@ -309,6 +310,7 @@ impl<'b> ExtractedRow<'_, 'b> {
         };
         let describes_event = |name: &str| self.step.is_at_top() && mapping.section.is_event_field(name);
         let members = members.into_iter().filter(|(name, _)| wanted(name) && !describes_event(name));
+
         let extract = |(name, raw): (Cow<'b, str>, &'b str)| {
             let schema = schema.and_then(|schema| schema.field(&name));
             let field = FieldValue { value: json::parse_value(raw), schema };
@@ -333,6 +335,7 @@ impl<'b> ExtractedRow<'_, 'b> {
         if let (Some(text), None) = (cell.as_text(), converter.form.reading) {
             return Ok(Extracted::Bytes(text.as_bytes().into()));
         }
+
         let (raw, reading) = match converter.untyped(cell, self.row.arena) {
             Value::Json(raw) => (raw, converter.form.reading),
             Value::Formatted { json, reading, .. } => (json, reading),
@@ -346,6 +349,7 @@ impl<'b> ExtractedRow<'_, 'b> {
             Value::NonFinite(_) => return Err(no_non_finite()),
             _ => return Ok(Extracted::Null),
         };
+
         Ok(Extracted::Bytes(match reading {
             Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8) => {
                 value::bytes(raw, &ColumnReadOptions { reading, zone: None })?.into()

@@ -114,6 +114,7 @@ impl<T: Table> TopicMappings<T> {
                     "{name} is not written in insert mode, so a row can be the result of several records"
                 ));
             }
+
             let origin = mapping.origin().ok_or_else(|| {
                 format!(
                     "{name} does not store the partition and the offset of each record. To store them from \
@@ -142,6 +143,7 @@ impl<T: Table> TopicMappings<T> {
             let origin = section.mapping()?.origin()?;
             tables.iter().position(|table| table.origin == origin)
         }));
+
         let (mut produced, mut records) = (Vec::new(), records.iter().peekable());
         while records.peek().is_some() {
             let arena = RecordArena::default();

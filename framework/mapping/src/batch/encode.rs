@@ -66,12 +66,14 @@ impl<T: Table> TopicMappings<T> {
                 targets.push(usize::MAX);
                 continue;
             };
+
             let is_alike = |other: &Mapping<T>| {
                 Arc::ptr_eq(&other.table, &mapping.table)
                     && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
                     && other.needs_each_record() == mapping.needs_each_record()
                     && other.section.has_harmless_triggers == mapping.section.has_harmless_triggers
             };
+
             let others =
                 self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);
             let mut known = others
@@ -85,6 +87,7 @@ impl<T: Table> TopicMappings<T> {
                 self.targets.len() - 1
             }));
         }
+
         self.by_topic.insert(topic.to_owned(), TopicRoutes { sections, targets });
     }
 

@@ -43,6 +43,7 @@ impl MergeRules {
     pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
         let accepted_indexes = mapping.section.config.accept_unique_indexes.clone();
         let mut merge = Self { accepted_indexes, fields: mapping.merged_column()?, ..Self::default() };
+
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
             let column = column_of(&*mapping.table, "columns", name)?;
             let why = if mapping.converters[column].is_number() {
@@ -55,6 +56,7 @@ impl MergeRules {
                     .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?,
             );
         }
+
         if let Some(newer) = &mapping.section.newer {
             let column = version_column(mapping, &newer.value).and_then(|column| {
                 let converter = &mapping.converters[column];
@@ -77,6 +79,7 @@ impl MergeRules {
             merge.version =
                 Some(column.map_err(|error| newer.mistake(&format!("newer = {:?}: {error}", newer.value)))?);
         }
+
         Ok(merge)
     }
 
@@ -123,10 +126,12 @@ fn check_updatable<T: Table>(
 fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
     let named = column_of(&*mapping.table, "it is not a field path", word);
     let (Err(_), Ok(place)) = (&named, FieldPath::try_from(word.to_owned())) else { return named };
+
     if let Some((name, _)) = mapping.section.columns.iter().find(|(_, keys)| keys.value.from.contains(&place))
     {
         return column_of(&*mapping.table, "columns", name);
     }
+
     let names = match &place {
         // In a flattened event, the top-level fields are those of the row.
         FieldPath::Record(Path::Value(names)) if mapping.section.is_debezium && names.len() == 1 => {
@@ -190,6 +195,7 @@ impl RowVersion {
             (_, Value::Invalid(fault)) => return Err(fault.clone()),
             _ => return Err(ConversionError::new(Reason::WrongType, "a value that cannot be ordered")),
         };
+
         Ok(match converter.class {
             Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, &form)?),
             Class::WallTime => Self::Time(value::wall(raw, converter.detail.digits, &form)?),

@@ -542,6 +542,7 @@ pub(crate) fn missing_row_action<T: Table>(
             .enumerate()
             .all(|(index, column)| !column.required || row.carries(index))
     };
+
     match step.action {
         // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
         // all required columns.

@@ -82,6 +82,7 @@ impl ColumnOptions {
         if self.reading.is_some() || self.conversion.is_some() {
             return Ok(());
         }
+
         let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
             "latin1",
             "big-endian",

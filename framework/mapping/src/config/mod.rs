@@ -206,6 +206,7 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
              it last",
         );
     }
+
     let mut texts =
         sections.iter().filter(|section| section.write_mode != WriteMode::Skip).map(|section| &section.text);
     if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
@@ -214,6 +215,7 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
              mapping that writes must have the same format, fields, delimiter, header and null",
         );
     }
+
     let mut unwrappings = sections
         .iter()
         .filter(|section| section.write_mode != WriteMode::Skip)
@@ -224,6 +226,7 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
              unwrap_value and unwrap_key",
         );
     }
+
     let replaces_beside = |one: &TableMappingSection| {
         sections.iter().any(|other| other.write_mode == WriteMode::Replace && !other.when.excludes(&one.when))
     };
@@ -234,5 +237,6 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
              (sql)",
         );
     }
+
     Ok(())
 }

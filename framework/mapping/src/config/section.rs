@@ -262,6 +262,7 @@ impl TryFrom<TableMappingSection> for TableConfig {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
+
         if section.rounds || section.removes_null_characters || section.convert_like.is_some() {
             return Err("this connector does not support null_characters, round or convert_like");
         }
@@ -271,6 +272,7 @@ impl TryFrom<TableMappingSection> for TableConfig {
         if section.unwraps_value.or(section.unwraps_key).is_some() {
             return Err("this connector does not support unwrap_value or unwrap_key");
         }
+
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()
             && section.routers.is_empty());
@@ -282,6 +284,7 @@ impl TryFrom<TableMappingSection> for TableConfig {
                  plan::TopicMappings::compile",
             );
         }
+
         Ok(Self { columns, ..section.config })
     }
 }

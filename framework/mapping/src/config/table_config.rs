@@ -89,6 +89,7 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
              = \"tombstone\" to delete the row with their key, or delete = \"none\" to skip them"
         ));
     }
+
     if rules.key == OptionRule::Not && !config.key.is_empty() {
         return Err(format!(
             "mode = {mode:?} takes no key, because every record becomes a row; set mode = \"upsert\", or \
@@ -98,6 +99,7 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
         return Err("key_from without key: set key to the key columns".to_owned());
     }
+
     if rules.tombstone == OptionRule::Not && config.delete == Some(TombstoneAction::Tombstone) {
         return Err(format!(
             "delete = \"tombstone\" requires {}; with mode = {mode:?}, set it to \"none\" or remove it",

@@ -69,9 +69,11 @@ impl<'t> PlaceholderValues<'t> {
             }
         }
         append(&mut parts, rest);
+
         if parts.iter().any(String::is_empty) {
             return Err(format!("table = {template:?} gives an empty name for topic {:?}", self.original));
         }
+
         // The first of three parts names the database.
         let skipped = usize::from(is_qualified && parts.len() == 3);
         let mut parts = parts.into_iter().skip(skipped);
@@ -111,6 +113,7 @@ impl<'t> PlaceholderValues<'t> {
         if word == "topic" {
             return Ok(topic);
         }
+
         if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
             return Err(format!(
                 "${{{word}}} in table: the table name cannot depend on the record, because tables are checked \
@@ -120,6 +123,7 @@ impl<'t> PlaceholderValues<'t> {
         if let Some(group) = pattern.and_then(|pattern| pattern.group(original, word)) {
             return Ok(group);
         }
+
         let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
         let Some(index) = index.and_then(|digits| digits.parse::<isize>().ok()) else {
             let groups = match pattern {
@@ -131,6 +135,7 @@ impl<'t> PlaceholderValues<'t> {
                  group of the topic's pattern ({groups})"
             ));
         };
+
         let part = match usize::try_from(index) {
             Ok(nth) => topic.split('.').nth(nth),
             Err(_) => topic.rsplit('.').nth(index.unsigned_abs() - 1),

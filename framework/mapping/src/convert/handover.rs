@@ -37,6 +37,7 @@ impl ColumnConverter {
         if offered == Some(true) {
             return Ok(());
         }
+
         out.truncate(start);
         match *value {
             // This is the result of `encode_untyped` for a value from JSON, without the cost of the call.
@@ -77,6 +78,7 @@ impl ColumnConverter {
         if !self.takes_typed {
             return None;
         }
+
         Some(match *value {
             Value::Time(kind, count) => take(self.typed_time(kind, count)?),
             // What any other value means for a time column depends on the column's `ColumnReadOptions`.

@@ -272,6 +272,7 @@ impl ColumnConverter {
         } else if field.schema.is_none() && !source.is_debezium() {
             return self.keeps_plain_values;
         }
+
         let fits_column = matches!(
             (&field.value, self.class),
             (Value::Quoted(_) | Value::Text(_), Class::Text)
@@ -284,6 +285,7 @@ impl ColumnConverter {
                     LogicalType::Float32 | LogicalType::Float64 | LogicalType::Year
                 )
         };
+
         fits_column
             && self.is_idle
             && self.takes_typed

@@ -23,11 +23,13 @@ impl ColumnConverter {
         if self.form.reading.is_some() {
             return Ok(Value::Json(raw));
         }
+
         let (arena, is_string) = (context.arena, raw.starts_with('"'));
         let encoding = schema.map(|schema| &schema.element().map_or(schema, |element| &**element).encoding);
         let may_be_encoded =
             is_string && context.source.is_debezium() && (self.jdbc.is_none() || schema.is_none());
         let ambiguous = |what| Err(ConversionError::new(Reason::WrongType, what));
+
         match (self.conversion, encoding) {
             (Some(ValueConversion::Decimal(scale)), None | Some(Encoding::Plain | Encoding::Bytes))
                 if is_string =>

@@ -35,6 +35,7 @@ impl ColumnConverter {
             },
             _ => *field,
         };
+
         let converted = match value {
             Value::Null => return Value::Null,
             _ if self.form.reading == Some(ValueInterpretation::JsonText) => {
@@ -49,6 +50,7 @@ impl ColumnConverter {
             }
             _ => self.scalar(value, schema, context),
         };
+
         match converted {
             Ok(value) if self.rounds => self.round(value, arena),
             Ok(value) => value,
@@ -105,10 +107,12 @@ impl ColumnConverter {
         if let Some(converted) = self.jdbc.and_then(|jdbc| self.like_jdbc(jdbc, value, schema, context)) {
             return converted;
         }
+
         let value = match &self.time_format {
             Some(format) => self.formatted_time(format, value, schema, context.arena)?,
             None => value,
         };
+
         let special = if value.is_string() {
             self.non_finite(value, schema, context)
                 .or_else(|| self.special_time_string(value, schema, context))
@@ -119,6 +123,7 @@ impl ColumnConverter {
             Some(converted) => converted?,
             None => self.ordinary(value, schema, context)?,
         };
+
         if self.conversion == Some(ValueConversion::Date) {
             self.day_only(converted, context.arena)
         } else {
@@ -173,6 +178,7 @@ impl ColumnConverter {
             (Some(ValueConversion::Enum), _) => self.enum_label(arena.json(value), arena),
             (Some(ValueConversion::Set), _) => self.set_members(arena.json(value), arena),
             _ if self.form.reading.is_some() => Ok(unchanged(value, arena)),
+
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were in UTC.
             (_, Encoding::Instant(unit)) if is_debezium => {
                 self.decode(value, &Encoding::LocalTimestamp(*unit), arena)
@@ -204,6 +210,7 @@ impl ColumnConverter {
         if !is_float_field && (!has_words || is_decimal) {
             return None;
         }
+
         let raw = context.arena.json(value);
         let is_float_word = is_float_field && matches!(raw, "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"");
         // For a decimal, `Infinity` is also valid base64.
@@ -212,6 +219,7 @@ impl ColumnConverter {
                 || self.conversion == Some(ValueConversion::Number)
                 || schema.is_some_and(|schema| matches!(schema.encoding, Encoding::Plain | Encoding::Float32))
         };
+
         let found = match raw {
             _ if is_float_word && self.nulls_non_finite => return Some(Ok(Value::Null)),
             // A text or JSON column would take the word for a string.

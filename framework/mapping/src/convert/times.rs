@@ -130,6 +130,7 @@ impl ColumnConverter {
         if self.is_number() {
             return None;
         }
+
         // The largest markers mean the same in every unit.
         if self.is_moment()
             && let Some(infinity) =
@@ -137,6 +138,7 @@ impl ColumnConverter {
         {
             return Some(Ok(self.infinite_time(infinity)));
         }
+
         let declared = schema.map(|schema| &schema.encoding);
         let kind = match (self.form.unit(), declared) {
             (Some(unit), _) => self.time_kind(unit),
@@ -221,6 +223,7 @@ impl ColumnConverter {
         if nanos % 100 == 0 {
             return None;
         }
+
         // Oracle and integer columns can hold any number of nanoseconds. There, only the two days that
         // commonly stand for "no start" and "no end" are evidence of an overflow.
         let has_overflowed =
@@ -274,6 +277,7 @@ impl ColumnConverter {
         if !self.is_time() || self.form.reading.is_some() {
             return None;
         }
+
         // With time.precision.mode=isostring, a Z follows every value although it has no time zone.
         let has_false_zone = is_unzoned
             || (!has_schema && text.ends_with('Z') && !text.bytes().any(|byte| matches!(byte, b'T' | b' ')));
@@ -282,6 +286,7 @@ impl ColumnConverter {
         if !has_false_zone && !is_year_0 {
             return None;
         }
+
         let text = if has_false_zone { text.trim_end_matches('Z') } else { &text };
         Some(self.iso_time(&format!("{}{text}", if is_year_0 { "+" } else { "" }), arena))
     }
@@ -308,6 +313,7 @@ impl ColumnConverter {
         if !is_temporal && !((is_text || self.is_number()) && (is_declared || looks_structured())) {
             return None;
         }
+
         Some(match structured::read(raw).filter(|_| self.form.reading.is_none())? {
             StructuredTime::Duration(duration) if self.is_number() => Ok(Value::Int(duration.micros()?)),
             _ if self.is_number() => return None,
@@ -353,6 +359,7 @@ impl ColumnConverter {
             && source.is_debezium()
             && self.conversion != Some(ValueConversion::Date)
             && value::integer::<i32>(raw).is_ok();
+
         Ok(Some(match (self.times, source) {
             _ if is_days => EpochUnit::Days,
             (Some(EpochUnitOption::EpochS), _) => EpochUnit::Seconds,
@@ -390,6 +397,7 @@ impl ColumnConverter {
         let (arena, raw) = (context.arena, context.arena.json(value));
         let Some(unit) = self.unit(raw, context.source)? else { return Ok(value) };
         let kind = self.time_kind(unit);
+
         if !context.source.is_debezium() {
             return self.time(value, if self.is_moment() { TimeKind::Instant(unit) } else { kind }, arena);
         }
@@ -400,6 +408,7 @@ impl ColumnConverter {
         {
             return self.time(value, kind, arena);
         }
+
         let shorter: Vec<String> = shorter_units(unit)
             .map(|unit| format!("as = {:?}", ValueInterpretation::Epoch(unit).name()))
             .collect();

@@ -43,9 +43,11 @@ impl<T: Table> TableFactory<T> {
         let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
         let bare =
             TableMappingSection { config, rows: section.rows.clone(), ..TableMappingSection::default() };
+
         let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
         (mapping.mode, mapping.section) = (section.config.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
+
         // Mark the fields that this mapping will use, so that other mappings do not need columns for them.
         for keys in section.columns.values().map(|keys| &keys.value) {
             for place in &keys.from {
@@ -62,6 +64,7 @@ impl<T: Table> TableFactory<T> {
                 }
             }
         }
+
         (mapping.absent, mapping.table_factory) = (Some(name), Some(self));
         Ok(TableRoute::Write(Box::new(mapping)))
     }
@@ -117,6 +120,7 @@ impl<T: Table> TopicRoutes<T> {
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
         let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
         self.mappings().find(|mapping| needs(mapping))?;
+
         let arena = RecordArena::default();
         let (mut router, mut key, mut has_schema) = (RecordRouter::new(self, &arena), None, false);
         for record in records {
@@ -135,6 +139,7 @@ impl<T: Table> TopicRoutes<T> {
                 return None;
             }
         }
+
         Some(format!(
             "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
              Remove this option; {}",

@@ -358,6 +358,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             }
             fields[at].1.push(JsonNode { raw, schema });
         };
+
         for object in objects {
             if let Some(schema) = object.schema {
                 let members = self.by_value.and_then(|_| json::fields(object.raw).ok());

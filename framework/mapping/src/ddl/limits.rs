@@ -26,6 +26,7 @@ pub(super) fn refusal(
     if let Some(why) = table.and_then(|name| table_name_error(name, dialect)) {
         return Some(why + "; choose another name with table = \"...\"");
     }
+
     if let Some((name, why)) = column_name_error(layout, existing, dialect) {
         // The field's name is inserted only where it needs no quotes.
         let is_plain = name.len() < 64 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -34,12 +35,14 @@ pub(super) fn refusal(
             "{why}; choose another column name, and map it with columns.<column> = \"row.{field}\""
         ));
     }
+
     let (columns, most) = (existing.len() + layout.columns.len(), dialect.ddl.columns_max);
     if columns > most {
         return Some(format!(
             "it would have {columns} columns, and the database allows {most}; {FEWER_COLUMNS}"
         ));
     }
+
     let why = key_error(layout, dialect)?;
     Some(why + "; list other key columns with key = [\"...\"], or create the table yourself")
 }

@@ -87,6 +87,7 @@ impl<T: Table> TopicMappings<T> {
     ) -> Option<(usize, TableAlteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
         let table_factory = topic.mappings().find(|mapping| mapping.section.manages())?.table_factory?;
+
         let arena = RecordArena::default();
         let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
@@ -98,6 +99,7 @@ impl<T: Table> TopicMappings<T> {
                 }
                 Ok(())
             });
+
             // Create tables first, because a new table may take fields for which another table would
             // otherwise get columns.
             needs.sort_by_key(|need| need.mapping.absent.is_none());

@@ -77,6 +77,7 @@ pub async fn read_ddl_plan<D: Database>(
             }
         }
     }
+
     Ok(Box::new(PlannedTables {
         factory: D::TABLE_FACTORY,
         config: Arc::new(config),
@@ -173,12 +174,14 @@ impl<T: Table> PlannedTables<T> {
         let mut can_continue = true;
         let mappings = self.factory.without_tables(&self.config, topic)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+
         for mapping in routes.mappings() {
             let Some(name) = table_name(&mapping.section, topic) else { continue };
             let missing = self.tables.get(&name).map(|table| missing_columns(&mapping.section, &**table));
             if missing.as_ref().map_or(mapping.section.creates, Vec::is_empty) {
                 continue;
             }
+
             let mut layout = match self.factory.sampled_layout(routes, mapping, records) {
                 Ok(Some(sampled)) => sampled.layout,
                 Ok(None) => continue,
@@ -190,6 +193,7 @@ impl<T: Table> PlannedTables<T> {
                     continue;
                 }
             };
+
             match missing {
                 Some(missing) => {
                     layout.columns.retain(|column| missing.contains(&column.name));
@@ -235,11 +239,13 @@ impl<T: Table> PlannedTables<T> {
         let mapping = routes.sections[index].mapping().filter(|mapping| mapping.absent.is_none());
         let Some(mapping) = mapping else { return Ok(()) };
         let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
+
         let arena = RecordArena::default();
         let mut unknown = self.examine(routes, mapping, records, &arena);
         if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
             csv.add_types(&mut unknown.rows, records, &arena);
         }
+
         // A column with a similar name needs an option, which the record's error names.
         let has_column = |field: &str| {
             let mut columns = mapping.table.columns().iter();
@@ -248,6 +254,7 @@ impl<T: Table> PlannedTables<T> {
                     column.name == field || messages::naming_option(field, &column.name).is_some()
                 })
         };
+
         let factory = self.factory;
         let by_value = |values: &[JsonNode<'_>], is_debezium| factory.type_of(values, is_debezium);
         let mut evidence =
@@ -257,6 +264,7 @@ impl<T: Table> PlannedTables<T> {
         for (field, _) in declared.filter(|(field, _)| !unknown.names.contains(field)) {
             evidence.elsewhere.add(std::slice::from_ref(field));
         }
+
         // The error for a change event in a mapping of another format is the record's own error.
         self.add_columns(&name, evidence.field_columns(&has_column).unwrap_or_default());
         Ok(())

@@ -79,6 +79,7 @@ impl<T: Table> TableFactory<T> {
         let (mut router, mut inputs, mut bad) =
             (RecordRouter::new(topic, &arena), column_inputs(mapping), None);
         inputs.by_value = Some(&by_value);
+
         for record in records {
             let walked = router.route(record, &mut |step| {
                 if step.action == RowAction::Write && std::ptr::eq(step.mapping, mapping) {
@@ -92,6 +93,7 @@ impl<T: Table> TableFactory<T> {
             });
             bad = bad.or(walked.err());
         }
+
         if inputs.rows.is_empty() {
             return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
         }
@@ -100,6 +102,7 @@ impl<T: Table> TableFactory<T> {
                 "no record gives the type of the expression in columns.{column}; create the table yourself"
             ));
         }
+
         if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
             csv.add_types(&mut inputs.rows, records, &arena);
             inputs.values.clone_from(&inputs.rows);

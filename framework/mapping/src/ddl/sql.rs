@@ -59,11 +59,13 @@ impl TableLayout {
     ) -> String {
         let parts = name.schema.iter().filter(|_| dialect.ddl.has_schemas).chain([&name.table]);
         let table = parts.map(|part| dialect.identifier(part)).collect::<Vec<_>>().join(".");
+
         let line = |nth| {
             let null = if nth < self.key { " NOT NULL" } else { "" };
             format!("{} {}{null}", self.name(nth, dialect), self.type_name(nth, dialect))
         };
         let mut lines: Vec<String> = (0..self.columns.len()).map(line).collect();
+
         let key = (0..self.key).map(|nth| self.name(nth, dialect)).collect::<Vec<_>>().join(", ");
         let mut index = String::new();
         match dialect.ddl.plain_index {
@@ -77,6 +79,7 @@ impl TableLayout {
                 index = format!("CREATE INDEX {name} ON {table} ({key});\n");
             }
         }
+
         let mut sql = format!("CREATE TABLE {table} (\n");
         for (nth, line) in lines.iter().enumerate() {
             let comma = if nth + 1 < lines.len() { "," } else { "" };

@@ -27,6 +27,7 @@ impl ColumnType {
             (SchemaType::Bytes, _) => Self::Bytes,
             (SchemaType::Decimal { precision, scale }, _) => Self::Scaled(precision, scale),
             (SchemaType::VariableDecimal, _) => Self::AnyDecimal,
+
             (SchemaType::Day, _) => Self::Date,
             (SchemaType::TimeOfDay, _) => Self::Time,
             (SchemaType::LocalTimestamp, _) => Self::LocalTimestamp,
@@ -38,6 +39,7 @@ impl ColumnType {
             (SchemaType::Interval, Encoding::Duration(EpochUnit::Seconds)) => Self::Seconds,
             (SchemaType::Interval, Encoding::Duration(_)) => Self::CountedSpan,
             (SchemaType::Interval, _) => Self::IsoSpan,
+
             (SchemaType::Uuid, _) => Self::Uuid,
             (SchemaType::Bits(length @ 1..=4096), _) => Self::Bits(length),
             (SchemaType::Bits(_), _) => Self::Bytes,

@@ -141,6 +141,7 @@ impl DeclaredTable {
                 ..DeclaredColumn::default()
             }
         };
+
         Self {
             name: NAME.to_owned(),
             columns: statement.parameters.iter().map(column).collect(),

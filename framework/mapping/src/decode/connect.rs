@@ -55,17 +55,20 @@ impl<'b> EnvelopeReader<'b> {
         if let Some(payload) = self.frames.iter().rev().find_map(|frame| frame.payload(bytes, context)) {
             return Ok(Some(payload));
         }
+
         let members = json::fields(json::utf8(bytes)?).unwrap_or_default();
         let (2, Some(text), Some(raw)) =
             (members.len(), json::member(&members, "schema"), json::member(&members, "payload"))
         else {
             return Ok(None);
         };
+
         let parse = if self.shares_schemas { shared_schema } else { Schema::from_connect_json };
         let schema = match parse(text)? {
             None if text != "null" => return Ok(None),
             schema => schema.map(|schema| context.arena.keep_connect_schema(schema, text.len())),
         };
+
         let (before, rest) = bytes.split_at(raw.as_ptr().addr() - bytes.as_ptr().addr());
         if self.frames.len() == FRAMES_MAX {
             self.frames.remove(0);

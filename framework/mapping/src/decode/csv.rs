@@ -178,6 +178,7 @@ impl CsvFormat {
                 *rest = after;
                 continue;
             }
+
             let after =
                 rest.strip_prefix("\r\n").or(rest.strip_prefix(LINE_ENDS)).or(rest.is_empty().then_some(""));
             *rest = after.ok_or_else(|| {
@@ -189,6 +190,7 @@ impl CsvFormat {
             })?;
             return Ok(line);
         }
+
         Err(format!(
             "has more values than the {} listed in fields; a value that contains the delimiter must be \
              quoted, and a new last field must be added to fields and made optional",

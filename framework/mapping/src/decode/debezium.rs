@@ -197,9 +197,11 @@ pub(crate) fn is_unavailable(raw: &str) -> bool {
         r#"{\"__debezium_unavailable_value\":\"__debezium_unavailable_value\"}"#,
     ];
     const LONGEST: usize = 1024;
+
     if !(PLACEHOLDER.len()..LONGEST).contains(&raw.len()) {
         return false;
     }
+
     let is_string = |raw: &str| {
         raw.strip_prefix('"')
             .and_then(|raw| raw.strip_suffix('"'))

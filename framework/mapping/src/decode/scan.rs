@@ -175,6 +175,7 @@ fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
             }
             _ => at = scalar_end(bytes, at - 1)?,
         }
+
         while is_complete {
             match next(bytes, &mut at)? {
                 b',' => is_complete = false,
@@ -183,6 +184,7 @@ fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
                 _ => open /= 2,
             }
         }
+
         if closer(open) == b'}' {
             expect(bytes, &mut at, b'"')?;
             at = string_end(bytes, at)?;

@@ -161,6 +161,7 @@ impl Schema {
         if depth > DEPTH_MAX {
             return Err("is nested more than 32 levels deep");
         }
+
         let name = tree["name"].as_str();
         let below = |tree: &Value| Self::from_connect_tree(tree, depth + 1);
         let base = type_of(tree).ok_or("has an unknown type")?;

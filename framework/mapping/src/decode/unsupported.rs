@@ -41,6 +41,7 @@ fn explain_known_beginning(bytes: &[u8]) -> Option<RecordError> {
         );
         return Some(RecordError { message, ..not_json(bytes, "") });
     }
+
     let what = match bytes {
         _ if is_glue_frame(bytes) => {
             "it begins like a record of the AWS Glue Schema Registry, which is not configured. Set url = \

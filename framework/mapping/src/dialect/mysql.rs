@@ -141,6 +141,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::Float => "float",
         ColumnType::Double => "double",
         ColumnType::Boolean => "boolean",
+
         ColumnType::Date => "date",
         ColumnType::Time => "time(6)",
         ColumnType::LocalTimestamp => "datetime(6)",
@@ -151,6 +152,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::IsoSpan => "varchar(64)",
         ColumnType::CountedSpan => "bigint",
         ColumnType::Seconds => "decimal(21,9)",
+
         ColumnType::Uuid => "char(36)",
         ColumnType::Bits(_) | ColumnType::Bytes => "longblob",
         ColumnType::Text | ColumnType::JsonText => "longtext",

@@ -103,6 +103,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::Float => "real",
         ColumnType::Double => "double precision",
         ColumnType::Boolean => "boolean",
+
         ColumnType::Date => "date",
         ColumnType::Time => "time",
         ColumnType::LocalTimestamp => "timestamp",
@@ -112,6 +113,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::IsoSpan => "interval",
         ColumnType::CountedSpan => "interval",
         ColumnType::Seconds => "interval",
+
         ColumnType::Uuid => "uuid",
         ColumnType::Bytes => "bytea",
         ColumnType::Text | ColumnType::JsonText => "text",

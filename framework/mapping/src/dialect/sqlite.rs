@@ -88,6 +88,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::Float => "REAL",
         ColumnType::Double => "DOUBLE",
         ColumnType::Boolean => "BOOLEAN",
+
         ColumnType::Date => "DATE",
         ColumnType::Time => "TIME",
         ColumnType::LocalTimestamp => "TIMESTAMP",
@@ -97,6 +98,7 @@ fn type_name(of: ColumnType) -> String {
         ColumnType::IsoSpan => "TEXT",
         ColumnType::CountedSpan => "BIGINT",
         ColumnType::Seconds => "TEXT",
+
         ColumnType::Uuid => "UUID",
         ColumnType::Bits(_) | ColumnType::Bytes => "BLOB",
         ColumnType::Text | ColumnType::JsonText => "TEXT",

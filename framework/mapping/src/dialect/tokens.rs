@@ -100,9 +100,11 @@ impl SqlDialect {
         let (rules, mut characters) = (&self.lexical, text.chars());
         let first = characters.next()?;
         let (second, third) = (characters.next().unwrap_or(' '), characters.next().unwrap_or(' '));
+
         let name = |from: usize| text[from..].find(|c| !is_name_char(c)).map_or(text.len(), |end| from + end);
         let until = |from: usize, end: &str| Some(from + text[from..].find(end)? + end.len());
         let line = || until(1, "\n").or(Some(text.len()));
+
         let (kind, length) = match (first, second) {
             ('-', '-') if !rules.needs_space_after_dashes || third.is_whitespace() => (Blank, line()),
             ('#', _) if rules.has_hash_comments => (Blank, line()),
@@ -125,6 +127,7 @@ impl SqlDialect {
             _ if first.is_whitespace() => (Blank, Some(first.len_utf8())),
             _ => (Symbol, Some(first.len_utf8())),
         };
+
         Some(SqlToken { kind, text: &text[..length.unwrap_or(text.len())], is_unclosed: length.is_none() })
     }
 }

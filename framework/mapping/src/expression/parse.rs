@@ -107,6 +107,7 @@ fn single_expression(text: &str, dialect: &SqlDialect) -> Result<String, String>
         if token.is_unclosed {
             return Err("a quote or a comment in sql is not closed".to_owned());
         }
+
         let word = token.text;
         match word {
             "(" | "[" => depth += 1,
@@ -115,6 +116,7 @@ fn single_expression(text: &str, dialect: &SqlDialect) -> Result<String, String>
             "," | ";" => return Err(format!("sql must be a single expression; remove the {word:?}")),
             _ => {}
         }
+
         let is_comment = token.is_space_or_comment() && !word.trim().is_empty();
         match word.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
             Some(name) if dialect.lexical.reads_unknown_names_as_strings => {
@@ -123,6 +125,7 @@ fn single_expression(text: &str, dialect: &SqlDialect) -> Result<String, String>
             _ => expression.push_str(if is_comment { " " } else { word }),
         }
     }
+
     match expression.trim() {
         "" => Err("sql is empty; write for instance sql = \"lower(:email)\"".to_owned()),
         _ if depth > 0 => Err(UNBALANCED.to_owned()),

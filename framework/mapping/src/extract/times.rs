@@ -62,10 +62,12 @@ impl TimeOutput {
             form.reading =
                 Some(ValueInterpretation::Epoch(unit.ok_or(ConversionError::new(Reason::WrongType, what))?));
         }
+
         let midnight = value::wall_time::date(text.as_bytes()).map(|_| format!("\"{text}T00:00\""));
         let raw = midnight.as_deref().unwrap_or(raw);
         let day = || value::wall(raw, 6, &form).map(|micros| micros.div_euclid(DAY));
         let instant = || value::instant(raw, 6, &form);
+
         Ok(match self {
             // The days of any 64-bit number of microseconds fit in 32 bits.
             Self::Date => iso::date(day()? as i32),

@@ -31,6 +31,7 @@ pub(super) fn is_incomplete(row: &Object<'_>, schema: &Schema, section: &TableMa
 pub(super) fn complete(row: JsonNode<'_>, section: &TableMappingSection) -> Result<String, RecordError> {
     let declared = row.schema.and_then(Schema::fields).filter(|_| row.raw.starts_with('{'));
     let Some((schema, declared)) = row.schema.zip(declared) else { return Ok(row.raw.to_owned()) };
+
     let members = HashMap::<_, _>::from_iter(json::members(row.raw)?);
     let mut fields = Vec::with_capacity(declared.len());
     for (name, of) in declared {
@@ -47,6 +48,7 @@ pub(super) fn complete(row: JsonNode<'_>, section: &TableMappingSection) -> Resu
             }
             (None, None) => "null",
         };
+
         // Only a flattened object has fields that fill columns.
         let value = complete(JsonNode { raw, schema: section.flatten.as_ref().map(|_| &**of) }, section)?;
         fields.push(format!("{}:{value}", json::string(name)));

@@ -112,6 +112,7 @@ impl RowFlattener {
                 field.map(|field| (name.clone().into(), UnmappedFieldPart::Whole(arena.json(field.value)))),
             );
         }
+
         let mut row = FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new() };
         for (name, rest) in closed {
             let projection =
@@ -124,6 +125,7 @@ impl RowFlattener {
             };
             row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
         }
+
         for slot in row.nulls.into_iter().filter(|slot| !self.key_slots.contains(slot)) {
             fields.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
         }
@@ -162,10 +164,12 @@ impl<'b> FlatteningPass<'_, 'b> {
                 return Ok(None);
             }
         }
+
         if !node.raw.starts_with('{') || !flattener.opens(name) {
             return projection
                 .map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| parts.unmapped(node.raw));
         }
+
         let mut unmapped = Vec::new();
         for (inner, raw) in json::members(node.raw)? {
             let projection = if let Some(Projection::Below(fields)) = projection {
@@ -194,9 +198,11 @@ impl<'b> FlatteningPass<'_, 'b> {
         let Some(slot) = slot else {
             return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(name)));
         };
+
         if self.flattener.keeps_unmapped && self.fields.values[slot].is_some() {
             return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
         }
+
         let schema = node.schema.or_else(|| self.schema?.field(name));
         if self.fields.values[slot].replace(JsonNode { schema, ..node }.into()).is_some() {
             let message = format!(

@@ -118,10 +118,12 @@ impl NameMatcher {
         if let Some(column) = self.near_miss(field, is_filled) {
             return Some((Vec::new(), column));
         }
+
         let prefix = format!("{field}{}", joint?);
         if self.with_prefix(&prefix).is_empty() {
             return None;
         }
+
         let within = |inner: &str, left: &UnmappedFieldPart<'_>| {
             let (mut path, column) =
                 self.near_miss_within(&format!("{prefix}{inner}"), left, joint, is_filled)?;

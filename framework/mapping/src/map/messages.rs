@@ -30,6 +30,7 @@ pub(crate) fn without_column<T: Table>(
         };
         return format!("{what} {has} no parameter in sql ({advice})");
     }
+
     let message = format!("{what} {has} no column in {}", mapping.table.display());
     if is_change_event(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
@@ -50,6 +51,7 @@ pub(crate) fn without_column<T: Table>(
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
         return message + &explanation;
     }
+
     let first = match mapping.section.config.by_name {
         Some(false) => "map it in columns".to_owned(),
         _ => format!(

@@ -52,6 +52,7 @@ impl<T: Table> Mapping<T> {
             }
             _ => None,
         });
+
         objects.chain(self.insert_only_warnings().into_iter().map(warning))
     }
 

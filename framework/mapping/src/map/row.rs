@@ -280,6 +280,7 @@ impl<'b> RowBuilder<'b> {
                  the source table";
             return Err(RecordError::new(Reason::Rejected, message));
         }
+
         if mapping.section.is_debezium {
             self.restore_omitted_nulls(step);
         }
@@ -293,9 +294,11 @@ impl<'b> RowBuilder<'b> {
                 self.cells[*column].get_or_insert(Value::Null);
             }
         }
+
         if mapping.section.is_debezium && mapping.mode.folds() {
             self.check_documents_are_complete(step)?;
         }
+
         let has_outer_fields = mapping.checks_nested_fields && mapping.section.rows.is_some();
         if mapping.unknown == UnknownFieldPolicy::Ignore
             || (self.fields.unmapped.is_empty() && !has_outer_fields)
@@ -418,6 +421,7 @@ impl<'b> RowBuilder<'b> {
             self.cells.iter().enumerate().filter_map(|(column, cell)| cell.as_ref().map(|_| column));
         let at = groups.index_for(self.cells.len(), carried);
         let group = groups.group_mut(at);
+
         group.begin_row();
         for nth in 0..group.columns.len() {
             let column = group.columns[nth];
@@ -431,6 +435,7 @@ impl<'b> RowBuilder<'b> {
                     .inspect_err(|_| group.drop_row())?,
             }
         }
+
         Ok(RowPosition { group: at, row: group.len() - 1 })
     }
 

@@ -106,6 +106,7 @@ impl<'b> RowFields<'b> {
         if !self.assignments.first().is_some_and(|first| Rc::ptr_eq(&first.list, &row.list)) {
             self.select_assignment(&row.list, mapping);
         }
+
         let assignment = &self.assignments[0];
         for (slot, field) in self.values.iter_mut().zip(&assignment.fields) {
             match *field {
@@ -115,6 +116,7 @@ impl<'b> RowFields<'b> {
                 None => *slot = None,
             }
         }
+
         self.unmapped.clear();
         for nth in &assignment.unmapped {
             self.unmapped
@@ -129,6 +131,7 @@ impl<'b> RowFields<'b> {
             };
             self.unmapped.extend(rest.map(|rest| (Cow::Owned(mapping.slots[*slot].clone()), rest)));
         }
+
         assignment.ambiguity.clone().map_or(Ok(()), Err)
     }
 

@@ -94,11 +94,13 @@ impl<T: Table> RowStep<'_, '_, T> {
         {
             return None;
         }
+
         // With the transform ReadToInsertEvent, a snapshot event has the operation of an insert.
         let operation = self.operation();
         if matches!(operation, Some("u" | "d")) {
             return None;
         }
+
         let mark = self.snapshot_mark();
         let is_full = mark.is_some_and(|mark| FULL_SNAPSHOT.contains(&mark));
         let is_incremental =

@@ -375,6 +375,7 @@ impl<T: Table> Mapping<T> {
         if keys.from.iter().all(may_lack) && !keys.optional {
             self.places.push((index, keys.from.clone()));
         }
+
         let takes_bytes = self.table.columns()[index].takes == AcceptedValueKind::Bytes;
         let mut source = |place: &FieldPath| match self.source(place) {
             ColumnSource::Key(path) if path.is_empty() && takes_bytes => ColumnSource::KeyBytes,

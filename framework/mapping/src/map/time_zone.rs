@@ -79,6 +79,7 @@ impl<T: Table> Mapping<T> {
                 zone.name()
             ));
         }
+
         let (zone, computations) = self.table.objects().iter().find_map(|object| match object {
             TableObject::OtherTimeZone { zone, computations } => Some((zone, computations)),
             _ => None,
@@ -89,6 +90,7 @@ impl<T: Table> Mapping<T> {
         if expressions.chain(statement).any(|sql| statement_may_use_zone(&sql)) {
             affected.push("the option sql".to_owned());
         }
+
         (!affected.is_empty()).then(|| {
             format!(
                 "the sink's sessions use UTC, but the database's time zone is {}. That can change the times \

@@ -43,6 +43,7 @@ impl<T: Table> TopicMappings<T> {
                 cells: Vec::new(),
                 adds: Vec::new(),
             };
+
             for (index, column) in mapping.table.columns().iter().enumerate() {
                 row.encoded(step, index)?;
                 let cells =
@@ -54,6 +55,7 @@ impl<T: Table> TopicMappings<T> {
             effects.push(effect);
             Ok(())
         });
+
         outcome.map(|()| effects).map_err(|bad| (*bad).into())
     }
 }

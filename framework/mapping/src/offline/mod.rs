@@ -199,6 +199,7 @@ impl<T: Table> TableFactory<T> {
         if section.write_mode == WriteMode::Skip {
             return Ok(TableRoute::Skip(section.when));
         }
+
         let table = match &section.sql {
             Some(sql) => {
                 let statement = Statement::of(&sql.value, &section, self.dialect)
@@ -213,6 +214,7 @@ impl<T: Table> TableFactory<T> {
                 table
             }
         };
+
         let with_parameters = |expression: ParsedExpression| {
             let declared =
                 DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.dialect);

@@ -67,6 +67,7 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
             && converter.form.zone.as_ref().is_some_and(is_mistaken)
     };
     let column = (0..mapping.converters.len()).find(is_affected)?;
+
     let fix = match Zone::find(server) {
         Ok(_) => format!("set zone = {server:?}"),
         Err(_) => "set zone to the IANA name of the server's zone".to_owned(),
@@ -89,6 +90,7 @@ impl MisreadDetector {
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
+
         let (mapping, slots) = (step.mapping, slots(step, arena).unwrap_or_default());
         let is_debezium = mapping.section.is_debezium;
         let writer = if is_debezium {
@@ -96,12 +98,14 @@ impl MisreadDetector {
         } else {
             ValueProducerKind::Generic
         };
+
         for (column, converter) in columns(mapping) {
             let mut sources = mapping.sources[column].iter().flat_map(ColumnSource::each);
             let Some(node) = sources.find_map(|source| find(step, &slots, column, source)) else { continue };
             if is_unavailable(node.raw) {
                 continue;
             }
+
             let is_array = converter.detail.element.is_some();
             let values = if is_array { node.elements().unwrap_or_default() } else { vec![node] };
             for node in values {

@@ -17,6 +17,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
     let upserts = topic.mappings().filter(|mapping| mapping.mode == Mode::Upsert).count();
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);
+
     // For each mapping, a column that its first row omits, or `None` once it has had a complete row.
     let mut omitted = BTreeMap::<usize, Option<usize>>::new();
     for record in records {
@@ -32,6 +33,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
             Ok(())
         });
     }
+
     let warning = |(section, column): (usize, Option<usize>)| {
         let table = &topic.sections[section].mapping()?.table;
         let (name, column) = (table.display(), &table.columns()[column?].name);

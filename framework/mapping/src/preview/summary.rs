@@ -43,6 +43,7 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
     if mapping.absent.is_some() {
         return format!("mode {mode}, into a table that is created with its first row");
     }
+
     let columns = mapping.table.columns();
     let key: Vec<&str> = mapping
         .key
@@ -56,6 +57,7 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
         .chain(mapping.merge.version.map(|column| format!(", newer by {}", columns[column].name)))
         .collect();
     let computed: String = mapping.computed_columns().map(|name| format!(", computes {name}")).collect();
+
     match key.as_slice() {
         [] => format!("mode {mode}, no key needed{computed}"),
         key => format!("mode {mode}, key ({}){merge}{computed}", key.join(", ")),

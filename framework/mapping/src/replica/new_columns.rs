@@ -18,6 +18,7 @@ pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) 
         .filter(|(_, source)| matches!(source, Some(ColumnSource::Field(slot)) if !slots.contains(slot)))
         .map(|(column, _)| table.quoted(&column.name))
         .collect();
+
     let describe = |column: &NewColumn| {
         let name = table.quoted(&column.name);
         let update =
@@ -36,6 +37,7 @@ pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) 
             update("<default>")
         )
     };
+
     Some(format!(
         "table {}: {}. If the source has since set such a column to NULL, copy the table again instead",
         table.display(),

@@ -36,6 +36,7 @@ impl<T: Table> TopicMappings<T> {
             if !routes.mappings().any(|mapping| mapping.section.is_copy()) {
                 continue;
             }
+
             for record in part.records().filter(|record| record.offset() > 0 && may_begin_snapshot(record)) {
                 let arena = RecordArena::default();
                 // A bad record has already been reported.

@@ -90,6 +90,7 @@ impl<T: Table> TopicMappings<T> {
             })
             .map(|other| other.table.display())
             .collect();
+
         // A single similar table is more likely an archive.
         (similar.len() > 1).then(|| {
             format!(

@@ -45,11 +45,13 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
             if step.mapping.absent.is_some() {
                 return step.without_table();
             }
+
             let row =
                 self.builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena));
             if let Err(bad) = row.build(step).and_then(|()| take(step, row)) {
                 return Err(complete_error(step, row, bad));
             }
+
             if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
                 // The key and the headers count too, because they are searched again for each of several
                 // values.

@@ -179,9 +179,11 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             step((RowAction::Nothing, None), None)?;
             return self.check_nothing_is_lost(mapping, value, path);
         };
+
         if mapping.replaces() {
             step((RowAction::Clear, None), None)?;
         }
+
         let write = |row| (RowAction::Write, Some(row));
         match rows.raw.as_bytes() {
             b"null" | b"[]" => step((RowAction::Nothing, None), None),
@@ -248,6 +250,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         if unmapped.is_empty() {
             return Ok(());
         }
+
         let fields: Vec<String> =
             projection::paths(&unmapped).iter().map(|path| names::field(path)).collect();
         let message = format!(

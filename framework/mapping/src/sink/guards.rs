@@ -87,6 +87,7 @@ impl<D: Database, C> TableSink<D, C> {
         else {
             return Ok(());
         };
+
         let sections = self
             .mappings
             .all_of(record.topic())
@@ -102,6 +103,7 @@ impl<D: Database, C> TableSink<D, C> {
             None if sections > 1 => "another table mapping".to_owned(),
             None => return Ok(()),
         };
+
         let message = format!(
             "truncate = \"apply\" requires a single-partition topic that is the table's only source, but \
              {other} also writes to {table}, so the rows from before the truncate cannot be identified. Set \

@@ -200,6 +200,7 @@ impl<T: Table> BatchChanges<T> {
                 if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { position };
             PendingRow { position, changes_index, operation, row }
         };
+
         if let Some((_, position)) = changes.truncate {
             static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
             rows.push(pending(
@@ -208,6 +209,7 @@ impl<T: Table> BatchChanges<T> {
                 StepRow { group: &NO_COLUMNS, index: 0, sources: &[] },
             ));
         }
+
         rows.extend(changes.order.iter().map(|row| {
             let operation = match row.set {
                 RowSet::ChangedBeforeDeletes => Operation::Find,
@@ -241,6 +243,7 @@ impl<T: Table> BatchChanges<T> {
                 && last.table_changes.target == table_changes.target
                 && last.table_changes.changes.merge.version == table_changes.changes.merge.version
         };
+
         match steps.last_mut().filter(continues) {
             _ if rows.len() == 0 => {}
             Some(last) => last.rows.extend(rows),

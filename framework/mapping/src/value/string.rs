@@ -57,6 +57,7 @@ impl TextColumnLimits {
             Some(b'{' | b'[') => return Err(wrong_type(raw)),
             _ => out.extend_from_slice(raw.as_bytes()),
         }
+
         match self.limit {
             // A text has no more characters than bytes, so most values need no counting.
             Some(limit)

@@ -365,6 +365,7 @@ mod reports {
         ] {
             assert!(instant(&text(written), 6, &ColumnReadOptions::default()).is_err(), "{written}");
         }
+
         assert!(
             ["12", "1200", "24:01", "24:00:00.000001", "12:00Z"].iter().all(|t| time_of_day(
                 &text(t),

@@ -58,6 +58,7 @@ impl TryFrom<String> for TimePattern {
                 });
             }
         }
+
         if is_quoted { Err("the format has a quote that is not closed".to_owned()) } else { Ok(Self(parts)) }
     }
 }
@@ -90,6 +91,7 @@ impl TimePattern {
             };
             text = &text[length..];
         }
+
         let [year, month, day, hour, minute, second, millis] = numbers;
         let time = ParsedTimestamp::parse(&format!(
             "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}"

@@ -32,6 +32,7 @@ pub fn statement_access(statement: &str, dialect: &SqlDialect) -> TableAccess {
         Some("with" | "merge") => &[],
         _ => return TableAccess::AnyTable,
     };
+
     let mut names = Vec::new();
     let mut depth = 0;
     for token in tokens {
@@ -48,6 +49,7 @@ pub fn statement_access(statement: &str, dialect: &SqlDialect) -> TableAccess {
             _ => {}
         }
     }
+
     if names.is_empty() { TableAccess::AnyTable } else { TableAccess::SqlNaming(names) }
 }
 

@@ -111,6 +111,7 @@ impl ColumnConverter {
         if self.class == Class::Float && (self.detail.is_single || !is_single) {
             return None;
         }
+
         let (raw, rules) = (arena.json(value), jdbc.rules);
         let float = if is_single { raw.parse::<f32>().ok()?.into() } else { raw.parse::<f64>().ok()? };
         let number = match self.class {
@@ -142,6 +143,7 @@ impl ColumnConverter {
         if self.is_text() {
             return Some(Ok(value));
         }
+
         let raw = arena.json(value);
         let text = value::text(raw).ok()?;
         let trimmed = text.trim_ascii();
@@ -149,6 +151,7 @@ impl ColumnConverter {
         // All elements of an array must have the same encoding.
         let from_hex =
             |json| Value::Formatted { json, reading: Some(ValueInterpretation::Hex), uses_zone: false };
+
         Some(Ok(match self.class {
             Class::Json if json::is_value(&text) => Value::Json(arena.keep(&text)),
             Class::Json => return Some(self.decode(value, &Encoding::Json, arena)),

@@ -72,6 +72,7 @@ fn logical(word: &str, scalar: &AvroScalar, tree: &Value) -> Option<Schema> {
             return Some(Schema::decimal(precision, scale.try_into().ok()?));
         }
         ("uuid", AvroScalar::String) => (Encoding::Plain, LogicalType::Uuid),
+
         ("date", Int) => (Encoding::Day, LogicalType::Day),
         ("time-millis", Int) => (Encoding::TimeOfDay(Milliseconds), LogicalType::TimeOfDay),
         ("time-micros", Long) => (Encoding::TimeOfDay(Microseconds), LogicalType::TimeOfDay),

@@ -121,6 +121,7 @@ impl<'b, 'o> AvroToJson<'b, 'o> {
             }
             AvroLayout::Duration => self.duration()?,
             AvroLayout::BigDecimal => self.big_decimal()?,
+
             AvroLayout::Record(fields) => self.within("{", "}", |walk| walk.record(fields))?,
             AvroLayout::Array(item) => self.within("[", "]", |walk| walk.blocks(|walk| walk.value(*item)))?,
             AvroLayout::Map(value) => self.within("{", "}", |walk| walk.blocks(|walk| walk.entry(*value)))?,

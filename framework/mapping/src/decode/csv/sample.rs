@@ -143,6 +143,7 @@ impl CsvFormat {
         let lines = self.complete_lines(records);
         let kinds: BTreeMap<&str, FieldKind> =
             self.fields.iter().enumerate().map(|(nth, name)| (name.as_str(), kind_of(&lines, nth))).collect();
+
         for row in rows.iter_mut().filter(|row| row.schema.is_none()) {
             let mut members = Vec::new();
             for (name, raw) in json::fields(row.raw).unwrap_or_default() {

@@ -80,6 +80,7 @@ impl<'f> TypeResolver<'f> {
                 names::field(address)
             )
         };
+
         // A part whose type is defined in an unavailable document is read as plain JSON.
         let is_part = self.open.len() > 1;
         let target = tree.text("$ref").and_then(|address| match self.targets.find(tree, &address) {
@@ -89,11 +90,13 @@ impl<'f> TypeResolver<'f> {
         let included = target.transpose()?.into_iter().chain(tree.list("allOf"));
         let mut parts = included.map(|part| self.read(part)).collect::<Result<Vec<_>, _>>()?;
         parts.extend([self.own(tree)?, self.one_of(tree)?]);
+
         let mut types = types(&parts);
         if types.iter().filter(|schema| schema.fields().is_some()).count() > 1 {
             types.retain(|schema| schema.fields().is_some());
             return self.joined(tree, &types, narrower);
         }
+
         let unsaid = if parts.iter().any(|part| matches!(part, PartType::Null)) {
             PartType::Null
         } else {
@@ -142,11 +145,13 @@ impl<'f> TypeResolver<'f> {
         if let Some(schema) = logical.or_else(|| Schema::primitive(&hint)) {
             return Ok(titled(schema, tree));
         }
+
         let mut words = words(tree);
         if words == ["null"] {
             return Ok(PartType::Null);
         }
         words.retain(|word| *word != "null");
+
         let properties = tree.get("properties").filter(|properties| !properties.members.is_empty());
         let schema = match (&words[..], properties) {
             ([] | ["object"], Some(properties)) => self.object(properties)?,

@@ -27,6 +27,7 @@ pub(super) fn read<'b>(
         if let Some(bit) = field.oneof.map(|oneof| 1_u64.rotate_left(oneof)) {
             oneofs = (oneofs & bit == 0).then_some(oneofs | bit)?;
         }
+
         let is_one =
             !matches!(field.count, FieldPresence::List | FieldPresence::Map) && tag.form == field.form;
         if is_one && let FieldType::Scalar(scalar) = &field.of {
@@ -43,6 +44,7 @@ pub(super) fn read<'b>(
             compound.push(item);
         }
     }
+
     compound.sort_by_key(|item| item.nth);
     complete(messages, message, &compound, values, out)
 }

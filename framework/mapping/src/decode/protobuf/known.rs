@@ -41,6 +41,7 @@ pub(super) fn shape(message: &MessageDescriptor) -> JsonForm {
     let are_single = declared.iter().zip(1..).all(|(field, number)| field.number() == number)
         && message.fields().all(|field| !field.is_list() && field.kind().as_message().is_none());
     let kinds: Vec<Declared> = message.fields().filter(|_| are_single).map(|field| field.kind()).collect();
+
     JsonForm::Known(match (message.full_name(), &kinds[..]) {
         ("google.protobuf.Struct" | "google.protobuf.ListValue", _) if declared.len() == 1 => {
             return JsonForm::Inner;
@@ -82,6 +83,7 @@ impl WellKnownType {
                 message.fields.get(nth).ok_or(UNKNOWN_NUMBER)?.read(tag, &mut wire, &mut values[nth])?;
             }
         }
+
         match (self, &values) {
             (Self::Wrapper, &[value, ..]) => Ok(value),
             (Self::Timestamp, &[Int(seconds), Int(nanos @ 0..NANOS), ..]) if MOMENTS.contains(&seconds) => {

@@ -43,6 +43,7 @@ impl ProtoSource {
         let notes = Rc::<RefCell<SchemaNotes>>::default();
         let missing = Rc::<RefCell<Vec<String>>>::default();
         let files = ImportResolver { texts, notes: Rc::clone(&notes), missing: Rc::clone(&missing) };
+
         let lacks_reference = || {
             missing.borrow().first().map(|name| {
                 if schema.file().is_some() {
@@ -55,10 +56,12 @@ impl ProtoSource {
                 )
             })
         };
+
         let mut compiler = Compiler::with_file_resolver(files);
         let pool =
             compiler.open_file(OWN).map_err(|error| unread(&error, lacks_reference()))?.descriptor_pool();
         let places = pool.all_messages().map(|message| message.full_name().to_owned()).zip(0..).collect();
+
         // A file of nothing but `import public` stands for the one that it imports.
         let file = std::iter::successors(pool.get_file_by_name(OWN), |file| {
             file.public_dependencies().next().filter(|_| file.public_dependencies().len() == 1)

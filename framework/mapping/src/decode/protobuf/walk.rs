@@ -95,12 +95,14 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
                 .map_err(refuse)?;
             return self.leaf(value, schema);
         }
+
         let mut within = self.within(message)?;
         within.in_document |= matches!(schema.encoding, Encoding::Document);
         let items = within.items(message, parts)?;
         if message.shape == JsonForm::Object {
             return within.object(message, &items);
         }
+
         let field = message
             .fields
             .get(items.last().map_or(0, |item| item.nth))
@@ -199,6 +201,7 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
                 self.pass_over(field, replaced)?;
             }
         }
+
         let in_document = self.in_document || matches!(field.schema.encoding, Encoding::Document);
         let mut walk = ProtobufToJson { out: self.out, in_document, ..*self };
         walk.out.raw("{");

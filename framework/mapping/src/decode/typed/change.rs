@@ -78,11 +78,13 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     // The key comes first, so that one round of fetches gets both schemas. Its error matters only for a row.
     let key = RecordKey::decode(record, &mut decoder);
     let value = value_of(record, &mut decoder)?;
+
     let context = ConversionContext { source: ValueProducerKind::Debezium(value.as_ref()), arena };
     let typed_key = || read_key(key.as_ref().map_err(Clone::clone)?, context);
     let Some(event) = &value else { return Ok(Change::Tombstone { key: typed_key()? }) };
     let before = |location: Option<_>| location.map(|at| read_row(event, at, "before", context)).transpose();
     let is_column = |name: &str| field_names::<R>().contains(&name);
+
     Ok(match ChangeEvent::read_for_table(event, key.as_ref().ok(), &is_column)? {
         ChangeEvent::Row(after) | ChangeEvent::Bare(after) => {
             let (op, old) = match after {

@@ -73,6 +73,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
         if self.scalar()?.field.value.is_string() {
             return self.visit_byte_sequence(visitor);
         }
+
         let elements = self.convert(&visitor, |Scalar { field, context }| {
             let node = JsonNode { raw: context.arena.json(field.value), schema: field.schema };
             match self.encoding() {
@@ -84,6 +85,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
                 _ => Err(schema_mismatch()),
             }
         })?;
+
         let length = elements.len();
         let mut elements = ElementReader { array: self, rest: elements.into_iter().enumerate() };
         let value = visitor.visit_seq(&mut elements)?;
@@ -188,6 +190,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
         if let Some(name) = names.find(|name| variants.contains(name)) {
             return visitor.visit_enum(VariantReader { name, content: self, is_field: false });
         }
+
         let mut entries = self.entries(&visitor)?;
         if entries.len() > 1 {
             entries.retain(|(_, value)| !value.value.is_null());
@@ -196,6 +199,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
             [(name, value)] => name.value.as_text().map(|name| (name, value)),
             _ => None,
         };
+
         match (only_field.filter(|(name, _)| full_name.is_none() || variants.contains(name)), full_name) {
             (Some((name, value)), _) => {
                 let is_known = variants.contains(&name);

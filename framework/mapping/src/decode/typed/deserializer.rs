@@ -170,6 +170,7 @@ impl<'de> Deserializer<'de> for ValueDeserializer<'_, '_> {
         if self.is_object() && is_document {
             return self.deserialize_map(visitor);
         }
+
         let scalar = self.scalar()?;
         let value = scalar.field.value;
         match self.encoding() {

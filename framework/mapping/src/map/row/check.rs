@@ -24,6 +24,7 @@ impl<'b> RowBuilder<'b> {
         if writes && !self.fields.unmapped.is_empty() && !self.accepts_unknown_fields {
             self.check_unmapped(step)?;
         }
+
         for column in &mapping.key {
             if let cell @ (None | Some(Value::Null)) = &self.cells[*column] {
                 let mut bad = missing_key_error(mapping, record, *column, cell.is_some());
@@ -33,15 +34,18 @@ impl<'b> RowBuilder<'b> {
                 return Err(Box::new(bad));
             }
         }
+
         if writes || mapping.section.delete_when.is_some() {
             for (column, slot) in &mapping.key_fields_in_value {
                 self.check_key_field_in_value(step, *column, *slot)?;
             }
         }
+
         if !writes {
             return Ok(());
         }
         mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
+
         for column in &mapping.constrained {
             if !matches!(self.cells[*column], None | Some(Value::Null)) {
                 continue;
@@ -185,6 +189,7 @@ impl<'b> RowBuilder<'b> {
         else {
             return Ok(());
         };
+
         let as_key = |value| {
             let mut key = Vec::new();
             append_key(&*mapping.table, column, &self.encode_to_vec(step, column, value)?, &mut key);
@@ -216,12 +221,14 @@ impl<'b> RowBuilder<'b> {
         if !concerns_one_field(found.reason) {
             return found;
         }
+
         let missing = mapping
             .constrained
             .iter()
             .filter_map(|column| self.null_or_missing_error(mapping, record, *column));
         let invalid =
             (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad));
+
         let mut messages = vec![std::mem::take(&mut found.message)];
         for other in self.unknown_fields_error(step).into_iter().chain(missing).chain(invalid) {
             if messages.len() == MESSAGES_MAX {

@@ -336,6 +336,7 @@ impl<'b> RowBuilder<'b> {
                 break;
             }
         }
+
         self.is_partial |= was_partial;
         Ok(found)
     }

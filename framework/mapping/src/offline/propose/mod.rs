@@ -244,6 +244,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
         let is_whole = self.sample.is_whole();
         fields.retain(|field| is_whole || !matches!(field.path[0].as_str(), "__deleted" | "__op"));
+
         for part in key {
             let field = fields
                 .iter_mut()
@@ -257,8 +258,10 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             }));
             self.primary.push(self.naming.column_name(&part.path[0]));
         }
+
         self.add_option("format = \"debezium\"", "upserts and deletes, by the table's primary key");
         self.add_field_columns(fields);
+
         let can_be_key = |name: &String| {
             self.columns
                 .iter()

@@ -24,6 +24,7 @@ pub(super) fn flattened<'b>(
     // The names of opened objects count too, because a column of that name would take the whole object.
     let mut uses = HashMap::<String, usize>::new();
     top.iter().for_each(|field| *uses.entry(name(field)).or_default() += 1);
+
     let mut position = 0;
     while let Some(field) = current.get(position) {
         let inner = inner_fields(field);

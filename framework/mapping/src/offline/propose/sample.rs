@@ -108,11 +108,13 @@ impl<'b> RecordSample<'b> {
             .value_of(record)
             .transpose()?
             .map_or(JsonNode { raw: "null", schema: None }, |value| value.node());
+
         self.has_envelopes |= record.framed_value() == Ok(None)
             && may_be_envelope(bytes)
             && node.raw.len() < bytes.trim_ascii().len();
         self.is_registered |= matches!(record.framed_value(), Ok(Some(_)));
         self.has_tombstones |= node.raw == "null";
+
         let nodes = match json::split_concatenated(node.raw) {
             Some(several) => several.into_iter().map(|raw| JsonNode { raw, schema: None }).collect(),
             None if node.raw == "null" => Vec::new(),
@@ -241,6 +243,7 @@ pub(super) fn fields<'b>(objects: &[JsonNode<'b>]) -> Vec<SampledField<'b>> {
         }
         fields[at].values.push(JsonNode { raw, schema });
     };
+
     let mut last_schema = None;
     for object in objects {
         let schema = object.schema;
