@@ -151,6 +151,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
             let mut receiver = stop.subscribe();
             async move { receiver.wait_for(|stop| *stop).map(drop).await }
         };
+
         let mut runs = Vec::new();
         for task in tasks {
             runs.push(async {
@@ -159,6 +160,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
                 ended
             });
         }
+
         let forward_shutdown = async {
             tokio::select! {
                 () = shutdown => {}
@@ -166,6 +168,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
             }
             stop.send_replace(true);
         };
+
         let (ended, ()) = tokio::join!(join_all(runs), forward_shutdown);
         ended.into_iter().flatten().try_for_each(|(_, outcome)| outcome.into_result())?;
         self.health.sinks().clear();

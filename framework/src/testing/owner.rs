@@ -101,6 +101,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
+
         Err(ScenarioFailure::new(format!("partition {partition} to be claimed within {patience:?}"), last))
     }
 
@@ -261,6 +262,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     pub(crate) async fn settle(&mut self, parts: &[Part]) -> Result<bool, ScenarioFailure> {
         let steps = self.steps(parts);
         let settled = self.settled(&steps).await?;
+
         let mut done = Vec::new();
         for (step, settled) in steps.iter().zip(settled) {
             match settled {
@@ -286,6 +288,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                 }
             }
         }
+
         match (done.contains(&true), done.contains(&false)) {
             (true, true) => Err(ScenarioFailure::new(
                 "all partitions of a transaction to have the same outcome",

@@ -96,6 +96,7 @@ impl fmt::Display for ReportLine {
             ScenarioResult::Needless { .. } => "NEEDLESS",
         };
         write!(f, "{word:<8} {:<26} {:>6.2} s", self.scenario.name(), self.took.as_secs_f64())?;
+
         match &self.verdict {
             ScenarioResult::Passed => write!(f, "  {}", self.scenario.reason()),
             ScenarioResult::Failed(finding) => {
@@ -185,11 +186,13 @@ impl fmt::Display for Report {
                 None => Ok(()),
             };
         }
+
         let right = self.lines.iter().filter(|line| line.is_right()).count();
         writeln!(f, "conformance of {:?}: {right} of {} scenarios", self.kind, self.lines.len())?;
         for line in &self.lines {
             writeln!(f, "{line}")?;
         }
+
         if self.left_out > 0 {
             writeln!(
                 f,

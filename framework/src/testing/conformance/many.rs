@@ -106,6 +106,7 @@ async fn write_overlapping<T: Target, K: Sink<T::Store>>(
     let (mut first, mut second) =
         (subject.claimed("first", &[0]).await?, subject.claimed("second", &[1]).await?);
     let open = first.run_until(parts(0), (BeforeOrAfterCall::After, ProtocolCall::Write)).await;
+
     let (second_ended, has_second_ended) = tokio::sync::oneshot::channel::<()>();
     let write_second = async {
         let written = second.write(parts(1)).await;
@@ -123,5 +124,6 @@ async fn write_overlapping<T: Target, K: Sink<T::Store>>(
         };
         if matches!(outcome, TransactionOutcome::Committed(_)) { Ok(()) } else { first.write(parts(0)).await }
     };
+
     tokio::try_join!(write_second, finish_first).map(drop)
 }

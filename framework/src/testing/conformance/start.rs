@@ -86,6 +86,7 @@ pub async fn another_identity<T: Target, K: Sink<T::Store>>(
     let log = subject.log(1, 4);
     let mut owner = subject.claimed("a", &[0]).await?;
     owner.write(vec![subject.part(&log, 0, 0, 2)]).await?;
+
     let other = subject.owner("b").await?;
     let (topic, mine) = (subject.topic(), identity("b"));
     let foreign = [
@@ -101,6 +102,7 @@ pub async fn another_identity<T: Target, K: Sink<T::Store>>(
             || format!("{claims:?}"),
         )?;
     }
+
     owner
         .write(vec![subject.part(&log, 0, 2, 4)])
         .await
