@@ -40,6 +40,7 @@ pub(crate) async fn find(
     let mut all: Vec<_> =
         uncertain.into_iter().map(|index| (index, keys(plan, index, &targets[index]))).collect();
     all.retain(|(_, keys)| keys.len() > 1);
+
     let mut alike = alike(tx, targets, &all).await?;
     while !alike.is_empty() {
         let mut equal = equal(tx, targets, &alike).await?.into_iter();
@@ -172,6 +173,7 @@ fn queries<const KEYS: usize>(
     let places = (0..KEYS).flat_map(|key| (0..target.key.len()).map(move |nth| (key, nth)));
     let columns = places.map(|(key, nth)| format!("{} LONGTEXT PATH '$[{key}][{nth}]'", alias(key, nth)));
     let columns = columns.collect::<Vec<_>>().join(", ");
+
     let mut queries = Vec::new();
     let mut asked = String::new();
     let mut rows = rows.iter().peekable();
@@ -188,6 +190,7 @@ fn queries<const KEYS: usize>(
         if asked.len() < QUERY_BYTES && rows.peek().is_some() {
             continue;
         }
+
         asked.push(']');
         queries.push(Command::query(format!(
             "SELECT {expression} FROM JSON_TABLE('{asked}', '$[*]' COLUMNS (n FOR ORDINALITY, {columns})) AS k ORDER BY n"

@@ -39,6 +39,7 @@ fn table(key: &[String]) -> Table {
         unique: vec![unique],
         ..Table::default()
     };
+
     for name in NAMES.map(|(name, _)| name).into_iter().chain(FURTHER) {
         let kind = kind(name);
         table.columns.push(Column {

@@ -55,6 +55,7 @@ impl VerifiableDatabase for Mysql {
     async fn rules(tx: &mut Tx, table: &Table) -> Result<TableRules, Failure> {
         let columns = ask(tx, COLUMNS, table).await?;
         let real = definition::items(&table.definition, &MYSQL);
+
         let mut rules = TableRules::default();
         rules.checks = definition::checks(&real);
         rules.has_other_constraints = real.iter().any(|words| words.contains(&"FOREIGN"))
@@ -65,6 +66,7 @@ impl VerifiableDatabase for Mysql {
             let parts = index.columns.iter().map(|name| name.as_ref().filter(|_| !index.has_prefix));
             rules.add_unique_index(&table.columns, parts);
         }
+
         for (index, column) in table.columns.iter().enumerate() {
             let name = quote::identifier(&column.name);
             let found = columns.iter().find(|found| found[0] == column.name);
@@ -74,10 +76,12 @@ impl VerifiableDatabase for Mysql {
             else {
                 return Err(Failure::fatal("the table was altered; run the command again"));
             };
+
             let mut item = format!("{name} {declared}");
             if !collation.is_empty() {
                 item = format!("{item} COLLATE {}", quote::identifier(collation));
             }
+
             let default = definition::word_after(words, "DEFAULT");
             // Our session cannot create a column whose default has a zero month or day.
             let has_zero_date = (declared.starts_with("date") || declared.starts_with("timestamp"))
@@ -88,6 +92,7 @@ impl VerifiableDatabase for Mysql {
             rules.add_column(item + " NULL", default, is_generated);
             rules.set_on_update.extend(words.contains(&"UPDATE").then_some(index));
         }
+
         Ok(rules)
     }
 
@@ -125,6 +130,7 @@ impl VerifiableDatabase for Mysql {
         // A server with sql_require_primary_key demands one of temporary tables too.
         items.push("`oncesink row` bigint NOT NULL AUTO_INCREMENT PRIMARY KEY".to_owned());
         items.extend((!indexed.is_empty()).then(|| index_on(&table, indexed)));
+
         (table.schema, table.name) = (tx.database().to_owned(), name.to_owned());
         // A comparison that has failed leaves its table behind.
         let create = format!(
@@ -134,6 +140,7 @@ impl VerifiableDatabase for Mysql {
             items.join(", ")
         );
         tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
+
         (table.readable, table.auto_increment) = (true, None);
         table.unique.clear();
         table.triggers = None;

@@ -46,6 +46,7 @@ fn table(key: &[String]) -> Table {
         unique: vec![key.to_vec()],
         ..Table::default()
     };
+
     for (name, oid, modifier) in BUILT_IN.map(|(name, oid)| (name, oid, -1)).into_iter().chain(BOUNDED) {
         let kind =
             if name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(oid, modifier) };
@@ -63,6 +64,7 @@ fn table(key: &[String]) -> Table {
         add(&mut table, name.to_owned(), one);
         add(&mut table, format!("{name}[]"), array);
     }
+
     for name in
         ["money", "point", "path", "polygon", "hstore", "vector", "sparsevec", "geometry", "int4range"]
     {
@@ -73,6 +75,7 @@ fn table(key: &[String]) -> Table {
             add(&mut table, name.clone(), ColumnType::parsed(parsed, "public", name));
         }
     }
+
     table
 }
 

@@ -86,11 +86,13 @@ impl<'b> RowEncoder<'_, '_, 'b> {
             (Action::Delete, _) => Change::Delete,
             (Action::Write, _) => self.change()?,
         };
+
         let key = self.render(&mapping.key)?;
         if key.starts_with(RESERVED_PREFIX.as_bytes()) {
             let why = format!("the key would begin with {RESERVED_PREFIX:?}, which is reserved for oncesink");
             return Err(self.bad(Reason::Rejected, &why));
         }
+
         Ok(Operation {
             key,
             expiry: if change.deletes() { None } else { self.expiry()? },
@@ -159,6 +161,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
     fn fields(&self) -> Checked<FieldValues> {
         let mapping = self.mapping;
         let mut found = FieldValues { is_partial: self.row.is_partial(), ..FieldValues::default() };
+
         let mut all = Vec::new();
         if mapping.takes_all_fields {
             let wanted = |name: &str| {
@@ -174,6 +177,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         for (name, index) in &mapping.fields {
             all.push((name.clone().into(), self.value(*index)?));
         }
+
         for (name, value) in all {
             let name = name.into_owned().into_bytes();
             match value {
@@ -196,6 +200,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
             } else {
                 name.extend_from_slice(&value);
             }
+
             let end = name.len();
             name.extend_from_slice(placeholder.suffix.as_bytes());
             if let Some(separator) = &placeholder.separator

@@ -194,6 +194,7 @@ fn preview(operation: &Operation) -> Preview {
     let plain = |name: &str, value: &dyn ToString| (name.to_owned(), value.to_string());
     let field_name = |name: &[u8]| format!("fields.{}", String::from_utf8_lossy(name));
     let field = |(name, value): &Field| text(&field_name(name), value);
+
     let mut cells = vec![text("key", &operation.key)];
     cells.extend(match &operation.change {
         Change::Set(value) => vec![text("value", value)],
@@ -215,5 +216,6 @@ fn preview(operation: &Operation) -> Preview {
         Expiry::After(millis) => plain("expire_ms", &millis),
         Expiry::At(millis) => plain("expire_at_ms", &millis),
     }));
+
     if operation.change.deletes() { Preview::Delete(cells) } else { Preview::Row(cells) }
 }

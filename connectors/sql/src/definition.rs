@@ -55,6 +55,7 @@ pub fn is_constant(default: &str, dialect: &SqlDialect) -> bool {
         "unhex",
         "zeroblob",
     ];
+
     let is_known = |word: &str| WORDS.iter().any(|known| word.eq_ignore_ascii_case(known));
     is_literal(default, dialect)
         || (default.contains('(')
@@ -96,6 +97,7 @@ fn words<'t>(text: &'t str, dialect: &SqlDialect) -> Vec<&'t str> {
         // Whitespace outside of ASCII can be part of an unquoted name.
         let is_dropped = token.kind == SqlTokenKind::Blank && token.text.as_bytes()[0].is_ascii();
         let is_own_word = matches!(token.text, "(" | ",") || token.kind == SqlTokenKind::ExecutableComment;
+
         if depth == 0 {
             if !is_dropped && !is_own_word {
                 continue;
@@ -109,6 +111,7 @@ fn words<'t>(text: &'t str, dialect: &SqlDialect) -> Vec<&'t str> {
             start = end;
         }
     }
+
     words.push(&text[start..]);
     words.retain(|word| !word.is_empty());
     words

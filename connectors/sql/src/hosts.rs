@@ -37,6 +37,7 @@ impl CurrentPrimary {
         let count = servers.len();
         let mut servers: Vec<(usize, O)> = servers.into_iter().enumerate().collect();
         servers.rotate_left(self.0.load(Ordering::Relaxed).min(count.saturating_sub(1)));
+
         let mut failures = Vec::new();
         for (server, options) in servers {
             match connect(server, options).await {
@@ -52,6 +53,7 @@ impl CurrentPrimary {
                 Err(failure) => failures.push(failure),
             }
         }
+
         Err(no_primary(failures))
     }
 }

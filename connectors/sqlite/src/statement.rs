@@ -50,6 +50,7 @@ pub(crate) fn insert(
             }
         }
     }
+
     if mode != Mode::Insert {
         on_conflict(table, mode, key, merge, columns, &mut sql);
     }
@@ -80,6 +81,7 @@ fn on_conflict(
     if !key.is_empty() {
         let _ = write!(sql, " ({})", quote::list(table.names(key)));
     }
+
     let changed: Vec<usize> = match mode {
         Mode::InsertIgnore => Vec::new(),
         _ => columns.iter().copied().filter(|column| !key.contains(column)).collect(),
@@ -88,6 +90,7 @@ fn on_conflict(
         sql.push_str(" DO NOTHING");
         return;
     }
+
     let (row, new) = (quote::identifier(&table.name), |column| format!("excluded.{}", name(table, column)));
     let set = changed.iter().map(|column| assignment(table, merge, *column, &row, &new(*column)));
     let _ = write!(sql, " DO UPDATE SET {}", set.collect::<Vec<_>>().join(", "));
@@ -114,6 +117,7 @@ fn assignment(table: &Table, merge: &MergeRules, column: usize, row: &str, new: 
     if !merge.sums.contains(&column) {
         return format!("{name} = {new}");
     }
+
     let sum = format!("COALESCE({row}.{name}, 0) + {new}");
     let whole =
         |most: i64, least: i64| format!("typeof({sum}) = 'integer' AND {sum} BETWEEN {least} AND {most}");
@@ -129,6 +133,7 @@ fn assignment(table: &Table, merge: &MergeRules, column: usize, row: &str, new: 
         }
         _ => (format!("abs({sum}) < 9e999"), sum),
     };
+
     // An integer overflow in `abs` is the only way to make an expression fail.
     format!("{name} = CASE WHEN {fits} THEN {exact} ELSE abs({}) END", i64::MIN)
 }
@@ -203,6 +208,7 @@ pub(crate) fn update(
     if set.is_empty() {
         return None;
     }
+
     let mut sql = format!("UPDATE {} AS t SET {} FROM (VALUES ", table.sql(), set.join(", "));
     values(rows, columns.len(), None, &mut sql);
     let same = same_key(table, key, |nth| key.get(nth).map_or_else(String::new, |column| place(*column)));

@@ -60,6 +60,7 @@ fn kind(of: &DeclaredType) -> Option<ColumnType> {
         "character" => "char",
         name => name,
     };
+
     let length = size.unwrap_or(match name {
         "decimal" => 10,
         "tinytext" | "tinyblob" => (1 << 8) - 1,
@@ -69,6 +70,7 @@ fn kind(of: &DeclaredType) -> Option<ColumnType> {
         _ => 1,
     });
     let sign = if of.name.contains(" unsigned") || of.name.contains(" zerofill") { " unsigned" } else { "" };
+
     ColumnType::from_declared(&super::kind::CatalogColumnType {
         name,
         full: &format!("{name}{}{sign}", of.list()),

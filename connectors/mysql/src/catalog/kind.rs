@@ -153,6 +153,7 @@ impl ColumnType {
         let unsigned = declared.full.contains(" unsigned");
         let whole = |bits| if unsigned { Self::Unsigned(bits) } else { Self::Signed(bits) };
         let digits = || u8::try_from(declared.digits.unwrap_or(0)).ok().filter(|digits| *digits <= 6);
+
         Some(match declared.name {
             "tinyint" if declared.full.starts_with("tinyint(1)") => Self::Boolean { unsigned },
             "tinyint" => whole(8),
@@ -166,6 +167,7 @@ impl ColumnType {
             "decimal" => Self::Decimal { bounds: declared.bounds()?, unsigned },
             "float" => Self::Float { bounds: declared.bounds(), unsigned },
             "double" => Self::Double { bounds: declared.bounds(), unsigned },
+
             "longtext" if declared.json => Self::Json { native: false },
             "json" => Self::Json { native: true },
             "char" | "varchar" | "tinytext" | "text" | "mediumtext" | "longtext" => declared.text()?,
@@ -173,11 +175,13 @@ impl ColumnType {
             "varbinary" | "tinyblob" | "blob" | "mediumblob" | "longblob" => {
                 Self::Bytes(u64::try_from(declared.bytes?).ok()?)
             }
+
             "date" => Self::Date,
             "time" => Self::Time(digits()?),
             "datetime" => Self::Datetime(digits()?),
             "timestamp" => Self::Timestamp { digits: digits()?, until_2106: declared.until_2106, zone: None },
             "year" => Self::Year,
+
             "enum" => Self::Enum(labels(declared.full.strip_prefix("enum")?)?),
             "set" => Self::Set(labels(declared.full.strip_prefix("set")?)?),
             "uuid" => Self::Uuid,
@@ -295,6 +299,7 @@ fn labels(list: &str) -> Option<Arc<[String]>> {
             }
         }
         labels.push(label);
+
         match characters.next() {
             None => return Some(labels.into()),
             Some(',') => {}

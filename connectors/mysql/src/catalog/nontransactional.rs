@@ -83,6 +83,7 @@ pub(super) async fn refuse_nontransactional_writes(
     let start = |operation: &SqlOperation| (*operation, table.schema.clone(), table.name.clone(), None);
     let mut next: Vec<(SqlOperation, String, String, Option<String>)> =
         operations.iter().map(start).collect();
+
     while let Some((operation, schema, name, by)) = next.pop() {
         if !seen.insert((operation, schema.clone(), name.clone())) {
             continue;
@@ -92,6 +93,7 @@ pub(super) async fn refuse_nontransactional_writes(
         {
             return Err(refusal(table, by, &schema, &name, &engine));
         }
+
         for (trigger, body) in bodies(tx, table, operation, &schema, &name).await? {
             let by = by.clone().or(trigger);
             next.extend(actions(&body).into_iter().map(|action| {

@@ -23,6 +23,7 @@ impl Omissions {
             let Some(words) = items.iter().find(|words| words.first() == Some(&&*name)) else {
                 return (false, false);
             };
+
             let accepts_default = match definition::word_after(words, "DEFAULT") {
                 // An expression with a quoted name may read a column that the statement has not assigned yet.
                 Some(default) => {
@@ -32,6 +33,7 @@ impl Omissions {
                 // A trigger may fill a NOT NULL column, but the keyword would fail before that.
                 None => !words.contains(&"NOT"),
             };
+
             let is_copied_exactly = match kind {
                 // Labels are copied as text, in which an empty label looks like none.
                 Some(ColumnType::Enum(labels) | ColumnType::Set(labels)) => {
@@ -41,9 +43,11 @@ impl Omissions {
                 Some(ColumnType::Timestamp { zone: Some(zone), .. }) => zone.is_offset(),
                 kind => kind.is_some(),
             };
+
             // Any assignment suppresses ON UPDATE CURRENT_TIMESTAMP.
             (accepts_default, is_copied_exactly && !words.contains(&"UPDATE"))
         });
+
         let (accepts_default, can_keep) = rules.unzip();
         Self { accepts_default, can_keep }
     }

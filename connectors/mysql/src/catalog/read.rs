@@ -350,6 +350,7 @@ async fn refuse_unreplicated(tx: &mut Tx, table: &Table, needs: RequiredOperatio
     if tx.server().is_mariadb || (has_key && !table.definition.contains("FOREIGN KEY")) {
         return Ok(());
     }
+
     let write = match table.columns.iter().find(|column| !needs.insert && column.updatable) {
         Some(column) => format!("UPDATE {name} SET {} = DEFAULT", quote::identifier(&column.name)),
         None => format!("INSERT INTO {name} () VALUES ()"),
@@ -357,6 +358,7 @@ async fn refuse_unreplicated(tx: &mut Tx, table: &Table, needs: RequiredOperatio
     if !replication::is_rejected_by_group(tx, &write).await? {
         return Ok(());
     }
+
     let what = if has_key {
         "is rejected by Group Replication (error 3098), which allows no cascading foreign keys in a \
          multi-primary group. Remove the ON DELETE and ON UPDATE actions, or use single-primary mode"

@@ -78,9 +78,11 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
             ));
         }
     }
+
     if of_key(table, key).is_some() {
         return Ok(());
     }
+
     let names: Vec<&str> = table.names(key).collect();
     let advice = partitioning(table).unique_index_advice(&names, |columns| {
         format!("ALTER TABLE {} ADD UNIQUE INDEX ({})", table.sql(), quote::list(columns.iter().copied()))
@@ -126,6 +128,7 @@ pub(super) fn check_accepted(
             indexes(table)
         ));
     }
+
     if key.is_empty() || !matches!(mode, Mode::Upsert | Mode::InsertIgnore) {
         return match accepted.first() {
             None => Ok(()),
@@ -136,6 +139,7 @@ pub(super) fn check_accepted(
             )),
         };
     }
+
     // The statement can tell which index has matched only by comparing whole columns.
     match table.unique.iter().find(|index| accepted.contains(&index.name) && !index.is_whole()) {
         Some(index) if !others(table, key, accepted).is_empty() => Err(format!(

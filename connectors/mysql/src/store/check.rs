@@ -60,6 +60,7 @@ impl Mysql {
             encryption: Some(server.encryption),
             problems: Vec::new(),
         };
+
         let applied = offsets::versions(&mut control).await?;
         let mut cause = None;
         if let Some(interrupted) = offsets::interrupted_adoption(&self.names, &applied) {
@@ -81,6 +82,7 @@ impl Mysql {
                 None => check_tables(&mut control, &self.names, &applied, &mut found).await?,
             }
         }
+
         control.rollback().await?.close().await;
         Ok((found, cause))
     }
@@ -99,6 +101,7 @@ async fn check_tables(
             found.problems.push(grant(found, &qualified, &lacking));
             continue;
         }
+
         let stored_as = storage(control.sql(), &names.schema, table).await?;
         if let Some(problem) = stored_as.problem(&names.schema, table) {
             let missing = matches!(stored_as, super::storage::TableDurability::Missing);
@@ -107,6 +110,7 @@ async fn check_tables(
             found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));
         }
     }
+
     if found.problems.is_empty() {
         found.problems.extend(bookkeeping::version_problem(&found.offsets, applied, MIGRATIONS));
     }
@@ -143,6 +147,7 @@ pub(super) async fn lacking(
             "DELETE" => format!("DELETE FROM {table} WHERE 1 = 0"),
             _ => format!("UPDATE {table} SET consumer_group = consumer_group WHERE 1 = 0"),
         };
+
         match connection.execute(&*query).await {
             Ok(_) => {}
             Err(error) => match classify::number(&error) {

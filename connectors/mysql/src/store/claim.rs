@@ -54,6 +54,7 @@ pub(super) async fn claim_waiting(
         )
         .await;
     }
+
     let wanted = std::slice::from_ref(wanted);
     let mut control = store.begin_control().await?;
     let absent = absent(store, &mut control, identity, wanted).await?;
@@ -65,6 +66,7 @@ pub(super) async fn claim_waiting(
         }
         Err(error) => return Err(error.into()),
     };
+
     let claims = finish(store, control, identity, wanted, absent, locked).await?;
     claims.into_iter().next().ok_or_else(|| Failure::fatal("claiming a partition returned no result"))
 }
@@ -110,11 +112,13 @@ async fn absent(
             store.names.topics,
             store.names.offsets
         );
+
         let rows = control.sql().fetch_all(&*statement).await?;
         let recorded = by_partition(&rows, |row| {
             let recorded: (Option<i32>, Option<String>) = (row.try_get_unchecked(2)?, maybe_text(row, 3)?);
             Ok(recorded)
         })?;
+
         for want in wanted {
             let Some((count, topic_id)) = recorded.get(&want.place) else { continue };
             absent.insert(want.place.clone(), claim_rules::absent(want, *count, topic_id.as_deref())?);
@@ -152,6 +156,7 @@ async fn lock_free(
     let mut places: Vec<&TopicPartition> = wanted.iter().map(|want| &want.place).collect();
     places.sort_unstable();
     places.dedup();
+
     let mut locked = HashMap::new();
     for places in places.chunks(CHUNK) {
         let statement = format!(

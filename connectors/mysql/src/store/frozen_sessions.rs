@@ -111,6 +111,7 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
     if !ours.is_some_and(|rest| rest.len() == 32 && rest.bytes().all(|byte| byte.is_ascii_hexdigit())) {
         return Ok(false);
     }
+
     // The server must look the session up itself. A proxy such as ProxySQL would take a literal number for one
     // of its own sessions, and a number could also be reused after a failover.
     match session.connection.execute(&*format!("KILL IS_USED_LOCK('{name}')")).await {

@@ -140,12 +140,14 @@ impl Mysql {
     fn in_time_zone(config: MysqlConfig, group: &str, zone: Option<SessionZone>) -> Result<Self, Failure> {
         register_error_classifier();
         bookkeeping::check_group(group)?;
+
         // Validate the URL now. The connection options are built again for each connection.
         let servers = url::servers(&config)?;
         let database = servers.first().and_then(|options| options.get_database());
         let names = names::parse(config.offsets.as_deref(), database)?;
         let parameters = url::parameters(&config)?;
         let connect = parameters.connect_timeout.unwrap_or(config.timeouts.connect);
+
         Ok(Self {
             timeouts: Timeouts { connect, ..config.timeouts },
             timeouts_of_sink: OnceLock::new(),

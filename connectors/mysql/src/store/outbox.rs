@@ -192,6 +192,7 @@ fn column(row: &MySqlRow) -> Result<OutboxColumn, sqlx::Error> {
     let text = |nth: usize| row.try_get_unchecked::<String, _>(nth);
     let (name, kind, is_nullable, made) = (text(0)?, text(1)?, text(2)? == "YES", text(3)?);
     let (quoted, base) = (quote(&name), kind.split(['(', ' ']).next().unwrap_or_default());
+
     let hex = format!("LOWER(HEX({quoted}))");
     let is_bytes = base.ends_with("binary") || base.ends_with("blob") || base == "bit";
     let text = match kind.as_str() {
@@ -199,6 +200,7 @@ fn column(row: &MySqlRow) -> Result<OutboxColumn, sqlx::Error> {
         _ if is_bytes => hex,
         _ => format!("CAST({quoted} AS CHAR)"),
     };
+
     let is_utc = base == "timestamp" || (base == "datetime" && made.contains("utc_timestamp"));
     Ok(OutboxColumn {
         bytes: if is_bytes { quoted.clone() } else { text.clone() },

@@ -48,6 +48,7 @@ impl RowSizeRules {
         };
         // Nine digits take four bytes.
         let packed = |digits: usize| digits / 9 * 4 + (digits % 9).div_ceil(2);
+
         match of.name.split(' ').next().unwrap_or_default() {
             "smallint" => 2,
             "mediumint" | "date" => 3,

@@ -129,6 +129,7 @@ async fn send(
             connection.fetch_many(text.as_str())
         }
     };
+
     let mismatch = || sqlx::Error::Protocol("the server did not send one result for each statement".into());
     for command in commands {
         let (mut rows, mut is_last_result) = (Vec::new(), command.results != Results::Call);
@@ -145,5 +146,6 @@ async fn send(
         };
         replies.push(Reply { matched, rows });
     }
+
     results.try_next().await?.map_or(Ok(()), |_| Err(mismatch()))
 }

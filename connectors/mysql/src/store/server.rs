@@ -46,6 +46,7 @@ pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
              MariaDB server"
         )));
     }
+
     let is_mariadb = version.contains("MariaDB");
     // MariaDB may add a prefix for old clients, as in `5.5.5-10.11.6-MariaDB`.
     let own = version.strip_prefix("5.5.5-").filter(|_| is_mariadb).unwrap_or(version);
@@ -58,6 +59,7 @@ pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
             )));
         }
     };
+
     let (kind, oldest) = if is_mariadb { ("MariaDB", MARIADB) } else { ("MySQL", MYSQL) };
     if (major, minor) < oldest {
         return Err(Failure::fatal(format!(

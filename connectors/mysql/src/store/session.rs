@@ -75,6 +75,7 @@ pub(super) async fn connect(
     let timeouts = store.timeouts();
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let turn = turn(options, &place, timeouts.connect).await;
+
     let connecting = async {
         let connected = encryption::connect(options, timeouts.connect).await;
         drop(turn);
@@ -83,6 +84,7 @@ pub(super) async fn connect(
             Err(error) => Err(connect_failure(error, options).await),
         }
     };
+
     match tokio::time::timeout(timeouts.connect, connecting).await {
         Ok(connected) => {
             connected.map_err(|failure| failure.context(&format!("connecting to MySQL at {place}")))

@@ -74,6 +74,7 @@ fn settings(server: &ServerInfo, timeouts: &Timeouts) -> Vec<SessionVariable> {
         variable("sql_safe_updates", "0"),
         variable("sql_select_limit", u64::MAX),
     ];
+
     if server.is_mariadb && !keeps_shorter_timeout(server, timeouts) {
         settings.push(variable("max_statement_time", seconds(timeouts.statement)));
     }
@@ -115,11 +116,13 @@ pub(super) async fn verify(
     let names = settings.iter().flat_map(|variable| [Some(variable.name), variable.other]).flatten();
     let names: Vec<String> = names.map(|name| format!("'{name}'")).collect();
     let query = format!("SHOW SESSION VARIABLES WHERE Variable_name IN ({})", names.join(", "));
+
     let mut actual = HashMap::new();
     for row in connection.fetch_all(&*query).await? {
         let (name, value): (String, String) = (row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
         actual.insert(name.to_ascii_lowercase(), value);
     }
+
     let problems: Vec<String> = settings
         .iter()
         .filter_map(|variable| {
@@ -132,6 +135,7 @@ pub(super) async fn verify(
     if problems.is_empty() {
         return Ok(());
     }
+
     Err(Failure::fatal(format!(
         "the server rejects oncesink's session settings: {}. Allow this user to set them, or bypass \
          whatever overrides them (a proxy, init_connect)",

@@ -156,10 +156,12 @@ impl ControlTransaction {
         if number(0)? == 0 {
             return Ok(None);
         }
+
         let server = RowSizeRules {
             page_size: usize::try_from(number(1)?).unwrap_or(usize::MAX),
             is_mariadb: number(2)? != 0,
         };
+
         let mut sql = String::new();
         if !alteration.creates {
             match self.sql().fetch_one(&*format!("SHOW CREATE TABLE {}", alteration.quoted)).await {
@@ -176,6 +178,7 @@ impl ControlTransaction {
                 Err(error) => return Err(error.into()),
             }
         }
+
         let tables = offline::tables(&(sql + &alteration.sql), "", &MYSQL).unwrap_or_default();
         let excess = tables.first().and_then(|table| server.excess(table, alteration.creates));
         Ok(excess.map(|(size, limit)| {

@@ -32,6 +32,7 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
             Err(ConversionError::new(Reason::WrongType, "a set with a string that is not one of the labels"))
         }
     };
+
     if raw.starts_with('[') {
         let items: Vec<String> = serde_json::from_str(raw).map_err(|_| {
             ConversionError::new(Reason::WrongType, "an array with an element that is not a string")
@@ -45,6 +46,7 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
         // A label cannot contain a comma, and the empty string means the empty set.
         text.split(',').filter(|_| !text.is_empty()).try_for_each(&mut add)?;
     }
+
     let start = out.len();
     for (label, _) in labels.iter().zip(&present).filter(|(_, present)| **present) {
         if out.len() > start {

@@ -90,6 +90,7 @@ pub(super) fn decimal(
         out.push(b'0');
         return Ok(());
     };
+
     if decimal.negative {
         out.push(b'-');
     }

@@ -111,6 +111,7 @@ impl<'p> SqlBuilder<'p> {
                     sql.push(&merge_in_mysql(&name, &new));
                 }
             };
+
             write!(sql, "{name} = ");
             match rows {
                 [row] if is_sum || merge.fields == Some(column) => new_value(sql, *row),
@@ -121,6 +122,7 @@ impl<'p> SqlBuilder<'p> {
                 }
             }
         });
+
         self.filter(rows, merge.version_among(&changed));
     }
 
@@ -128,6 +130,7 @@ impl<'p> SqlBuilder<'p> {
     pub(super) fn filter(&mut self, rows: &[StepRow<'p>], version: Option<usize>) {
         let TableChanges { table, key, .. } = self.table_changes;
         let text_version = version.filter(|version| is_text(table, *version));
+
         self.push(" WHERE (");
         match (&key[..], version.filter(|_| text_version.is_none())) {
             ([column], None) => {
@@ -145,6 +148,7 @@ impl<'p> SqlBuilder<'p> {
             }),
         }
         self.push(")");
+
         // The condition on a text version is too long to repeat for each row.
         if let Some(version) = text_version {
             write!(

@@ -73,6 +73,7 @@ pub(super) fn check(
             }
         }
     }
+
     match (error, expected.get(succeeded.len())) {
         (None, _) => Ok(()),
         (Some(error), Some(expected)) => Err(failed(expected.step, error)),

@@ -72,6 +72,7 @@ fn kind(of: &DeclaredType) -> Option<ScalarType> {
                 size.map(|precision| NumericBounds { precision: precision.into(), scale }),
             ));
         }
+
         "int2" | "smallserial" | "serial2" => "smallint",
         "int" | "int4" | "serial" | "serial4" => "integer",
         "int8" | "bigserial" | "serial8" => "bigint",
@@ -84,5 +85,6 @@ fn kind(of: &DeclaredType) -> Option<ScalarType> {
         "time with time zone" => "timetz",
         name => name,
     };
+
     ScalarType::from_oid(BUILT_IN.iter().find(|(known, _)| *known == name)?.1, size.unwrap_or(-1))
 }

@@ -107,6 +107,7 @@ impl ScalarType {
         // The modifier of a text type includes a four-byte header, but that of a bit string does not.
         let characters = u32::try_from(modifier - 4).ok();
         let bits = u32::try_from(modifier).ok();
+
         Some(match type_oid {
             21 => Self::SmallInt,
             23 => Self::Integer,
@@ -115,6 +116,7 @@ impl ScalarType {
             700 => Self::Real,
             701 => Self::Double,
             1700 => Self::Numeric(numeric_bounds(modifier)),
+
             25 => Self::Text,
             1043 => Self::Varchar(characters),
             1042 => Self::Char(characters),
@@ -123,12 +125,14 @@ impl ScalarType {
             17 => Self::Bytea,
             16 => Self::Boolean,
             2950 => Self::Uuid,
+
             1184 => Self::TimestampTz(precision),
             1114 => Self::Timestamp(precision),
             1082 => Self::Date,
             1083 => Self::Time(precision),
             1266 => Self::TimeTz(precision),
             1186 => Self::Interval(interval_bounds(modifier)),
+
             869 => Self::Inet,
             650 => Self::Cidr,
             829 => Self::MacAddr,

@@ -299,6 +299,7 @@ impl plan::Table for Table {
                 ));
             }
         }
+
         let mut wanted: Vec<&str> = self.names(columns).collect();
         wanted.sort_unstable();
         let has_wanted_columns = |index: &Vec<String>| {
@@ -309,6 +310,7 @@ impl plan::Table for Table {
         if self.unique.iter().any(has_wanted_columns) {
             return Ok(());
         }
+
         let keys: Vec<_> = self.unique.iter().map(|index| format!("({})", index.join(", "))).collect();
         let has =
             if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };

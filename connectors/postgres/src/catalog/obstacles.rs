@@ -87,11 +87,13 @@ pub(crate) async fn add_obstacles(tx: &mut Tx, table: &mut Table) -> Result<(), 
     if !table.row_security {
         return Ok(());
     }
+
     let (role, allowed): (String, Vec<String>) = sqlx::query_as(ALLOWED_COMMANDS)
         .persistent(!tx.is_pooled())
         .bind(table.oid)
         .fetch_one(tx.sql())
         .await?;
+
     for (command, code, clause) in COMMANDS {
         if allowed.iter().any(|allowed| allowed == code || allowed == "*") {
             continue;

@@ -295,6 +295,7 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> R
     let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
+
     let problem = match (kind.as_str(), persistence.as_str(), unfit_partition) {
         ("v", _, _) => "is a view; name its underlying table".to_owned(),
         ("m", _, _) => "is a materialized view; name a table".to_owned(),
@@ -336,6 +337,7 @@ fn unfit(table: &Table, problem: &str) -> SinkError {
 fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
     let rules: Vec<String> = relation.try_get("rules")?;
     let role: String = relation.try_get("role")?;
+
     let mut lacking = Vec::new();
     for (privilege, granted, rule) in needs.each() {
         if rules.iter().any(|kind| kind == rule) {
@@ -352,11 +354,13 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) 
     if lacking.is_empty() {
         return Ok(());
     }
+
     // Writing may not need SELECT, but the first start does to check for existing rows. Report it now, to
     // save the operator a second attempt.
     if !lacking.contains(&"SELECT") && !relation.try_get::<bool, _>("may_select")? {
         lacking.push("SELECT");
     }
+
     let privileges = lacking.join(", ");
     let role_sql = quote::identifier(&role);
     Err(unfit(

@@ -56,6 +56,7 @@ impl Shape {
                 })
         };
         let fixed = columns.iter().copied().filter(|column| !may_be_optional(*column)).collect();
+
         Self {
             operation,
             version: merge.version_among(columns),

@@ -58,6 +58,7 @@ impl Postgres {
         let names = control.names();
         let (role, encryption): (String, String) =
             unnamed::query_as(SESSION).fetch_one(control.sql()).await?;
+
         let mut found = StoreCheckReport {
             server_version: control.version().to_owned(),
             offsets: names.display(),
@@ -76,12 +77,14 @@ impl Postgres {
             }),
             problems: Vec::new(),
         };
+
         // If a DBA has created the tables, they may be unreadable until the GRANTs reported below are run.
         let unreadable =
             !lacking(control.sql(), &names.schema, bookkeeping::VERSIONS, &["SELECT"]).await?.is_empty();
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
         let table = offsets::present(&mut control).await?;
         let hidden = hidden_rows_problem(control.sql(), &names, &found).await?;
+
         match hidden.or_else(|| table.problem(&found.offsets, &applied)) {
             Some(problem) => found.problems.push(problem),
             None if unreadable => {
@@ -94,6 +97,7 @@ impl Postgres {
             }
             None => check_tables(&mut control, &names, &applied, &mut found).await?,
         }
+
         control.rollback().await?.close().await;
         Ok((found, table.absence(&applied)))
     }
@@ -145,6 +149,7 @@ async fn check_tables(
             found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));
             continue;
         }
+
         let lacking = lacking(control.sql(), &names.schema, table, needed).await?;
         if !lacking.is_empty() {
             let role = found.role.as_deref().unwrap_or_default();
@@ -156,6 +161,7 @@ async fn check_tables(
             ));
         }
     }
+
     if found.problems.is_empty() {
         found.problems.extend(bookkeeping::version_problem(&found.offsets, applied, MIGRATIONS));
     }
@@ -181,6 +187,7 @@ pub(super) async fn lacking(
     .bind(needed)
     .fetch_all(connection)
     .await?;
+
     let mut lacking = Vec::new();
     for (privilege, row) in needed.iter().zip(rows) {
         if !row.try_get::<bool, _>("granted")? {

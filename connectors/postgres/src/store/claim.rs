@@ -95,6 +95,7 @@ async fn absent(
              WHERE o.consumer_group = $1 AND o.topic = w.topic AND o.partition_id = w.partition_id)",
         names.topics, names.offsets
     );
+
     let places = PartitionArrays::new(wanted.iter().map(|want| &want.place));
     let rows = unnamed::query(&statement)
         .bind(&*identity.group)
@@ -106,6 +107,7 @@ async fn absent(
         let recorded: (Option<i32>, Option<String>) = (row.try_get(2)?, row.try_get(3)?);
         Ok((row.try_get(0)?, row.try_get(1)?, recorded))
     })?;
+
     let mut absent = HashMap::new();
     for want in wanted {
         let Some((count, topic_id)) = recorded.get(&want.place) else { continue };
@@ -145,6 +147,7 @@ async fn lock(
          FOR UPDATE OF o {waiting}",
         names.offsets
     );
+
     let places = PartitionArrays::new(wanted.iter().map(|want| &want.place));
     let rows = unnamed::query(&statement)
         .bind(&*identity.group)
@@ -181,6 +184,7 @@ async fn write_fences(
          WHERE o.consumer_group = $1 AND o.topic = w.topic AND o.partition_id = w.partition_id",
         names.offsets
     );
+
     let places = PartitionArrays::new(new_fences.iter().map(|(want, _)| &want.place));
     let done = unnamed::query(&statement)
         .bind(&*identity.group)

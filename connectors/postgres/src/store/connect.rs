@@ -83,6 +83,7 @@ impl Postgres {
             .open(server, &direct)
             .await
             .map_err(|failure| failure.context(&format!("connecting to Postgres at {place}")))?;
+
         let version: String = row.try_get("version")?;
         if row.try_get::<i32, _>("major_version")? < OLDEST_VERSION {
             return Err(Failure::fatal(format!(
@@ -96,6 +97,7 @@ impl Postgres {
             );
             return Err(Failure::new(Class::WrongServer, what));
         }
+
         self.table_names(row.try_get("schema")?)?;
         let role = row.try_get::<&str, _>("role")?.into();
         Ok((connection, ConnectionFacts { id, server, version: version.into(), role }))

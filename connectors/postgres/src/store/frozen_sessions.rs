@@ -62,6 +62,7 @@ pub(super) async fn with_blocker_watch<T>(
             answer = &mut waiting => return answer,
             () = tokio::time::sleep(CHECK_INTERVAL) => {}
         }
+
         let check = watch.check();
         tokio::pin!(check);
         tokio::select! {

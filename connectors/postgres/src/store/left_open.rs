@@ -30,6 +30,7 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
         Some((host, port)) if !port.contains(']') => (host, port),
         _ => (url.hosts, ""),
     };
+
     let is_in_url = |part: &str| match part {
         "host" => !host.is_empty(),
         "port" => !port.is_empty(),
@@ -38,6 +39,7 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
         _ => false,
     };
     let given = |names: &[&str]| names.iter().any(|name| url.parameter(name).is_some());
+
     let mut defaults = Vec::new();
     for (part, parameters, variables) in PARTS {
         if is_in_url(part) || given(parameters) {
@@ -51,6 +53,7 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
             None => {}
         }
     }
+
     (!defaults.is_empty()).then(|| defaults.join("; "))
 }
 

@@ -133,12 +133,14 @@ impl Postgres {
         register_error_classifier();
         let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
+
         // Validate the URL now. The connection options are built again for each connection.
         let servers = url::servers(&config, group)?;
         let url = url::parse(&config)?;
         config.pooler |= url.is_pooled;
         config.timeouts.connect = url.connect_timeout.unwrap_or(config.timeouts.connect);
         let settings = SessionSettings::new(&config, group, time_zone::setting(&config, zone)?);
+
         Ok(Self {
             pooled_settings: if config.pooler {
                 settings.pooled(&config, group)?.into()
@@ -256,6 +258,7 @@ impl Postgres {
         if session.id.is_pooled() {
             return begin(session, start(self.enter_pooled_mode()?)).await;
         }
+
         let was_used = session.was_used;
         let purpose = session.connection.purpose();
         match begin(session, start(&self.settings)).await {

@@ -109,6 +109,7 @@ pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<Topic
            AND NOT EXISTS (SELECT FROM free AS f WHERE f.topic = o.topic AND f.partition_id = o.partition_id)",
         names.offsets
     );
+
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let rows = unnamed::query(&statement)
         .bind(store.group())
@@ -117,6 +118,7 @@ pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<Topic
         .fetch_all(control.sql())
         .await?;
     control.rollback().await?.connection.release();
+
     let held = by_partition(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| &step.place).filter(|place| held.contains_key(place)).cloned().collect())
 }

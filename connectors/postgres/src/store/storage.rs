@@ -65,10 +65,12 @@ pub(super) async fn storage(
          ORDER BY relation",
         partitions_of("root.oid")
     );
+
     let rows = unnamed::query(&query).bind(schema).bind(table).fetch_all(connection).await?;
     if rows.is_empty() {
         return Ok(TableDurability::Missing);
     }
+
     for row in rows {
         let (kind, persistence): (String, String) = (row.try_get("kind")?, row.try_get("persistence")?);
         if let Some(why) = unfit(&kind, &persistence) {

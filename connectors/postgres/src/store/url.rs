@@ -43,8 +43,10 @@ pub(super) fn servers_in_mode(
     } else {
         parsed.for_driver(&parsed.options)
     };
+
     let password = config.password.as_ref().map(Secret::current).transpose().map_err(Failure::fatal)?;
     parsed.iam.refuse_password(password.is_some()).map_err(Failure::configuration)?;
+
     let options = hosts::split_url(&url).into_iter().map(|url| {
         // The driver's message names the problem without quoting the URL.
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
@@ -53,6 +55,7 @@ pub(super) fn servers_in_mode(
                 address::ESCAPING_FIX
             ))
         })?;
+
         let options = super::encryption::with_implied_mode(options.disable_statement_logging());
         let options = if is_pooled {
             options.extra_float_digits(None)

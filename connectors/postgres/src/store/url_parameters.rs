@@ -146,6 +146,7 @@ impl ParsedUrl {
                 address::ESCAPING_FIX
             ));
         }
+
         let (address, parameters) = url_parameters::split(url);
         let mut parsed = Self { address: address.to_owned(), ..Self::default() };
         for (name, value) in parameters {
@@ -157,6 +158,7 @@ impl ParsedUrl {
                 ));
             }
         }
+
         if parsed.iam.is_enabled {
             parsed.implied_modes.push(("aws_iam=true", &ENCRYPTED[2..]));
             parsed.iam.refuse_password(address::has_password(url))?;

@@ -29,11 +29,13 @@ pub(super) fn encode(
     if !raw.starts_with('[') {
         return Err(wrong_type(raw));
     }
+
     // For JSON elements, a nested array is a single element and not another dimension.
     let whole = matches!(kind, ScalarType::Json | ScalarType::Jsonb)
         || form.reading == Some(ValueInterpretation::JsonText);
     let elements = split(raw)?;
     let lengths = lengths(&elements, whole)?;
+
     let start = out.len();
     for word in [lengths.len() as u32, 0, element] {
         out.extend_from_slice(&word.to_be_bytes());
@@ -42,6 +44,7 @@ pub(super) fn encode(
         out.extend_from_slice(&length.to_be_bytes());
         out.extend_from_slice(&1_i32.to_be_bytes());
     }
+
     let mut writer = ArrayEncoder { kind, form, lengths: &lengths, nulls: false, out };
     writer.level(&elements, 1)?;
     if writer.nulls
@@ -117,6 +120,7 @@ impl ArrayEncoder<'_> {
             self.out.extend_from_slice(&bytes);
             return Ok(());
         }
+
         let start = self.out.len();
         self.out.extend_from_slice(&[0; 4]);
         scalar(self.kind, raw, self.form, self.out).map_err(|fault| {
@@ -126,6 +130,7 @@ impl ArrayEncoder<'_> {
                 ConversionError::new(fault.reason, format!("an array with {}", fault.what))
             }
         })?;
+
         let length = (self.out.len() - start - 4) as i32;
         if let Some(slot) = self.out.get_mut(start..start + 4) {
             slot.copy_from_slice(&length.to_be_bytes());

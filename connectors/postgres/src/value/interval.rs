@@ -90,6 +90,7 @@ fn iso(text: &str) -> Result<Interval, IntervalParseError> {
     if date.is_empty() && time.is_empty() {
         return Err(IntervalParseError::Syntax);
     }
+
     let mut interval = Interval::default();
     let mut rest = date;
     for (unit, months, days) in [('Y', 12, 0), ('M', 1, 0), ('W', 0, 7), ('D', 0, 1)] {
@@ -103,6 +104,7 @@ fn iso(text: &str) -> Result<Interval, IntervalParseError> {
     if !rest.is_empty() {
         return Err(IntervalParseError::Syntax);
     }
+
     rest = time;
     for (unit, micros) in [('H', HOUR), ('M', MINUTE)] {
         if let Some((number, after)) = rest.split_once(unit) {
@@ -128,6 +130,7 @@ fn plain(text: &str) -> Result<Interval, IntervalParseError> {
         (&["week", "weeks"], 0, 7),
         (&["day", "days"], 0, 1),
     ];
+
     for (units, months, days) in UNITS {
         let mut ahead = words.clone();
         if let (Some(number), Some(unit)) = (ahead.next(), ahead.next())
@@ -139,6 +142,7 @@ fn plain(text: &str) -> Result<Interval, IntervalParseError> {
             words = ahead;
         }
     }
+
     if let Some(time) = words.next() {
         interval.micros = clock(time)?;
     }

@@ -211,6 +211,7 @@ pub(crate) fn detail(column_type: &ColumnType) -> ColumnTypeDetail {
     detail.element = column_type.element.and(class_of_one(column_type.kind));
     (detail.is_single, detail.is_varying) =
         (column_type.kind == ScalarType::Real, matches!(column_type.kind, ScalarType::Varbit(_)));
+
     if let ScalarType::TimestampTz(digits)
     | ScalarType::Timestamp(digits)
     | ScalarType::Time(digits)
@@ -223,6 +224,7 @@ pub(crate) fn detail(column_type: &ColumnType) -> ColumnTypeDetail {
         detail.is_sent_as_text = parsed.delimiter.is_none()
             && matches!(parsed.syntax, TextSyntax::Xml | TextSyntax::Ltree | TextSyntax::Money(_));
     }
+
     match column_type.kind {
         ScalarType::Bit(Some(length)) => detail.bits = length,
         ScalarType::Numeric(Some(bounds)) => detail.scale = Some(bounds.scale),

@@ -61,12 +61,14 @@ impl ValueList {
         if let Some(unknown) = options.keys().find(|option| !KNOWN.contains(&option.as_str())) {
             return Err(format!("{name}: unknown option {unknown:?}; expected one of: {}", KNOWN.join(", ")));
         }
+
         if !options.contains_key("from") && !options.contains_key("constant") {
             if default.is_empty() {
                 return Err(format!("{name} needs from or constant"));
             }
             options.insert("from".to_owned(), default.into());
         }
+
         if let Some(word @ ("bytes" | "base64" | "hex" | "utf8")) = options.get("as").and_then(Value::as_str)
         {
             kind = ValueKind::Bytes;
@@ -74,6 +76,7 @@ impl ValueList {
                 options.remove("as");
             }
         }
+
         if let Some(index) = self.kinds.iter().position(|(known, _)| known == name) {
             return Ok(index);
         }

@@ -109,12 +109,14 @@ async fn check_permissions(
             missing.join(" ")
         ));
     }
+
     for mapping in &target.mappings {
         let (name, commands, example) = (&mapping.name, commands_of(mapping), mapping.key.example());
         let on_example = denied(connection, &commands, &example).await?;
         // The example may be unlike the real keys, so only a command that is denied on both keys is certain.
         let mut on_both = denied(connection, &commands, own_key).await?;
         on_both.retain(|permission| on_example.contains(permission));
+
         if !on_both.is_empty() {
             check
                 .problems

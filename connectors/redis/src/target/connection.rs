@@ -93,6 +93,7 @@ impl Connection {
     async fn exchange(&mut self, request: &[u8]) -> io::Result<Vec<u8>> {
         self.0.write_all(request).await?;
         self.0.flush().await?;
+
         let closed = || io::Error::new(io::ErrorKind::UnexpectedEof, "the server closed it");
         let (mut reply, mut pending) = (Vec::new(), 1u64);
         while pending > 0 {
@@ -102,6 +103,7 @@ impl Connection {
             // The length of a null value is -1.
             let length =
                 line.get(1..).and_then(|digits| std::str::from_utf8(digits).ok()?.parse::<u32>().ok());
+
             pending -= 1;
             match (line.first(), length.map(u64::from)) {
                 (Some(b'*'), Some(elements)) => pending += elements,
@@ -151,6 +153,7 @@ fn classify(code: &str, details: &str) -> Failure {
     let unquoted = details.split(['\'', '`', '"']).next().unwrap_or_default();
     let message =
         format!("Redis answered: {code} {}", unquoted.split(" script: ").next().unwrap_or_default().trim());
+
     match code {
         "NOCOMMAND" => denied(details.split(' ').next().unwrap_or_default()),
         "NOPERM" => match details.split_once("to run the '").and_then(|(_, rest)| rest.split_once('\'')) {

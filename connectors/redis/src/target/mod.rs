@@ -122,6 +122,7 @@ impl Redis {
                 Err(CallError::NotApplied(failure)) => return Ok(CommitOutcome::Rejected(failure)),
                 Err(CallError::Unanswered(failure)) => return Err(failure),
             };
+
             return Ok(match reply.first().map(String::as_str) {
                 Some("committed") => CommitOutcome::Committed,
                 Some("conflict") => CommitOutcome::Conflict,

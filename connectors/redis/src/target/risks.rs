@@ -44,6 +44,7 @@ impl RiskFactors<'_> {
              Kafka still has them";
         const ALL_LOST: &str = "a restart of the server loses the data together with the offsets, and only the \
              records that Kafka still has can be written again. Set appendonly yes to keep them";
+
         match (self.info.has_append_only_file(), self.appendfsync.as_deref(), self.save.as_deref()) {
             _ if self.syncs_every_batch() => {
                 // Otherwise, the warning about that user says what a restart loses.

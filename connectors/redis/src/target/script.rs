@@ -209,6 +209,7 @@ impl<'o> ScriptCall<'o> {
             failures.filter_map(|(nth, why)| Some((nth.parse().ok()?, why))).collect();
         let commands = self.commands.iter().enumerate().map(|(nth, command)| (command, failures.get(&nth)));
         let commands = Vec::from_iter(commands);
+
         let (mut bad, mut uncertain) = (Vec::new(), HashSet::<&[u8]>::new());
         for record in commands.chunk_by(|(one, _), (other, _)| one.operation.has_same_record(other.operation))
         {
@@ -217,6 +218,7 @@ impl<'o> ScriptCall<'o> {
             if record.iter().all(|(command, failure)| failure.is_none() && is_certain(command)) {
                 continue;
             }
+
             bad.extend(record.iter().find_map(|(command, failure)| {
                 let (reason, why) = explain(failure.filter(|_| is_certain(command))?);
                 Some(command.operation.bad_record(reason, why))

@@ -34,6 +34,7 @@ impl KeySearch {
         if self.unused.contains(&pattern) {
             return Ok(false);
         }
+
         let (mut patterns, mut unseen) = (BTreeSet::from([pattern.clone()]), related.to_vec());
         unseen.retain(|other| patterns.insert(other.pattern()));
         let filter = unseen.is_empty().then_some(("MATCH", &pattern));
@@ -45,6 +46,7 @@ impl KeySearch {
             if keys.iter().any(|key| template.matches(key)) {
                 return Ok(true);
             }
+
             unseen.retain(|other| !keys.iter().any(|key| other.matches(key)));
             if next == 0 {
                 self.unused.extend(unseen.into_iter().chain([template]).map(Template::pattern));
@@ -52,6 +54,7 @@ impl KeySearch {
             }
             cursor = next;
         }
+
         tracing::warn!(
             "the Redis database is too large to search for {pattern}; assuming that such keys exist"
         );

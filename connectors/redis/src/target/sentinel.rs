@@ -158,6 +158,7 @@ async fn ask(
         )),
         other => Failure::from(other),
     };
+
     let mut connection = match idle.take() {
         Some(connection) => connection,
         None => {
@@ -166,6 +167,7 @@ async fn ask(
             connection
         }
     };
+
     // This reply also has an address, but that remains the old one until a failover has ended.
     let state: HashMap<String, String> =
         connection.call(redis::cmd("SENTINEL").arg("MASTER").arg(name)).await.map_err(explain)?;
@@ -174,6 +176,7 @@ async fn ask(
         .call(redis::cmd("SENTINEL").arg("GET-MASTER-ADDR-BY-NAME").arg(name))
         .await
         .map_err(explain)?;
+
     *idle = Some(connection);
     Ok(NamedPrimary { epoch, endpoint: Endpoint { host, port } })
 }

@@ -40,6 +40,7 @@ impl ServerInfo {
                 self.version()
             ));
         }
+
         if self.get("cluster_enabled") == Some("1") {
             problems.push(
                 "cluster mode is not supported, because one script cannot change the data and the offsets in \
@@ -47,6 +48,7 @@ impl ServerInfo {
                     .to_owned(),
             );
         }
+
         match self.get("maxmemory_policy") {
             Some(policy) if policy == "noeviction" || policy.starts_with("volatile-") => {}
             Some(policy) => problems.push(format!(
@@ -64,6 +66,7 @@ impl ServerInfo {
                     .to_owned(),
             ),
         }
+
         problems
     }
 

@@ -71,6 +71,7 @@ async fn reached<'m>(
     for row in transaction.fetch(&query, &topics.0).await? {
         stored.insert(row.partition(0)?, (row.int(2)?, row.maybe_text(3)?, row.maybe_text(4)?));
     }
+
     let mut reached: BTreeMap<i64, Vec<&str>> = BTreeMap::new();
     for mark in marks {
         let offset = |partition| {

@@ -88,6 +88,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
             (S::Transaction::DIALECT.milliseconds)("last_seen"),
             conditions(selection, &mut values)
         );
+
         let letter = |row: &ResultRow| {
             Ok(DeadLetterMetadata {
                 offset: row.int(0)?,
@@ -156,6 +157,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
             "DELETE FROM @dead_letters@ WHERE {PARTITION} AND record_offset IN ({}) AND status <> 'new'",
             list(offsets)
         );
+
         let mut transaction = self.0.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
         let deleted = transaction.execute(&statement, &self.partition(place)).await.map_err(|failure| {
             match failure.sql_state.as_deref() {
@@ -166,6 +168,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
                 _ => failure,
             }
         })?;
+
         if deleted > 0 {
             let range = OffsetMove {
                 place: place.clone(),
@@ -175,6 +178,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
             let event = Event::DeadLettersDeleted { count: deleted, explanation: why.to_owned() };
             write_moves(self.0, &mut transaction, &event, &[range]).await?;
         }
+
         self.0.finish(transaction).await?;
         Ok(deleted)
     }

@@ -189,6 +189,7 @@ fn where_clause<'v>(
         values.push(text.into());
         format!("{column} = ${}", values.len())
     };
+
     let group = Vec::from_iter(filter.group.iter().map(|group| equals("consumer_group", group)));
     let kinds = Vec::from_iter(filter.kinds.iter().map(|kind| equals("kind", kind)));
     let mut places = Vec::from_iter(filter.places.iter().map(|(topic, partition)| match partition {
@@ -201,6 +202,7 @@ fn where_clause<'v>(
         // An event of the whole sink applies to every topic.
         places.push(equals("topic", ""));
     }
+
     let conditions = [group, kinds, places].into_iter().filter(|any| !any.is_empty());
     let mut conditions = Vec::from_iter(conditions.map(|any| format!("({})", any.join(" OR "))));
     conditions.extend_from_slice(further);

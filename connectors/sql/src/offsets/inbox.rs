@@ -155,6 +155,7 @@ impl<S: SqlStore> SeenIds<S::Tx> for SqlInbox<'_, S> {
         let topics = self.topic_ids(tx, asked).await?;
         let mut ids: Vec<Uuid> = asked.iter().map(|record| record.id).collect();
         ids.dedup();
+
         let mut known = StoredEventIds::new();
         for ids in ids.chunks(LOOKUP_IDS_MAX) {
             let ids: Vec<String> =
@@ -164,6 +165,7 @@ impl<S: SqlStore> SeenIds<S::Tx> for SqlInbox<'_, S> {
                 S::INBOX.hex,
                 ids.join(",")
             );
+
             for row in S::fetch(tx, &query, &[]).await.map_err(|failure| failure.context(TABLE))? {
                 let (id, topic, at) = (row.token(0)?, row.text(1)?, (row.small(2)?, row.int(3)?));
                 let from = asked.partition_point(|record| record.id < id);

@@ -121,12 +121,14 @@ async fn prepare_adoption<T: SqlTransaction>(
             _ => return Ok(None),
         },
     };
+
     let Some(old) = names.before.clone() else {
         return Err(Failure::fatal(format!(
             "{} cannot be renamed because the new name would be too long",
             names.display()
         )));
     };
+
     if present == ExistingOffsetsTable::Plain {
         if exists(transaction, &old).await? {
             return Err(bookkeeping::renamed_table_exists(&names.shown(&old)));

@@ -55,10 +55,12 @@ pub async fn skip(
     let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
     let state_reason = state_reason(store, &mut transaction, place).await?;
     let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
+
     if waits_at_record(&row, state_reason.as_deref()) {
         // The stored leader epoch is that of the previous record, and may have ended with that record.
         transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
     }
+
     write_moves(
         store,
         &mut transaction,
@@ -154,14 +156,17 @@ pub(super) async fn reset_within<S: SqlStore>(
             reset_all(reset.topic, to, &rows)
         }
     };
+
     backdate_dead_letters(store, transaction, topic).await?;
     record_replaced_logs(store, transaction, reset, &moves).await?;
     write_moves(store, transaction, &EventKind::Reset.with_reason(reset.reason), &moves).await?;
+
     let (stay, gone): (Vec<&OffsetMove>, Vec<&OffsetMove>) =
         moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
         stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
     move_rows(store, transaction, reset, &targets, times).await?;
+
     let gone: Vec<i32> = gone.iter().map(|moved| moved.place.partition).collect();
     for gone in gone.chunks(CHUNK) {
         let statement = format!(
@@ -170,6 +175,7 @@ pub(super) async fn reset_within<S: SqlStore>(
         );
         transaction.execute(&statement, &[store.group().into(), topic.into()]).await?;
     }
+
     clear_completeness(store, transaction, topic).await?;
     Ok(moves)
 }
@@ -188,16 +194,19 @@ pub async fn take_over(
         let why = format!("{} has no stored offset in group {}", topic.name, store.group());
         return Err(CommandError::Refused(why));
     }
+
     let clusters = "SELECT cluster_id FROM @offsets@ WHERE consumer_group = $1 AND topic = $2";
     for row in transaction.fetch(clusters, &[store.group().into(), (&*topic.name).into()]).await? {
         if is_other_cluster(row.maybe_text(0)?.as_deref(), cluster_id) {
             return Err(CommandError::Refused(other_log(&topic.name)));
         }
     }
+
     update_topic_id(store, &mut transaction, topic).await?;
     if update_row_identity(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
         return Err(CommandError::Refused(other_log(&topic.name)));
     }
+
     let stays = |(partition, offset)| OffsetMove {
         place: TopicPartition::new(topic.name.clone(), partition),
         old: Some(offset),
@@ -329,12 +338,14 @@ async fn replace_topic<S: SqlStore>(
         count.into(),
         policy.into(),
     ];
+
     let insert = format!(
         "INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
          VALUES ($1, $2, $3, $4, $5) {}",
         (S::Transaction::DIALECT.on_conflict_keep)("topic")
     );
     transaction.execute(&insert, &values).await?;
+
     transaction
         .execute(
             "UPDATE @topics@
@@ -365,6 +376,7 @@ async fn update_row_identity<S: SqlStore>(
          WHERE consumer_group = $1 AND topic = $2
            AND ($4 IS NULL OR topic_id IS NULL OR topic_id = $4)"
     );
+
     let values = [
         store.group().into(),
         (&*topic.name).into(),

@@ -56,6 +56,7 @@ async fn pause_once<S: SqlStore>(
 ) -> Result<Vec<OffsetMove>, Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let state_reason = stored_reason(store.who(), reason);
+
     let mut values = vec![store.group().into()];
     let statement = format!(
         "SELECT topic, partition_id, last_offset, state, state_reason
@@ -65,6 +66,7 @@ async fn pause_once<S: SqlStore>(
          @lock@",
         condition(scopes, &mut values)
     );
+
     let (mut all, mut changed) = (Vec::new(), Vec::new());
     for row in transaction.fetch(&statement, &values).await? {
         let moved = OffsetMove { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
@@ -81,11 +83,13 @@ async fn pause_once<S: SqlStore>(
         }
         all.push(moved);
     }
+
     let mut pauses = pauses(store, &mut transaction).await?;
     let has_row = |scope: &PauseScope| matches!(scope, PauseScope::Partition(place) if all.iter().any(|row| row.place == *place));
     let mut events =
         changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&state_reason));
     events.extend_from_slice(&changed);
+
     write_moves(store, &mut transaction, &EventKind::Paused.with_reason(reason), &events).await?;
     pause_rows(store, &mut transaction, &changed, &state_reason).await?;
     store.finish(transaction).await?;
@@ -127,6 +131,7 @@ async fn pause_rows<S: SqlStore>(
     for row in rows {
         topics.entry(&row.place.topic).or_default().push(row.place.partition);
     }
+
     for (topic, partitions) in topics {
         for partitions in partitions.chunks(CHUNK) {
             let statement = format!(

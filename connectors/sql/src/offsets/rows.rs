@@ -16,6 +16,7 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
         topics.entry(&place.topic).or_default().push(place.partition);
     }
     let topics: Vec<(&str, Vec<i32>)> = topics.into_iter().collect();
+
     let mut found = Vec::with_capacity(wanted.len());
     for topics in topics.chunks(CHUNK) {
         let any: Vec<String> = (2..)
@@ -36,6 +37,7 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
             .chain(topics.iter().map(|(topic, _)| *topic))
             .map(QueryParameter::from)
             .collect();
+
         for row in transaction.fetch(&statement, &values).await? {
             found.push(Stored {
                 place: row.partition(0)?,
@@ -45,6 +47,7 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
             });
         }
     }
+
     store.finish(transaction).await?;
     Ok(found)
 }

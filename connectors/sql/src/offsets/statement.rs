@@ -145,6 +145,7 @@ pub fn fill(
         "dollar" => Some("$"),
         _ => names.of(word),
     };
+
     placeholders(template, word, |text| {
         let mut parts = text.split('$');
         let mut filled = parts.next().unwrap_or_default().to_owned();

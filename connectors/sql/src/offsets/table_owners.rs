@@ -136,6 +136,7 @@ async fn offsets_of_shared_topics(
     let query = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, topic_id, sink FROM @offsets@ {filter}"
     );
+
     let (mut ours, mut others) = (Vec::new(), Vec::new());
     for row in transaction.fetch(&query, &[group.into()]).await? {
         let row = GroupOffset {
@@ -147,6 +148,7 @@ async fn offsets_of_shared_topics(
         };
         if row.group == group { ours.push(row) } else { others.push(row) }
     }
+
     // A topic of the same name in another cluster has other records.
     let our_ids: BTreeMap<&str, &String> =
         ours.iter().filter_map(|row| Some((&*row.place.topic, row.topic_id.as_ref()?))).collect();

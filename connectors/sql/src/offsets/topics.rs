@@ -65,6 +65,7 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
             &[store.group().into(), name.into()],
         )
         .await?;
+
     let Some(known) = known.first() else {
         let (count, policy) = (partition_count(&starts.first)?, starts.policy.to_string());
         transaction
@@ -80,6 +81,7 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
                 ],
             )
             .await?;
+
         let rows: Vec<(i32, i64)> = (0..).zip(starts.first.iter().copied()).collect();
         insert_rows(store, &mut transaction, cluster_id, &starts.topic, &rows).await?;
         record_start(store, &mut transaction, starts).await?;
@@ -88,6 +90,7 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
         }
         return store.finish(transaction).await;
     };
+
     let (topic_id, recorded) = (known.maybe_text(0)?, known.small(1)?);
     grow(store, &mut transaction, cluster_id, starts, topic_id.as_deref(), recorded).await?;
     store.finish(transaction).await
@@ -131,6 +134,7 @@ async fn grow<S: SqlStore>(
     if new.is_empty() && (known.is_some() || here.is_empty()) {
         return Ok(());
     }
+
     let rows: Vec<(i32, i64)> = (recorded..).zip(new.iter().copied()).collect();
     insert_rows(store, transaction, cluster_id, &starts.topic, &rows).await?;
     if recorded > 0 {
@@ -143,6 +147,7 @@ async fn grow<S: SqlStore>(
         let event = EventKind::PartitionAdded.with_reason("the topic has more partitions than before");
         write_moves(store, transaction, &event, &moves).await?;
     }
+
     let count = recorded.saturating_add(partition_count(new)?);
     transaction
         .execute(

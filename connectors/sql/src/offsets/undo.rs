@@ -188,6 +188,7 @@ async fn later_rows<S: SqlStore>(
     let later =
         ranges.iter().map(|(place, range)| (place.clone(), Interval { from: range.to, to: i64::MAX }));
     let (later, mut warnings) = (Vec::from_iter(later), Vec::new());
+
     for table in tables {
         let Origin { table: name, partition, offset, .. } = &table.origin;
         // The stored offsets are read by the same statement, because a running sink advances them.
@@ -198,6 +199,7 @@ async fn later_rows<S: SqlStore>(
             verbatim(offset),
             verbatim(partition)
         );
+
         let values = [topic.into(), store.group().into()];
         let count =
             Session::Unlocked(store).count(&format!("{} AS r", verbatim(name)), &is_later, &values).await?;

@@ -125,6 +125,7 @@ impl Writers {
                 reader.was_taken_over |= history.was_taken_over;
             }
         }
+
         for logged in EventQuery::of(&[EventKind::TableAccess, EventKind::InitialRows, EventKind::Reset])
             .read_in(session)
             .await?
@@ -142,6 +143,7 @@ impl Writers {
                 _ => {}
             }
         }
+
         Ok(Self { histories, readers })
     }
 
@@ -175,6 +177,7 @@ impl Writers {
             if access.is_empty() || (group == our_group && is_our_topic(topic)) {
                 continue;
             }
+
             let is_current = reader.names(table) || reader.runs_custom_code();
             // A group that has given up a topic that ours writes to the table was replaced, as in a rebuild.
             let ours = self.readers.get(&(our_group.to_owned(), Arc::clone(topic)));
@@ -182,6 +185,7 @@ impl Writers {
             if was_replaced || was_swapped_in(owners, table, our_group, group) {
                 continue;
             }
+
             writers.push(TableWriter {
                 group: group.clone(),
                 topic: Arc::clone(topic),

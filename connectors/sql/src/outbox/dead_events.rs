@@ -90,6 +90,7 @@ pub async fn replay<S: OutboxStore>(
         SinkError::Failed(failure) => failure,
         other => Failure::fatal(other.to_string()),
     })?;
+
     let moved = move_back(&outbox, &mut tx, rows).await.map_err(|failure| {
         let fix = match failure.sql_state.as_deref() {
             Some("42501" | "42000") => format!(". Run: {grants}"),
@@ -100,6 +101,7 @@ pub async fn replay<S: OutboxStore>(
         };
         Failure { message: format!("nothing was replayed: {}{fix}", failure.message), ..failure }
     })?;
+
     store.commit(tx).await.map_err(|failure| match failure {
         CommitFailure::RolledBack(failure) => failure.context("nothing was replayed"),
         CommitFailure::InDoubt(failure) => {

@@ -46,6 +46,7 @@ impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
     async fn open(keys: OutboxTableConfig, _: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
         let tables = RelayTableNames::new::<S>(&S::names(tx), &keys);
         tables.probe::<S>(tx).await?;
+
         let [schema, name] = &tables.place;
         let definition = Self::definition(tx, &tables).await?;
         let found = S::describe(tx, schema, name).await?;
@@ -56,11 +57,13 @@ impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
             );
             return Err(setup_failure(why).into());
         }
+
         let table = found
             .problem
             .clone()
             .map_or_else(|| OutboxTable::validate::<S>(&keys, &tables, &found), Err)
             .map_err(setup_failure)?;
+
         let relay = Self::literal(&keys.relay);
         let mut opened = Self {
             relay,
@@ -73,6 +76,7 @@ impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
             hidden_writers: found.hidden_writers,
             store: PhantomData,
         };
+
         opened.source = opened.registered_source(tx, &keys.relay).await?;
         if opened.source.is_none() {
             opened.refuse_taken(tx).await?;

@@ -64,6 +64,7 @@ impl RelayTableNames {
             (None, format!("SELECT * FROM {outbox} WHERE 1 = 0")),
             (None, format!("DELETE FROM {outbox} WHERE 1 = 0")),
         ];
+
         for (ours, probe) in probes {
             let Err(failure) = S::query(tx, &probe).await else { continue };
             let ours = ours.or((self.shown() == names.shown(OUTBOX)).then_some(OUTBOX));

@@ -160,6 +160,7 @@ impl<'c> ColumnResolver<'c> {
         let add = S::TEMPLATES.event_id.replace("@table@", &tables.outbox);
         let other =
             self.all.iter().find(|column| ["id", "uuid"].contains(&&*column.name) && !column.is_counter);
+
         let problem = match (self.find(name), other) {
             (Some(id), _) if id.is_counter => {
                 format!(
@@ -178,6 +179,7 @@ impl<'c> ColumnResolver<'c> {
             }
             (None, None) => format!("has no column {name:?}: {}, or run: {add}", self.key("event_id", "...")),
         };
+
         self.problems.push(problem);
         None
     }
@@ -217,6 +219,7 @@ impl<'c> ColumnResolver<'c> {
                 )
             }
         };
+
         self.problems.push(problem);
         None
     }
@@ -232,10 +235,12 @@ impl<'c> ColumnResolver<'c> {
         let ([schema, original], dialect) = (&tables.place, dialect::<S>());
         let name = format!("{original}_for_relay");
         let table = dialect.qualified(schema, &name);
+
         let used = self.all.iter().filter(|column| self.used.contains(&column.name.as_str()));
         let columns: Vec<String> = used.map(|column| (dialect.quote)(&column.name)).collect();
         let values: Vec<String> = columns.iter().map(|column| format!("NEW.{column}")).collect();
         let (columns, values) = (columns.join(", "), values.join(", "));
+
         let statements = S::copy_statements(&TriggerFilledOutbox {
             original: tables.outbox.clone(),
             name: (dialect.quote)(&name),
@@ -245,6 +250,7 @@ impl<'c> ColumnResolver<'c> {
             table,
             columns,
         });
+
         format!(
             " If the application deletes its own events, as those written for Debezium do, leave this table \
              unchanged and let a trigger copy the new events instead. Set outbox = {:?} in [relays.{}], and run: \

@@ -234,6 +234,7 @@ impl<D: Driver> PoolMember<D> {
     ) -> Result<Lease<D>, Failure> {
         let pool = &self.pool;
         pool.starts_expiry.call_once(|| drop(tokio::spawn(Pool::close_expired(Arc::downgrade(pool)))));
+
         let since = Instant::now();
         let (reply, mut granted) = oneshot::channel();
         let id = pool.change(|state| {
@@ -242,6 +243,7 @@ impl<D: Driver> PoolMember<D> {
             id
         });
         let mut lease = Lease { pool: Arc::clone(pool), member: self.id, id, purpose, open: None };
+
         let grant = loop {
             if let Ok(Ok(grant)) = timeout(TURN / 4, &mut granted).await {
                 break grant;
@@ -252,6 +254,7 @@ impl<D: Driver> PoolMember<D> {
                 return Err(self.exhausted(budget, since.elapsed()));
             }
         };
+
         match grant {
             Grant::Open => {}
             Grant::Replace((connection, _)) => close::<D>(connection).await,

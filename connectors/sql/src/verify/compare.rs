@@ -132,12 +132,14 @@ impl<'c, T: Table> TableComparison<'c, T> {
             self.end_group();
             self.identity = owned(identity);
         }
+
         let Some(notes) = row[1] else {
             let copies = self.group.stored.entry(owned(values)).or_default();
             (copies.unmatched, self.stored_rows) = (copies.unmatched + 1, self.stored_rows + 1);
             copies.labels.extend((copies.labels.len() < CORRECTIONS_MAX).then(|| owned(labels)));
             return Ok(());
         };
+
         let mut notes: RowNotes = read_notes(notes)?;
         self.group.keys += usize::from(notes.begins_key);
         if notes.deletes_others {
@@ -147,6 +149,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
             self.group.absent.push((notes, owned(values)));
             return Ok(());
         }
+
         // The row violates a check constraint. It can exist nevertheless if the constraint is newer.
         if row[2].is_some() && notes.is_from_one_record {
             notes.doubts.existence |= Cause::NotOurs;
@@ -155,6 +158,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
             notes.doubts.cells = (0..self.model.table().columns().len()).map(skipped).collect();
             notes.doubts.existence |= Cause::SkippedRecords;
         }
+
         self.group
             .uncommitted_sources
             .extend(notes.doubts.is_uncommitted_insert.then_some(notes.record.source));
@@ -448,6 +452,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
                     | self.doubts_about_version(doubts, values, found)
             });
         }
+
         let positions = self
             .model
             .destination
@@ -457,6 +462,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
         let Some((partition, offset)) = number::<i32>(partition).zip(number::<i64>(offset)) else {
             return self.of_other_rows;
         };
+
         // The row names its record, so it can come from a removed one only if that offset is in a gap.
         let candidates = self.partitions.iter().filter(|source| {
             source.place.partition == partition

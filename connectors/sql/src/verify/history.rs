@@ -26,12 +26,14 @@ impl PartitionHistory {
         let may_be_replayed = replays.clone().next().is_some();
         let first_beyond = self.passes.iter().find(|pass| pass.range.to > offset.max(pass.range.from));
         let beyond_stored = if self.is_of_predecessor { Cause::Uncommitted } else { Cause::Reset };
+
         let mut fate = RecordFate {
             uncertain: (offset >= self.stored).then_some(beyond_stored),
             was_read_again: passes > 1,
             is_late: first_beyond.is_some_and(|pass| pass.range.from > offset),
             ..RecordFate::default()
         };
+
         match letter {
             Some(letter) if letter.is_replayed => {
                 (fate.is_late, fate.is_forced) = (true, replays.any(|replay| replay.is_forced))

@@ -31,6 +31,7 @@ pub(super) async fn letters<S: SqlStore>(
     );
     let values =
         [group.into(), (&*place.topic).into(), place.partition.into(), range.from.into(), range.to.into()];
+
     let letter = |row: &ResultRow| {
         let letter = DeadLetterSummary {
             is_replayed: row.text(1)? == REPLAYED,

@@ -69,6 +69,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 RangeChunk::Removed(place, range) => (place.clone(), *range),
             };
             let source = self.sources.index_of(&place)?;
+
             match chunk {
                 RangeChunk::Removed(..) => self.sources.partitions[source].note_expired(range),
                 RangeChunk::Records(part) => {
@@ -76,11 +77,13 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                     replayed.map_err(|failure| failure.context(&format!("replaying {place}")))?;
                 }
             }
+
             self.sources.partitions[source].position = range.to;
             self.offsets_read += length(range);
             (self.request.progress)(self.offsets_read, total);
             lookups.end_after(self.store, LOOKUP_TRANSACTION_MAX).await;
         }
+
         lookups.end_after(self.store, Duration::ZERO).await;
         self.read_skipped_records().await
     }
@@ -104,15 +107,18 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 }
                 None => HashSet::new(),
             };
+
         let (partition, records) = (&self.sources.partitions[source], Vec::from_iter(part.records()));
         let topic = &*partition.place.topic;
         self.unwraps_possible_archive =
             self.unwraps_possible_archive || self.sink.mappings().unwraps_possible_archive(topic, &records);
+
         let mut tables =
             Vec::from_iter(self.tables.iter_mut().filter(|table| table.destination.topics.contains(topic)));
         let destinations = Vec::from_iter(tables.iter().map(|table| &table.destination));
         let map = || self.sink.mappings().row_changes(topic, &destinations, &records);
         let changes = self.request.sink.schemas.answer(&records, map).await??;
+
         let with_fates = records.into_iter().map(|record| {
             let offset = record.offset();
             let fate = partition.history.fate(offset, letters.get(&offset)).unwrap_or_default();
@@ -162,18 +168,21 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             (&self.sources.partitions[source], part.interval(), &self.request.sink.group);
         let mut letters = letters::letters::<D::Store>(tx, group, &partition.place, range).await?;
         letters.retain(|offset, letter| !partition.history.is_outdated(*offset, letter));
+
         let mut rejected = part.clone();
         leave_out(part, |offset| {
             let is_left_out = partition.history.fate(offset, letters.get(&offset)).is_none();
             self.records.dead_letters += u64::from(is_left_out && letters.contains_key(&offset));
             is_left_out
         });
+
         if !part.is_empty() && letters.values().any(|letter| letter.is_replayed) {
             let mut contents =
                 letters::replayed_contents::<D::Store>(tx, group, &partition.place, range).await?;
             contents.retain(|offset, _| letters.contains_key(offset));
             *part = with_contents(part, &contents);
         }
+
         if self.request.repair.is_some() && !letters.is_empty() {
             leave_out(&mut rejected, |offset| {
                 letters

@@ -273,6 +273,7 @@ impl SinkReport {
             .iter()
             .map(|table| table.result)
             .fold(VerifyOutcome::from_counts(counts, &limits), VerifyOutcome::max);
+
         Self {
             sink: sink.to_owned(),
             result,

@@ -149,11 +149,13 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 tracing::info!("a table or the history of the sink has changed, so the replay starts again");
                 *self = Self::new(self.store, self.request).await?;
             }
+
             self.tables.iter_mut().for_each(|table| table.recent = None);
             self.approach().await?;
             if self.request.repair.is_some() {
                 self.read_backlog().await?;
             }
+
             let mut tx = D::snapshot(self.store).await?;
             // The first query takes the snapshot, and the history of a predecessor must be read after that.
             let is_current = self.has_same_tables(&mut tx).await? && self.read_history(&mut tx).await?;
@@ -163,6 +165,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 return Ok(report);
             }
         }
+
         Err(Failure::fatal(
             "tables were altered, offsets were reset or dead letters were replayed during each attempt to \
              verify the sink. Run the command again when that has ended",
@@ -311,17 +314,20 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             );
             gaps.push(VerificationGap::new("stopped", message));
         }
+
         if let Some(lost) = list(&self.sources.lost) {
             gaps.push(VerificationGap::new(
                 "expired_unread",
                 format!("Kafka has deleted {lost} before {reader} read them"),
             ));
         }
+
         let unreadable = self.sources.partitions.iter().filter(|partition| partition.mismatch.is_some());
         if let Some(places) = list(&Vec::from_iter(unreadable.map(|partition| partition.place.to_string()))) {
             let message = format!("no record of {places} was compared");
             gaps.push(VerificationGap::new("unreadable_log", message));
         }
+
         let was_read = |topic: &str| self.sources.of_topic(topic).any(|one| !one.history.ranges().is_empty());
         for topic in self.sources.topics.keys().filter(|topic| was_read(topic)) {
             if !self.sink.mappings().custom_sql(topic).is_empty() {
@@ -331,6 +337,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 );
                 gaps.push(VerificationGap::new("custom_sql", message));
             }
+
             let partitioned = self.sink.mappings().separate_partitions(topic).into_iter();
             gaps.extend(partitioned.map(|message| VerificationGap::new("source_partitions", message)));
             for table in self.sink.mappings().absent_tables(topic) {
@@ -371,6 +378,7 @@ async fn models<D: VerifiableDatabase>(
             model.objects = D::objects(tx, model.table()).await?;
         }
         statements.iter().for_each(|statement| model.note_statement(statement, D::DIALECT));
+
         // A record that a statement rejects has no row in this table either.
         if model.skips_bad_records
             && model.destination.topics.iter().any(|topic| !mappings.custom_sql(topic).is_empty())
@@ -379,6 +387,7 @@ async fn models<D: VerifiableDatabase>(
         }
         models.push(model);
     }
+
     note_shared_partitions(&mut models);
     Ok(models)
 }

@@ -34,6 +34,7 @@ impl<D: VerifiableDatabase> ScratchTable<D> {
             D::create(tx, D::TABLE_FACTORY.with_notes_column(model.table()), NAME, &model.rules, indexed)
                 .await;
         let doing = format!("creating a temporary table like {}", model.table().display());
+
         // Rows with the same columns share a statement, so a column is omitted only to get its default.
         let if_omitted = |column| {
             let has_default = model.rules.constant_defaults.contains(&column);
@@ -43,6 +44,7 @@ impl<D: VerifiableDatabase> ScratchTable<D> {
                 EncodedCell::Null
             })
         };
+
         Ok(Self {
             table: Arc::new(table.map_err(|failure| failure.context(&doing))?),
             if_omitted: (0..model.table().columns().len()).map(if_omitted).collect(),

@@ -213,6 +213,7 @@ impl Sources {
         let ends = logs.monitor().ends(&places).await.map_err(|error| logs.failure(&error))?;
         let mut ranges = Vec::new();
         (self.unread, self.lost) = (0, Vec::new());
+
         for (place, ends) in places.into_iter().zip(ends) {
             let ends = ends.map_err(|reason| Failure::fatal(format!("cannot read {place}: {reason}")))?;
             let partition = self.indices.get(&place).map(|index| &mut self.partitions[*index]);
@@ -221,6 +222,7 @@ impl Sources {
                 self.lost.push(format!("{place} offsets {stored} to {}", ends.log_start - 1));
             }
             self.unread += length(Interval { from: stored.max(ends.log_start), to: ends.high_watermark });
+
             let Some(partition) = partition.filter(|_| self.topics[&place.topic].identity.is_some()) else {
                 continue;
             };
@@ -232,6 +234,7 @@ impl Sources {
                 partition.mismatch =
                     Some(format!("the committed records of {place} end before an offset that was read"));
             }
+
             for range in partition.pending() {
                 let boundary = ends.log_start.clamp(range.from, range.to);
                 if boundary > range.from {
@@ -250,6 +253,7 @@ impl Sources {
         if self.topics.is_empty() {
             return Ok(Vec::new());
         }
+
         let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
         let (names, mut places) = (Vec::from_iter(self.topics.keys().cloned()), Vec::new());
         let differs =
@@ -263,6 +267,7 @@ impl Sources {
                 TopicState::Unknown => (None, 0),
             };
             places.extend((0..count).map(|number| TopicPartition::new(Arc::clone(&facts.name), number)));
+
             let Some(identity) = &self.topics[&facts.name].identity else { continue };
             let read = self.of_topic(&facts.name).filter(|partition| !partition.history.ranges().is_empty());
             for index in Vec::from_iter(read.map(|partition| partition.index)) {

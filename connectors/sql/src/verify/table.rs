@@ -161,6 +161,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 &mut self.storage,
                 self.request.repair.is_some(),
             )?;
+
             while let Some(chunk) = expected.next()? {
                 let mut rows = Vec::with_capacity(chunk.len());
                 for ExpectedRow { row, notes } in chunk {
@@ -169,6 +170,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                     loaded.has_uncommitted_inserts |= notes.doubts.is_uncommitted_insert;
                     rows.push(scratch.row(&row, &notes)?);
                 }
+
                 if uses_savepoints {
                     loaded.rejected += scratch.insert_valid(tx, &rows).await?;
                 } else if !scratch.insert(tx, &rows).await? {

@@ -79,6 +79,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let topics = Topics::parse(&self.request.sink.topics).map_err(Failure::fatal)?;
         let matching =
             self.logs.monitor().matching(&topics).await.map_err(|error| self.logs.failure(&error))?;
+
         let mut gaps = Vec::new();
         let mut unread = Vec::new();
         for topic in topics.names().iter().chain(matching.iter().map(|(topic, _)| topic)) {
@@ -96,6 +97,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 unread.push(Arc::clone(topic));
             }
         }
+
         if let Some(predecessor) = &self.sources.predecessor {
             gaps.extend(predecessor.missing_offsets());
         } else if self.sources.partitions.is_empty() && gaps.is_empty() {
@@ -120,6 +122,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
+
         let monitor = self.logs.monitor();
         let mut places = Vec::new();
         let mut names = BTreeSet::new();
@@ -136,6 +139,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 TopicState::Unknown => {}
             }
         }
+
         let ends = monitor.ends(&places).await.map_err(|error| self.logs.failure(&error))?;
         for (place, ends) in places.iter().zip(ends) {
             if !ends.is_ok_and(|ends| ends.high_watermark == 0) {

@@ -99,6 +99,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if !self.changes_rows(source) {
             return Ok(());
         }
+
         let topic = &*part.topic_partition().topic;
         let records = Vec::from_iter(part.records());
         let mut tables =
@@ -106,6 +107,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let destinations = Vec::from_iter(tables.iter().map(|table| &table.destination));
         let map = || self.sink.mappings().row_changes(topic, &destinations, &records);
         let changes = self.request.sink.schemas.answer(&records, map).await??;
+
         for (record, found) in records.iter().zip(changes) {
             let id = RecordId { source, offset: record.offset() };
             if found.is_incomplete && kind == UnwrittenKind::Skipped {

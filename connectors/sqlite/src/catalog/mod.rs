@@ -167,6 +167,7 @@ impl plan::Table for Table {
             self.unique.iter().filter(|index| sorted(index.columns.iter().map(String::as_str)) == wanted);
         let (inexact_collation, exact): (Vec<&UniqueIndex>, Vec<&UniqueIndex>) =
             same.partition(|index| index.inexact_collation.is_some());
+
         if let Some(collation) =
             inexact_collation.first().and_then(|index| index.inexact_collation.as_deref())
         {
@@ -179,6 +180,7 @@ impl plan::Table for Table {
         if !exact.is_empty() {
             return Ok(());
         }
+
         let keys: Vec<_> =
             self.unique.iter().map(|index| format!("({})", index.columns.join(", "))).collect();
         let has =

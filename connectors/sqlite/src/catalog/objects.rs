@@ -38,6 +38,7 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
             sqlx::query_scalar(TRIGGERS).bind(&table.name).fetch_all(tx.sql()).await?;
         objects.extend(triggers.into_iter().map(|name| TableObject::Trigger { name }));
     }
+
     let indexes: Vec<(String, Option<String>)> =
         sqlx::query_as(UNIQUE).bind(&table.name).fetch_all(tx.sql()).await?;
     for (name, sql) in indexes {

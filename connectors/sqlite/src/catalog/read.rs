@@ -70,6 +70,7 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
         return Err(missing(tx, name, section).await?.into());
     };
     refuse_unfit(&name.table, &relation)?;
+
     let mut table = Table {
         name: name.table.clone(),
         fingerprint: fingerprint(tx, &name.table).await?,
@@ -78,9 +79,11 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
             && sqlx::query_scalar(CASCADES).bind(&name.table).fetch_one(tx.sql()).await?,
         ..Table::default()
     };
+
     let (without_rowid, strict): (bool, bool) = (relation.try_get("wr")?, relation.try_get("strict")?);
     let alias = read_unique(tx, &mut table).await?;
     let rows = sqlx::query(COLUMNS).bind(&table.name).fetch_all(tx.sql()).await?;
+
     let mut key = Vec::new();
     for row in &rows {
         if row.try_get::<i64, _>("pk")? > 0 {
@@ -88,6 +91,7 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
         }
     }
     table.primary.clone_from(&key);
+
     let rowid = (!key.is_empty() && alias).then_some(UniqueIndex { columns: key, inexact_collation: None });
     for row in &rows {
         add_column(&mut table, row, rowid.is_some(), without_rowid || strict, strict)?;

@@ -73,6 +73,7 @@ async fn absent(
              WHERE o.consumer_group = ?1 AND o.topic = w.topic AND o.partition_id = w.partition_id)",
         names.topics, names.offsets
     );
+
     let rows = sqlx::query(&statement)
         .bind(&*identity.group)
         .bind(places(wanted.iter().map(|want| &want.place)))
@@ -82,6 +83,7 @@ async fn absent(
         let recorded: (Option<i32>, Option<String>) = (row.try_get(2)?, row.try_get(3)?);
         Ok(recorded)
     })?;
+
     let mut absent = HashMap::new();
     for want in wanted {
         let Some((count, topic_id)) = recorded.get(&want.place) else { continue };
@@ -102,11 +104,13 @@ async fn locked(
          WHERE o.consumer_group = ?1",
         control.names().offsets
     );
+
     let rows = sqlx::query(&statement)
         .bind(&*identity.group)
         .bind(places(wanted.iter().map(|want| &want.place)))
         .fetch_all(control.sql())
         .await?;
+
     by_partition(&rows, |row| {
         Ok(RowLockedForClaim {
             offset: row.try_get(2)?,

@@ -38,6 +38,7 @@ fn classify_error(code: i32, text: &str) -> Failure {
     if code == native::SQLITE_ERROR && text.starts_with("no such table") {
         failure = failure.with_source(oncesink_engine::internal::FailureCause::MissingTable);
     }
+
     failure.session_alive = matches!(
         primary(code),
         native::SQLITE_ERROR
@@ -48,6 +49,7 @@ fn classify_error(code: i32, text: &str) -> Failure {
             | native::SQLITE_TOOBIG
             | native::SQLITE_SCHEMA
     );
+
     if class == Class::BadRecord {
         let ErrorLocation { table, column } = ErrorLocation::parse(text);
         failure.data = Some(Box::new(DataError { reason: reason(code), table, column }));
@@ -90,6 +92,7 @@ fn class(code: i32, text: &str) -> Class {
         native::SQLITE_ERROR if about_catalog(text) => return Class::StaleCatalog,
         _ => {}
     }
+
     match primary(code) {
         native::SQLITE_CONSTRAINT
         | native::SQLITE_MISMATCH
@@ -139,6 +142,7 @@ fn message(code: i32, text: &str) -> String {
         }
         _ => {}
     }
+
     let fix = match primary(code) {
         native::SQLITE_FULL => ". Make room on the disk, or raise PRAGMA max_page_count",
         native::SQLITE_CORRUPT => {

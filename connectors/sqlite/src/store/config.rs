@@ -72,6 +72,7 @@ fn path_of(url: &str) -> Result<PathBuf, String> {
         return Err(format!("this is not a SQLite URL; {FORM}"));
     };
     let name = rest.strip_prefix("//").unwrap_or(rest);
+
     if let Some((name, parameters)) = name.split_once('?') {
         let parameter = parameters.split(['=', '&']).next().unwrap_or_default();
         return Err(if name == ":memory:" || parameters.contains("mode=memory") {
@@ -88,6 +89,7 @@ fn path_of(url: &str) -> Result<PathBuf, String> {
     if name.starts_with("file:") {
         return Err(format!("SQLite would interpret a name that begins with file: as a URI; {FORM}"));
     }
+
     let options = SqliteConnectOptions::from_str(url).map_err(|_| format!("this names no file; {FORM}"))?;
     let path = options.get_filename();
     if path == Path::new("") || name.ends_with('/') {

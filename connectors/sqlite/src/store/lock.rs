@@ -99,6 +99,7 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
             oncesink_engine::command_hints::command("migrate")
         ))
     })?;
+
     let began = Instant::now();
     loop {
         let mut held = HELD.lock().unwrap_or_else(PoisonError::into_inner);
@@ -111,6 +112,7 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
             return Ok(lock);
         }
         drop(held);
+
         let holder = holder(&path);
         let mine = holder.as_deref().is_some_and(|holder| holder.starts_with(&process_description()));
         if !mine || began.elapsed() > OWN_LOCK_TIMEOUT {

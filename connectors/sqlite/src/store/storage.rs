@@ -24,6 +24,7 @@ pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> 
             "{table} is a temporary table, which is dropped when its connection closes"
         )));
     }
+
     let found = sqlx::query(
         "SELECT type, COALESCE(sql LIKE 'CREATE VIRTUAL%', false) FROM main.sqlite_schema
          WHERE type IN ('table', 'view') AND name = ?1 COLLATE NOCASE",
@@ -32,6 +33,7 @@ pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> 
     .fetch_optional(tx.sql())
     .await?;
     let Some(row) = found else { return Ok(Some(format!("{table}: no such table"))) };
+
     let (kind, is_virtual): (String, bool) = (row.try_get(0)?, row.try_get(1)?);
     Ok(match (kind.as_str(), is_virtual) {
         ("table", false) => None,

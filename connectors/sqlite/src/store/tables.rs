@@ -74,6 +74,7 @@ impl Sqlite {
         let version: String = sqlx::query_scalar("SELECT sqlite_version()").fetch_one(control.sql()).await?;
         let offsets = self.names.display();
         let applied = offsets::versions(&mut control).await?;
+
         let mut problems = Vec::new();
         let existing = offsets::present(&mut control).await?;
         match existing.problem(&offsets, &applied) {
@@ -89,6 +90,7 @@ impl Sqlite {
         if problems.is_empty() {
             problems.extend(bookkeeping::version_problem(&offsets, &applied, MIGRATIONS));
         }
+
         self.finish(control).await?;
         let server_version = format!("SQLite {version}");
         let found = StoreCheckReport { server_version, offsets, role: None, encryption: None, problems };

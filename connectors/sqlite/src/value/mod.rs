@@ -39,6 +39,7 @@ pub(crate) fn encode(
         (ColumnType::Blob(limit), Cell::Bytes(bytes)) => return blob(bytes, limit, out),
         _ => return Err(ConversionError::new(Reason::WrongType, "a value that is not JSON")),
     };
+
     match kind {
         ColumnType::Integer(bits) => integer(number::within(raw, bits)?, out),
         ColumnType::Real => real(value::double(&value::number(raw)?)?, out),

@@ -75,10 +75,12 @@ impl SqlExecutor {
             SavepointStatement::Set(name) => format!("SAVEPOINT `{name}`; {ROLLBACK_COUNT}"),
             SavepointStatement::RollBack(name) => format!("ROLLBACK TO SAVEPOINT `{name}`; {ROLLBACK_COUNT}"),
         };
+
         self.tracker.open = true;
         let count = self.connection().fetch_all(&*text).await.and_then(rollback_count);
         self.tracker.open = false;
         let count = count.inspect_err(|error| self.tracker.note(error))?;
+
         let Savepoints { counts, forgiven_rollbacks } = &mut self.savepoints;
         match statement {
             SavepointStatement::Set(name) if self.tracker.failed.is_some() => {

@@ -120,6 +120,7 @@ impl PartitionHistory {
                     self.has_recorded_start = true;
                 }
             }
+
             if let Some(first) = step.replaces_from {
                 let lost = |pass: &ConsumedRange| {
                     length(Interval { from: pass.range.from.max(first), ..pass.range })
@@ -127,13 +128,16 @@ impl PartitionHistory {
                 self.replaced += self.passes.iter().map(lost).sum::<u64>();
                 self.was_truncated |= first > 0;
             }
+
             let replaced = step.replaces_from.map(|from| Interval { from, to: i64::MAX });
             for undone in replaced.into_iter().chain(step.deleted).filter(|range| !range.is_empty()) {
                 self.passes = self.passes.iter().flat_map(|pass| pass.without(undone)).collect();
             }
+
             from = step.to;
             began_at = step.at;
         }
+
         self.passes.push(ConsumedRange { range: Interval { from, to: self.stored }, began_at });
     }
 

@@ -49,6 +49,7 @@ pub(crate) async fn read<S: SqlStore>(
         if group.is_some() { "WHERE consumer_group = $1" } else { "" }
     );
     let values = Vec::from_iter(group.map(QueryParameter::from));
+
     let mut builders = BTreeMap::<String, HistoryBuilder>::new();
     for row in session.fetch(&query, &values).await? {
         let halt = HaltKind::of(row.maybe_text(7)?.as_deref(), row.maybe_text(8)?.as_deref());
@@ -64,6 +65,7 @@ pub(crate) async fn read<S: SqlStore>(
         };
         builders.entry(row.text(0)?).or_default().histories.insert(row.partition(1)?, history);
     }
+
     for logged in EventQuery::of(&KINDS).group(group).read_in(session).await? {
         if let Some(builder) = builders.get_mut(&logged.group) {
             builder.add(logged);

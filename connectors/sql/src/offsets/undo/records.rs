@@ -143,6 +143,7 @@ impl<'c> RecordCheck<'c> {
                 "SELECT CAST({partition} AS CHAR(64)), CAST({offset} AS CHAR(64)), count(*) FROM {name}
                  WHERE {condition} GROUP BY {partition}, {offset}"
             );
+
             let context = |failure: Failure| failure.context(&format!("reading {}", table.name));
             for row in session.fetch(&query, &values).await.map_err(context)? {
                 let key = (integer(&row, 0).map_err(context)?, integer(&row, 1).map_err(context)?, index);
@@ -165,6 +166,7 @@ impl<'c> RecordCheck<'c> {
             range.to = range.to.min(self.replaced_from(place.partition));
             range.from < range.to
         });
+
         let mut chunks = self.deletion.kafka.read(window)?;
         while let Some(chunk) = chunks.next().await? {
             if let RangeChunk::Records(part) = chunk {
@@ -172,6 +174,7 @@ impl<'c> RecordCheck<'c> {
                 self.check_part(&part, &letters, &mut rows).await?;
             }
         }
+
         for ((partition, offset, table), count) in rows {
             let is_replaced = offset >= self.replaced_from(partition);
             let obstacle = if is_replaced { Obstacle::LogReplaced } else { Obstacle::RecordGone };
@@ -246,10 +249,12 @@ impl<'c> RecordCheck<'c> {
                 return Some(Obstacle::OtherGroup(writer.group.clone()));
             }
         }
+
         let Some(ours) = self.ours.get(place) else { return Some(Obstacle::NotWritten) };
         if letter.is_none() && ours.deleted_letters.iter().any(|letters| letters.contains(offset)) {
             return Some(Obstacle::DeletedLetter);
         }
+
         let read_since = ours.read_since(offset);
         let is_written = match letter {
             // A dead letter stays in its table if the record is read again and written.

@@ -134,6 +134,7 @@ async fn refuse_untraced_rows<S: SqlStore>(
     if !exists(session, &name, &untraced, &[]).await? {
         return Ok(());
     }
+
     for (place, range) in ranges.iter().filter(|(_, range)| !range.is_empty()) {
         let (of_topic, values) = topic_condition(table, topic);
         let to = range.from;

@@ -366,6 +366,7 @@ impl<T: Table> TableModel<T> {
                 state
             }
         };
+
         state.forget(origin.fate.gaps.after(since));
         (state.record, state.timestamp, self.seen.has_keys) = (origin.id, origin.timestamp, true);
         state.history.changes = state.history.changes.saturating_add(1);

@@ -63,6 +63,7 @@ pub(crate) async fn link_cascades<S: SqlStore, T: Table>(
     };
     let mut pending = Vec::from_iter(tables.iter().filter(deletes).map(|model| model.table().display()));
     let mut visited = BTreeSet::from_iter(pending.clone());
+
     while let Some(parent) = pending.pop() {
         for key in cascading_keys::<S>(tx, &parent).await? {
             if let Some(&child) = by_name.get(&key.child) {
@@ -127,6 +128,7 @@ pub(super) fn may_have_been_deleted<T: Table>(
     // A row that the table had before the sink started was not deleted by a record.
     let harmless = Doubts::from(Cause::EarlierRows) | Cause::UpdatedRow;
     let mut pending = Vec::from_iter(visited.clone());
+
     while let Some(key) = pending.pop() {
         let (table, causes) = (&tables[table_of(&key)], &causes[table_of(&key)]);
         let state = storage.get::<KeyState>(&key)?;
@@ -139,11 +141,13 @@ pub(super) fn may_have_been_deleted<T: Table>(
         {
             continue;
         }
+
         let has_unknown_deletes = causes.0.contains_key(&Cause::Compaction)
             || !causes.select(|reach| reach.scope > Scope::MarkedRows).without(harmless).is_empty();
         if has_unknown_deletes || visited.len() > PARENTS_MAX {
             return Ok(true);
         }
+
         match state {
             None if table.has_inexact_key() || !table.references.is_empty() => return Ok(true),
             None => {}

@@ -154,15 +154,18 @@ impl<T: Table> TableModel<T> {
         if self.seen.truncated_at.is_some() {
             causes.0.remove(&Cause::EarlierRows);
         }
+
         let partitions = sources.of_topics(&self.destination.topics);
         self.add_gaps(&mut causes, &partitions);
         partitions.iter().for_each(|partition| self.add_history(&mut causes, partition));
+
         // A row that is not known may hold a value of a unique index, and so keep a known row out.
         let has_unknown_rows = !causes.0.is_empty() || self.seen.key_moved_at.is_some();
         let has_claims = !self.claimed_indexes.is_empty();
         if (has_claims && has_unknown_rows) || (self.seen.has_keys && !self.is_keyed()) {
             causes.add(Cause::UniqueIndex, Scope::AllRows, Possible, None, message(Cause::UniqueIndex));
         }
+
         let skipped: u64 =
             partitions.iter().flat_map(|partition| partition.skipped_ranges()).map(length).sum();
         if skipped > 0 {
@@ -170,6 +173,7 @@ impl<T: Table> TableModel<T> {
             let rows_max = self.rows_of(skipped).filter(|_| !self.unwritten_records.has_truncate);
             causes.add(cause, Scope::MarkedRows, Possible, rows_max, message(cause));
         }
+
         for (cause, evidence) in MARKS {
             causes.add(cause, Scope::MarkedRows, evidence, None, message(cause));
         }
@@ -186,6 +190,7 @@ impl<T: Table> TableModel<T> {
                 move |partition: &&&SourcePartition| partition.gaps.after(self.seen.truncated_at).has(cause);
             partitions.iter().filter(has)
         };
+
         let ranges = Vec::from_iter(with(Cause::Retention).map(|partition| {
             let last = partition.gaps.expired_until - 1;
             format!("{} offsets {} to {last}", partition.place, partition.history.start())
@@ -195,6 +200,7 @@ impl<T: Table> TableModel<T> {
             let message = format!("retention has removed {ranges}, so what they wrote could not be checked");
             causes.add(Cause::Retention, Scope::OtherRows, Untraceable, rows, &message);
         }
+
         // A removed record may be the only one that had a value for such a column.
         let has_unwritten_column =
             self.unwritten_columns().iter().any(|column| self.destination.mapped.contains(column));
@@ -204,6 +210,7 @@ impl<T: Table> TableModel<T> {
                 self.destination.last_record_wins && !self.skips_bad_records && partition.is_fully_written();
             let scope = if has_every_key { Scope::MarkedRows } else { Scope::OtherRows };
             let evidence = if has_every_key && !has_unwritten_column { Certain } else { Untraceable };
+
             let topic = &partition.place.topic;
             let message = match partition.is_policy_unknown {
                 false => format!("compaction may have removed records of {topic} that the sink has written"),

@@ -121,6 +121,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             || model.seen.has_unrelated_keys
             || model.seen.key_moved_at > settled_at;
         let incomplete = partitions.iter().map(|one| (one.index, one.gaps.after(model.seen.truncated_at)));
+
         Ok(Self {
             tables,
             causes,
@@ -334,12 +335,14 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         if !state.totals.iter().any(|(.., replaces_value)| *replaces_value) {
             return;
         }
+
         let (table, mut row) = (self.model.table(), EncodedRow::with_capacity(state.row.bytes()));
         for (column, cell) in state.row.cells().enumerate() {
             let Some((_, total, true)) = state.totals.iter().find(|(of, ..)| *of == column) else {
                 row.push(cell);
                 continue;
             };
+
             let rounded = match table.class(column) {
                 Some(Class::Float) if table.detail(column).is_single => {
                     total.parse::<f32>().ok().map(|n| n.to_string())
@@ -351,6 +354,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             // Only a merged object can be in a text column.
             let reading = (table.class(column) == Some(Class::Text)).then_some(ValueInterpretation::JsonText);
             let form = ColumnReadOptions { reading, zone: None };
+
             // A part of a total need not fit the column, for example if the column is unsigned.
             let fits = table.encode(column, total, &form, &mut encoded).is_ok();
             state.cells[column].doubts |= Doubts::when(!fits, Cause::UnknownTotal);

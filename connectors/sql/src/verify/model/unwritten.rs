@@ -100,6 +100,7 @@ impl<T: Table> TableModel<T> {
         if self.destination.only_creates || (!records.has_keys && records.unknown_keys.is_empty()) {
             return Ok(RepairLimits::default());
         }
+
         let mut offsets = match self.unwritten_key(&state.row) {
             Some(key) => storage.get::<UnwrittenOffsets>(&key)?.unwrap_or_default(),
             None => UnwrittenOffsets::default(),
@@ -109,6 +110,7 @@ impl<T: Table> TableModel<T> {
                 advance(&mut offsets.skipped, RecordId { source, offset });
             }
         }
+
         let skipped = last_offset(&offsets.skipped, state);
         let pending_write = last_offset(&offsets.pending_writes, state);
         state.existence |= Doubts::when(skipped > state.changed_at, Cause::SkippedOffsets);
@@ -119,6 +121,7 @@ impl<T: Table> TableModel<T> {
                 cell.set_at = None;
             }
         }
+
         Ok(RepairLimits {
             has_pending_write: pending_write > state.changed_at,
             has_pending_delete: last_offset(&offsets.pending_deletes, state) > state.changed_at,

@@ -105,6 +105,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             if !referenced.is_empty() {
                 tracing::warn!("{}", cascade_warning(&builder.model.table().display()));
             }
+
             for (_, correction) in
                 plan.corrections.iter().enumerate().filter(|(nth, _)| !referenced.contains(nth))
             {
@@ -118,10 +119,12 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             }
         }
         self.store.rollback(tx).await;
+
         // A row is deleted before its parent, and written after it.
         let statements = deletes.into_iter().rev().chain(writes);
         let (forward, reverse): (Vec<_>, Vec<_>) =
             statements.map(|statement| (statement.forward, statement.reverse)).unzip();
+
         let mut script = self.reverse_script().await?;
         let saved = save_repair(path, &script.start, &forward).and_then(|()| script.append(reverse));
         let ((), reverse_script) = script.finish(saved)?;
@@ -187,6 +190,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let (scanning, others) = plan.corrections.split_at(scans);
         let mut batches =
             Vec::from_iter(scanning.chunks(TRANSACTION_SCANS).chain(others.chunks(TRANSACTION_ROWS)).rev());
+
         let name = self.tables[plan.table].table().display();
         let mut rejections = 0;
         while let Some(corrections) = batches.pop().filter(|_| rejections < REJECTIONS_MAX) {

@@ -130,6 +130,7 @@ impl TablePlanner {
             .offsets
             .iter()
             .filter_map(|range| Some((sources.index_of(&range.place).ok()?, range.offsets.clone())));
+
         Self {
             table: model.index,
             name: model.table().display(),
@@ -267,6 +268,7 @@ impl TablePlanner {
             correction.expected[*nth].is_some() || !doubts.of_cell(column(nth)).has(Cause::NotOurs)
         };
         let predictable = Vec::from_iter((0..layout.columns.len()).filter(is_predictable));
+
         let is_determined = (doubts.all() | doubts.newer_row).without(Cause::OmittedField).is_empty();
         if !self.can_insert || !is_determined || doubts.repair.has_hidden_values || predictable.is_empty() {
             return Err(Restraint::IncompleteRow);
@@ -277,6 +279,7 @@ impl TablePlanner {
         if correction.copies.len() > COPIES_MAX {
             return Err(Restraint::Ambiguous);
         }
+
         let contained = Vec::from_iter(
             predictable.iter().copied().filter(|nth| !doubts.repair.omitted.contains(&column(nth))),
         );

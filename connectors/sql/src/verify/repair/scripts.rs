@@ -71,6 +71,7 @@ impl ReverseScript {
             Some(chosen) => vec![chosen.to_owned()],
             None => vec![PathBuf::from("."), std::env::temp_dir(), PathBuf::from(SHARED_MEMORY)],
         };
+
         let mut errors = Vec::new();
         for directory in directories {
             match Self::create_in(&directory) {
@@ -89,6 +90,7 @@ impl ReverseScript {
                 Err(error) => errors.push(format!("{} ({})", directory.display(), error.kind())),
             }
         }
+
         Err(Failure::fatal(format!(
             "nothing was changed, because the SQL that reverses the repair cannot be saved in {}. Give \
              --reverse-dir a writable directory",

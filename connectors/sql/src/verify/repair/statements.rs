@@ -49,6 +49,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         let Correction { expected, found, .. } = correction;
         let table = self.model.table().sql();
         let all = Vec::from_iter(0..self.layout.width());
+
         match (correction.action, overwritten) {
             (Action::Insert | Action::Delete, Some(_)) => None,
             (Action::Insert, None) => {
@@ -147,6 +148,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         if let Some(condition) = self.by_key(row, known, if self.has_triggers { &[] } else { written }) {
             return condition;
         }
+
         let mut selection = self.by_values(row, known);
         if !copies.is_empty() {
             let all = Vec::from_iter(0..self.layout.width());
@@ -156,6 +158,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
             selection +=
                 &format!(" ORDER BY CASE WHEN {} THEN 1 ELSE 0 END", Vec::from_iter(is_copy).join(" OR "));
         }
+
         if D::ROW_ADDRESS.is_empty() {
             return format!("{selection} LIMIT 1");
         }

@@ -42,6 +42,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if self.needs_records(plan) {
             self.approach().await?;
         }
+
         let mut tx = self.store.begin(self.store.connect().await?, Statements::Known).await?;
         let written = match self.write(&mut tx, plan, corrections, progress).await {
             Ok(Some(written)) if !written.is_empty() => written,
@@ -50,6 +51,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 return Ok(other?.is_some());
             }
         };
+
         match self.store.commit(tx).await {
             Ok(_) => {
                 self.plan.earlier_repairs += 1;
@@ -191,6 +193,7 @@ pub(super) async fn referenced<D: VerifiableDatabase>(
     let mut referenced = BTreeSet::new();
     let deletes =
         corrections.iter().enumerate().filter(|(_, correction)| correction.action == Action::Delete);
+
     for key in cascading_keys::<D::Store>(tx, &table.display()).await? {
         let ours = Vec::from_iter(key.columns.keys().map(|name| table.quoted(name))).join(", ");
         let theirs = Vec::from_iter(key.columns.values().map(|name| table.quoted(name))).join(", ");
