@@ -20,6 +20,7 @@ fn every_documented_command_line_parses() {
             names.extend(words.into_iter().nth(1).filter(|word| word != "--version"));
         }
     }
+
     let shown = [
         "check",
         "completions",

@@ -35,6 +35,7 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, CliErr
         let Some(value) = serde_json::Deserializer::from_str(start).into_iter::<&RawValue>().next() else {
             break;
         };
+
         let json = value.map_err(|error| {
             let cause = error.to_string();
             let cause = cause.split(" at line ").next().unwrap_or_default();
@@ -44,10 +45,12 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, CliErr
                  comments, NaN, or commas between lines"
             ))
         })?;
+
         entries.push(JsonFileEntry { location: format!("{name}:{line}"), json: json.to_owned() });
         line += json.get().matches('\n').count();
         rest = &start[json.get().len()..];
     }
+
     if entries.is_empty() {
         return Err(CliError::configuration(format!("{name} is empty; write one JSON value per line")));
     }

@@ -57,11 +57,13 @@ pub(crate) fn start(json: bool) -> Result<(), CliError> {
         .find_map(|name| Some((name, std::env::var(name).ok().filter(|text| !text.is_empty())?)))
         .unwrap_or((FILTER_VARIABLES[0], "info".to_owned()));
     let filter = filter(&directives).map_err(|error| CliError::configuration(format!("{name}: {error}")))?;
+
     let as_text = io::stderr().is_terminal() && !json;
     IS_TEXT.store(as_text, Ordering::Relaxed);
     QUEUE
         .open(if as_text { text_gap_warning } else { json_gap_warning })
         .map_err(|error| CliError::preflight(format!("cannot start logging: {error}")))?;
+
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(|| LogWriter)

@@ -23,6 +23,7 @@ impl PartitionSelector {
             [sink, place] => (Some(sink.clone()), place),
             _ => return Err("expected [SINK] TOPIC/PARTITION or [SINK] TOPIC".to_owned()),
         };
+
         let (topic, partition) = match place.rsplit_once('/') {
             None => (place.as_str(), None),
             Some((topic, number)) => {
@@ -36,6 +37,7 @@ impl PartitionSelector {
                 (topic, Some(number))
             }
         };
+
         if topic.is_empty() || topic.contains('/') {
             return Err(format!(
                 "{place:?} does not name a topic. Write TOPIC/PARTITION, for example orders/3"

@@ -42,10 +42,12 @@ impl ProgressReporter {
         };
         let bar = ProgressBar::with_draw_target(total, target).with_style(style(activity, unit));
         let counter = ProgressCounter { activity, unit, bar };
+
         let (stop, stopped) = mpsc::channel();
         if has_bar {
             logging::keep_below_the_log(Some(counter.bar.downgrade()));
         }
+
         let reporter = counter.clone();
         let report = move || {
             let interval = if has_bar { DRAW_INTERVAL } else { LOG_INTERVAL };
@@ -60,6 +62,7 @@ impl ProgressReporter {
         if let Err(error) = std::thread::Builder::new().name("progress".to_owned()).spawn(report) {
             tracing::warn!("progress cannot be reported: {error}");
         }
+
         Self { counter, stop: Arc::new(stop) }
     }
 

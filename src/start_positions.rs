@@ -42,6 +42,7 @@ pub(crate) async fn predict(
         let pattern = topics.pattern_of(topic).filter(|_| !topics.is_named(topic));
         !recorded.contains(topic) && pattern.is_none_or(|pattern| !recorded.contains(&**pattern.text()))
     });
+
     let starts = match (&sink.start_group, sink.start) {
         _ if first.is_empty() => Vec::new(),
         (Some(group), _) => {
@@ -61,6 +62,7 @@ pub(crate) async fn predict(
                 .collect()
         }
     };
+
     let later = later.into_iter().map(|place| (place, PredictedStart::Earliest));
     Ok(first.into_iter().zip(starts).chain(later).collect())
 }

@@ -397,6 +397,7 @@ async fn check_mappings(
         Some(ddl) => check_fields::check(context, sink, &*ddl.plan, writable, &mut findings.promoted).await,
         None => CheckReport::default(),
     };
+
     for topic in if ddl.is_some() { topics } else { writable } {
         let is_writable = writable.contains(topic);
         match read_sample(context, sink, topic, true).await {
@@ -414,6 +415,7 @@ async fn check_mappings(
             _ => {}
         }
     }
+
     if let Some((finding, needed)) = ddl.and_then(DdlCheck::finish) {
         findings.checks.push(finding);
         findings.ddl.push(needed);

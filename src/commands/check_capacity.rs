@@ -47,6 +47,7 @@ async fn count_records(
 ) -> Result<(u64, u64), CliError> {
     let kafka = &context.config.kafka;
     let (monitor, failed) = (cluster::monitor(kafka)?, |error| cluster::kafka_error(kafka, &error));
+
     let mut places = Vec::new();
     for facts in monitor.topics(topics).await.map_err(failed)? {
         let name = Arc::clone(&facts.name);
@@ -58,13 +59,16 @@ async fn count_records(
     if places.is_empty() {
         return Ok((0, 0));
     }
+
     let rows = store_result(sink, context.store(sink)?.status(&sink.group).await)?;
     let recorded = BTreeSet::from_iter(rows.iter().map(|row| row.place.topic.to_string()));
     let stored: HashMap<_, _> = rows.into_iter().map(|row| (row.place, row.offset)).collect();
     let new = places.iter().filter(|place| !stored.contains_key(place)).cloned().collect();
     let starts = start_positions::predict(&monitor, sink, &recorded, new).await.map_err(failed)?;
+
     let since = now_ms().saturating_sub(i64::try_from(window.as_millis()).unwrap_or(i64::MAX)).max(0);
     let first_recent = monitor.at_time(&places, since).await.map_err(failed)?;
+
     let (mut unread, mut recent) = (0, 0);
     for ((place, ends), first_recent) in
         places.iter().zip(cluster::ends(&monitor, kafka, &places).await?).zip(first_recent)

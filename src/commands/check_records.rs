@@ -42,9 +42,11 @@ pub(super) async fn event_ids(
         Ok(sample) => sample?,
         Err(failed) => return Some(CheckFinding::new("dedupe", topic, Err(failed.message))),
     };
+
     let records = sample.records(SAMPLED);
     let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
     let (all, good) = (records.len(), records.len() - bad.len());
+
     let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
     let mut text = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
     let unlike = dedupe.unlike_copies(&records);
@@ -54,6 +56,7 @@ pub(super) async fn event_ids(
              id identifies a single event"
         );
     }
+
     let is_wrong = good == 0 && bad.iter().any(|bad| !sample.is_in_dead_letter_range(bad));
     let finding = CheckFinding::new("dedupe", topic, if is_wrong { Err(text) } else { Ok(text) });
     Some(finding.warning_if(good < all || unlike > 0))

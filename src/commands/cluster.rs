@@ -116,6 +116,7 @@ pub(crate) async fn ends(
             }
             answers => answers.map_err(|error| kafka_error(kafka, &error))?,
         };
+
         let named = places.iter().zip(answers);
         let ends: Result<Vec<PartitionBounds>, String> =
             named.map(|(place, answer)| answer.map_err(|reason| format!("{place}: {reason}"))).collect();

@@ -86,6 +86,7 @@ pub(crate) fn configure(
             (ConfigFiles::read(path).map_err(missing)?, environment)
         }
     };
+
     let config = Config::parse_files(&files, &environment, known, false)?;
     let is_default =
         ResolvedConfig::parse_files(&files, &environment, known)?.is_default(&["http", "listen"]);
@@ -127,6 +128,7 @@ pub(crate) fn run(
             config.sinks.len() == 1,
         );
     }
+
     // Options that can never work are reported now, and not as an outage.
     super::cluster::monitor(&config.kafka)?;
     let meaning = match monitor.last_offset {
@@ -134,6 +136,7 @@ pub(crate) fn run(
         LastOffsetMeaning::Processed => OffsetMeaning::Processed,
     };
     let scope = MonitorScope::Tables { group: monitor.group.clone(), meaning, has_sinks };
+
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     let served = runtime.block_on(async {
@@ -148,6 +151,7 @@ pub(crate) fn run(
         }
         Ok(Exit::Done)
     });
+
     // Nothing is written, so a request that is still waiting for a broker can be abandoned.
     runtime.shutdown_timeout(Duration::from_secs(1));
     served

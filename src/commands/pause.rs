@@ -126,6 +126,7 @@ async fn require_known(
     if places.is_empty() {
         return Ok(());
     }
+
     let (rows, kafka) = (store_result(sink, store.status(&sink.group).await)?, &context.config.kafka);
     let refused = |why: String| CliError::refused(format!("{}: {why}; nothing was changed", label(sink)));
     for place in places {
@@ -138,12 +139,14 @@ async fn require_known(
         {
             continue;
         }
+
         if !partition_selector::reads(sink, topic) {
             return Err(refused(format!(
                 "it does not read topic {topic:?}; it reads {}",
                 sink.topics.join(", ")
             )));
         }
+
         let facts = cluster::monitor(kafka)?.topics(&[topic.as_str().into()]).await;
         for facts in facts.map_err(|error| cluster::kafka_error(kafka, &error))? {
             let (_, count) = cluster::id_and_partition_count(facts).map_err(refused)?;

@@ -236,6 +236,7 @@ impl PlannedReset {
         if partitions.is_empty() {
             return Err(CliError::refused(format!("{place}: the topic has {}", counted(count, "partition"))));
         }
+
         let (ends, to) = if target == ResetPosition::Stored {
             (Vec::new(), Vec::new())
         } else {
@@ -243,6 +244,7 @@ impl PlannedReset {
             let to = positions(monitor, target, &partitions, &ends).await?;
             (ends, to)
         };
+
         let name = place.topic.as_str().into();
         let topic = TopicIdentity { name, id, target: identity(context, sink, &place.topic).await?.into() };
         Ok(Self { place, topic, partitions, ends, to })
@@ -271,6 +273,7 @@ impl PlannedReset {
     ) -> Result<Vec<OffsetMove>, CommandError> {
         let mut rows = store.status(group).await?;
         rows.retain(|row| row.place.topic == self.topic.name);
+
         match to {
             Some(ResetTarget::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();

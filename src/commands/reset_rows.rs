@@ -214,6 +214,7 @@ async fn retention_warning(
     let mut limits = Vec::from_iter(
         ends.iter().map(|ends| ends.log_start + ((ends.high_watermark - ends.log_start) / 10).max(1)),
     );
+
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
     let retention = monitor.topic_number(topic, c"retention.ms").await?;
     if let Some(time) = retention.and_then(|ms| i64::try_from(now.checked_sub(ms as u128 * 9 / 10)?).ok()) {
@@ -222,6 +223,7 @@ async fn retention_warning(
             *limit = first_younger.unwrap_or(i64::MAX).max(*limit);
         }
     }
+
     let near =
         moves.iter().zip(limits).filter(|(moved, limit)| moved.new < moved.old.min(Some(*limit))).count();
     Ok((near > 0).then(|| {

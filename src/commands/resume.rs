@@ -291,6 +291,7 @@ async fn range_ends(
         Some(DeadLetterRangeEnd::Offset(offset)) => vec![Some(offset); places.len()],
         None => vec![None; places.len()],
     };
+
     let refused = |why: String| CliError::refused(format!("{}: {why}; nothing was changed", label(sink)));
     let mut ranges = Vec::new();
     for (((place, stored), ends), wanted) in plan.partitions.iter().zip(ends).zip(wanted) {
@@ -300,6 +301,7 @@ async fn range_ends(
         }
         ranges.push((end > *stored).then_some(end));
     }
+
     match plan.partitions.first() {
         Some((place, stored)) if until.is_some() && ranges.iter().all(Option::is_none) => {
             Err(refused(format!("{place} is at offset {stored}, and has no record before --until")))

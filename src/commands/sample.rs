@@ -235,6 +235,7 @@ async fn start_offsets(
             CliError::preflight(format!("cannot read the offsets of group {group}: {error}"))
         });
     }
+
     let found = match sink.start {
         StartPolicy::Earliest => return Ok(BTreeMap::new()),
         StartPolicy::Latest => vec![None; logs.len()],
@@ -242,6 +243,7 @@ async fn start_offsets(
             monitor.at_time(&places, time).await.map_err(|error| cluster::kafka_error(kafka, &error))?
         }
     };
+
     let start = |((place, ends), found): (&(TopicPartition, PartitionBounds), Option<i64>)| {
         (place.clone(), found.unwrap_or(ends.last_stable))
     };
@@ -260,6 +262,7 @@ pub(crate) async fn records_at(
     let kafka = &context.config.kafka;
     let missing =
         |reason: String| CliError::refused(format!("there is no record {place}@{offset}: {reason}"));
+
     let logs = partitions(monitor, kafka, &place.topic).await?;
     let (_, logs) = logs.ok_or_else(|| missing("the topic does not exist".to_owned()))?;
     let Some((_, ends)) = logs.iter().find(|(candidate, _)| candidate == place) else {
@@ -271,6 +274,7 @@ pub(crate) async fn records_at(
     if offset >= ends.last_stable {
         return Err(missing(format!("the committed records end before offset {}", ends.last_stable)));
     }
+
     let wanted = [(place.clone(), PartitionBounds { log_start: offset, ..*ends })];
     let parts = monitor.first_records(&sink.group, &wanted, limit).await;
     let parts = parts.map_err(|error| cluster::kafka_error(kafka, &error))?;
@@ -278,6 +282,7 @@ pub(crate) async fn records_at(
     if first == Some(offset) {
         return Ok(parts);
     }
+
     let next = first.map(|next| format!(". The next record is {place}@{next}")).unwrap_or_default();
     Err(missing(format!("it was compacted or aborted, or the offset holds a transaction marker{next}")))
 }

@@ -16,6 +16,7 @@ pub(crate) async fn run(context: &CommandContext, skip: &SkipArgs) -> Result<Exi
     if let Some(relay) = context.config.sinks.iter().find(is_relay) {
         return relay::skip(context, relay, skip).await;
     }
+
     let place = place(&skip.at.place)?;
     let sink = place.sink(&context.config)?;
     let partition = partition(&place)?;
@@ -23,11 +24,13 @@ pub(crate) async fn run(context: &CommandContext, skip: &SkipArgs) -> Result<Exi
     if skip.dry_run {
         return dry_run(context, sink, &partition, skip.expect).await;
     }
+
     let store = context.store(sink)?;
     let moved = store_result(
         sink,
         store.skip(&partition, skip.expect, skip.reason.as_deref().unwrap_or_default()).await,
     )?;
+
     let next = match sink.target.cluster() {
         Some(_) => "start the sink again",
         None => "a running sink continues within two seconds",
@@ -50,6 +53,7 @@ async fn dry_run(
     let row = standing(row.map(|row| LockedRow { offset: row.offset, state: row.state }), &sink.group, place);
     let moved =
         store_result(sink, row.and_then(|row| skipped_record(place, expect, &row, reason.as_deref())))?;
+
     if let Some(kafka) = sink.target.cluster() {
         let group = cluster::monitor(kafka)?.group_members(&sink.group).await;
         if !group.map_err(|error| cluster::kafka_error(kafka, &error))?.members.is_empty() {
@@ -57,6 +61,7 @@ async fn dry_run(
             return Err(CliError::refused(format!("{}: group {} {why}", label(sink), sink.group)));
         }
     }
+
     let cause = reason.as_deref().map(|reason| format!(" ({})", escaped(reason))).unwrap_or_default();
     let line = format!("{}: would skip {place}@{expect}{cause}; nothing was changed", sink.name);
     let moved = OffsetMoveJson::from(&moved);

@@ -48,6 +48,7 @@ pub(super) async fn preview(
     if sinks.iter().any(|sink| context.registry.offline(sink).is_ok()) {
         sinks.retain(|sink| context.registry.offline(sink).is_ok());
     }
+
     let (mut all, mut text) = (Vec::<TableDdl>::new(), String::new());
     for sink in sinks {
         let (dry, keys) = (context.registry.offline(sink)?, sink.sink_config::<ConfiguredTableMappings>()?);
@@ -57,6 +58,7 @@ pub(super) async fn preview(
             let tables = tables.unwrap_or_else(|failure| Err(failure.to_string()));
             let tables =
                 tables.map_err(|why| CliError::preflight(format!("{}: topic {topic}: {why}", sink.name)))?;
+
             let rows = if tables.is_empty() { ", none of which has a row to infer columns from" } else { "" };
             text +=
                 &comment(&format!("{}: {} of {topic}{rows}", sink.name, counted(records.len(), "record")));
@@ -77,6 +79,7 @@ pub(super) async fn preview(
             }
         }
     }
+
     context.output.print(&all, &text)?;
     Ok(Exit::Done)
 }
@@ -147,6 +150,7 @@ pub(super) async fn check_pending_statements(
     if first.managed.is_empty() {
         return Ok((Vec::new(), Vec::new()));
     }
+
     // Sample the newest records too, because a new schema, or the first one, appears there.
     let (kafka, sampled) = (&context.config.kafka, super::check::SAMPLED);
     let oldest_and_newest = async {
@@ -154,11 +158,13 @@ pub(super) async fn check_pending_statements(
         previewed(context, sink, topic, &parts.unwrap_or_default()).await
     };
     let previewed = oldest_and_newest.await.map_err(|failed| failed.message)?;
+
     let store = context.store(sink).map_err(|failed| failed.message)?;
     let tables = store.tables().map_err(|failure| failure.message)?;
     // A problem with the internal tables is reported by a separate check.
     none_dropped(&previewed.managed, &tables.in_use().await.unwrap_or_default())
         .map_err(|failure| failure.message)?;
+
     let mut remarks = Vec::new();
     for alteration in &previewed.alterations {
         if let Some(why) =

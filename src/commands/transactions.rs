@@ -42,6 +42,7 @@ pub(crate) async fn checklist(
         Ok(cluster) => cluster,
         Err(why) => return vec![CheckFinding::new(SUBJECT, kafka.brokers(), Err(why))],
     };
+
     let tried = cluster.monitor.try_id_beside(id.trim_end_matches('*')).await;
     let mut lines = vec![
         ("transaction log".to_owned(), cluster.log().await),
@@ -56,6 +57,7 @@ pub(crate) async fn checklist(
         );
     }
     lines.push(("readers".to_owned(), Ok(readers())));
+
     let finding = |(place, attempt): (String, CheckAttempt)| match attempt
         .unwrap_or_else(|error| Fix(error.to_string()))
     {
@@ -112,6 +114,7 @@ impl TransactionChecker {
         let remedy = "Set transaction.state.log.replication.factor = 3 and transaction.state.log.min.isr = 2 on \
              a cluster of at least three brokers. If the transaction log already exists, change it \
              with kafka-reassign-partitions.sh and kafka-configs.sh";
+
         let counts = match (self.monitor.output(TRANSACTION_LOG).await?, wanted) {
             (TopicWritability::Writable { replicas, in_sync, .. }, _) => {
                 ReplicaCounts { replicas, in_sync, min_isr }

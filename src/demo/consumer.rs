@@ -77,12 +77,14 @@ impl<'a> DemoConsumerRunner<'a> {
             let mut child = ChildProcess::start(&self.arguments, (self.files.log()?, self.files.log()?))?;
             let mut watcher = SqliteWatcher::open(self.database, self.demo_table)?;
             let began = watcher.rows()?;
+
             let shown =
                 if self.shows_duplicates { watcher.duplicates()? > 0 } else { killed.inside >= INSIDE_MIN };
             let target = schedule.next(killed, shown).map(|step| began + step);
             if let ConsumerMilestone::EndOfTopic = self.wait(&mut child, &mut watcher, began, target, bar)? {
                 return Ok(killed);
             }
+
             let must = !self.shows_duplicates && KillSchedule::must_be_inside(killed);
             let inside = suspend_for_kill(&mut child, &mut watcher, must);
             if child.kill() {
@@ -90,6 +92,7 @@ impl<'a> DemoConsumerRunner<'a> {
                 killed.inside += u32::from(inside);
                 bar.killed(killed);
             }
+
             drop(watcher);
             std::thread::sleep(MEMBER_EXPIRY);
         }
@@ -112,6 +115,7 @@ impl<'a> DemoConsumerRunner<'a> {
                 (rows, since) = (now, Instant::now());
             }
             bar.rows(rows);
+
             match ended {
                 Some(ChildExit::Code(0)) => return Ok(ConsumerMilestone::EndOfTopic),
                 Some(ended) => return Err(self.error(&format!("exited unexpectedly: {ended:?}"))),

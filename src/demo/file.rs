@@ -54,19 +54,23 @@ impl DemoFiles {
         if !text.is_empty() && !text.starts_with(HEADER_COMMENT) {
             return Err(foreign_file_error(CONFIGURATION));
         }
+
         for name in [DATABASE, NAIVE_DATABASE] {
             if Path::new(name).exists() && !tables::is_marked(Path::new(name))? {
                 return Err(foreign_file_error(name));
             }
         }
+
         // The log has no mark of its own. It belongs to a demo if the demo's other files are there too.
         let has_earlier_demo = !text.is_empty() || Path::new(DATABASE).exists();
         if has_log_content() && !has_earlier_demo {
             return Err(foreign_file_error(LOG));
         }
+
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
         lock.try_lock().map_err(|_| CliError::preflight("another demo is running in this directory"))?;
+
         for (name, table) in [DATABASE, NAIVE_DATABASE].into_iter().zip(&load.tables) {
             for suffix in FILE_SUFFIXES {
                 remove(&format!("{name}{suffix}"))?;

@@ -49,6 +49,7 @@ impl ProgressDisplay {
         let mut out = std::io::stdout();
         let terminal = wanted && out.is_terminal();
         let mut drawn = false;
+
         loop {
             let last = over();
             if terminal || (wanted && last) {
@@ -64,6 +65,7 @@ impl ProgressDisplay {
                 let _ = writeln!(out, "{back}{once}{clear}\n{naive}{clear}{wrap}").and_then(|()| out.flush());
                 drawn = true;
             }
+
             if last {
                 return;
             }

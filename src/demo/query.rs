@@ -24,6 +24,7 @@ pub(super) fn run(path: &Path, sql: &str, output: ResultPrinter) -> Result<Exit,
     if !is_single(sql) {
         return Err(CliError::refused("give only one statement at a time"));
     }
+
     let rows = tables::runtime()?.block_on(async {
         let mut connection = tables::options(path).read_only(true).connect().await?;
         let rows: Vec<SqliteRow> = sqlx::query(sql).fetch(&mut connection).try_collect().await?;
@@ -31,12 +32,14 @@ pub(super) fn run(path: &Path, sql: &str, output: ResultPrinter) -> Result<Exit,
         Ok::<_, sqlx::Error>(rows)
     });
     let rows = rows.map_err(|error| CliError::refused(error_message(&error)))?;
+
     let names: Vec<String> = rows
         .first()
         .map(|row| row.columns().iter().map(|column| column.name().to_owned()).collect())
         .unwrap_or_default();
     let values: Vec<Vec<Value>> =
         rows.iter().map(|row| (0..names.len()).map(|index| value(row, index)).collect()).collect();
+
     let mut lines = vec![names.clone()];
     lines.extend(values.iter().map(|row| row.iter().map(format_value).collect()));
     let text = if rows.is_empty() { "no rows".to_owned() } else { Terminal::default().table(&lines) };

@@ -153,6 +153,7 @@ fn single_row_values<'e>(
         &SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds },
     )?;
     let tables = offline::tables(sql, file::DATABASE, DRY.dialect()).map_err(CliError::preflight)?;
+
     let mut values = Vec::new();
     for (entry, effects) in
         entries.iter().zip(registry.trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)

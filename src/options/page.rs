@@ -31,6 +31,7 @@ fn facts(option: &OptionDescription) -> String {
     let range = option.range.map(|(least, most)| format!(" ({least} to {most})")).unwrap_or_default();
     let types = alternatives(&option.types).replace("integer", &format!("integer{range}"));
     let mut facts = format!("Type: {types}.");
+
     let default = option.default.as_ref().map(|default| format!("`{default}`"));
     if let Some(default) = default.as_ref().or(option.omitted.as_ref()) {
         facts += &match default.strip_prefix("none; this option is required") {
@@ -38,6 +39,7 @@ fn facts(option: &OptionDescription) -> String {
             None => format!(" Default: {default}."),
         };
     }
+
     let lines: Vec<String> = option.example.iter().map(|line| format!("`{line}`")).collect();
     let (example, needed) = lines.split_first().expect("every option has an example");
     let type_shows_form = matches!(

@@ -29,6 +29,7 @@ relays.example.source = { kind = 'postgres', url = 'postgres://app@db/shop' }
 pub(super) fn files(catalog: &OptionCatalog) -> [(&'static str, String); 4] {
     let active = |title, place| section(catalog, title, place, true);
     let commented = |title, place| section(catalog, title, place, false);
+
     let sink = [
         INTRODUCTION.to_owned(),
         active("Kafka clients", "kafka"),
@@ -39,6 +40,7 @@ pub(super) fn files(catalog: &OptionCatalog) -> [(&'static str, String); 4] {
         active("Targets", "sinks.example.target"),
     ]
     .concat();
+
     let relay = [
         active("Relay options", "relays.example"),
         active("Relay sources", "relays.example.source"),
@@ -47,6 +49,7 @@ pub(super) fn files(catalog: &OptionCatalog) -> [(&'static str, String); 4] {
     ];
     // A custom sink has no table mapping.
     let mapping = commented("Table mappings", "sinks.example.table");
+
     [
         ("docs/reference.toml", format!("{sink}{mapping}")),
         ("framework/engine/src/config/reference.toml", sink),
@@ -58,6 +61,7 @@ pub(super) fn files(catalog: &OptionCatalog) -> [(&'static str, String); 4] {
 fn section(catalog: &OptionCatalog, title: &str, place: &str, is_active: bool) -> String {
     let sample = Value::Table(toml::from_str::<Table>(SAMPLE).unwrap());
     let sample = place.split('.').try_fold(&sample, |table, key| table.get(key));
+
     let mut text = format!("\n{}[{place}]\n", if is_active { "" } else { "# " });
     for option in &catalog.section(title).expect(title).options {
         let name = &option.name;
@@ -66,6 +70,7 @@ fn section(catalog: &OptionCatalog, title: &str, place: &str, is_active: bool) -
         if option.connector || has_own_section || sample.is_some_and(Value::is_table) {
             continue;
         }
+
         // librdkafka supplies this default, and other options are valid only together with a second one.
         let can_be_set = is_active && option.example.len() == 1 && name != "receive.message.max.bytes";
         let (remark, line) = match (sample, &option.default) {
@@ -74,6 +79,7 @@ fn section(catalog: &OptionCatalog, title: &str, place: &str, is_active: bool) -
             (None, Some(value)) => (" Default:", format!("# {name} = {value}")),
             (None, None) => (" Example:", format!("# {}", option.example[0])),
         };
+
         for comment in super::page::wrapped(&(summary(option) + remark)).lines() {
             text += &format!("## {comment}\n");
         }

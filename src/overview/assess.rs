@@ -516,6 +516,7 @@ fn total(sinks: &[SinkStatus]) -> LagAndThroughput {
         .iter()
         .filter(|sink| sink.kind != GroupKind::Relay || sink.outbox.is_some())
         .map(|sink| &sink.flow);
+
     let point = |(index, first): (usize, &HistoryPoint)| {
         let points = flows.clone().filter_map(move |flow| flow.history.get(index));
         HistoryPoint {
@@ -526,6 +527,7 @@ fn total(sinks: &[SinkStatus]) -> LagAndThroughput {
     };
     let history: Vec<HistoryPoint> =
         sinks.first().iter().flat_map(|sink| &sink.flow.history).enumerate().map(point).collect();
+
     let lag_records = history.last().and_then(|point| point.lag_records);
     let trend = flows.clone().map(|flow| flow.trend).max().unwrap_or_default();
     let catch_up_seconds = flows.clone().filter_map(|flow| flow.catch_up_seconds).reduce(f64::max);

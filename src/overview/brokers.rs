@@ -127,6 +127,7 @@ impl BrokerClients {
         let target = kafka.brokers().to_owned();
         seen.connections
             .insert(0, ConnectionStatus { side: ConnectionKind::Kafka, target, up: error.is_none(), error });
+
         let Ok(mut cluster) = answer else { return };
         let mut wanted = BTreeSet::new();
         for (place, _, offset) in seen.groups.iter().flat_map(|stored| positions(stored, &cluster)) {
@@ -134,6 +135,7 @@ impl BrokerClients {
             wanted.extend(cluster.unread(&place, offset).filter(|_| used_by == SnapshotUse::Page));
             wanted.extend(cluster.uncommitted(&place, offset));
         }
+
         let group = seen.groups.first().map_or("", |stored| stored.group.as_str());
         self.read_next_records(&mut cluster, group, wanted).await;
         seen.cluster = Some(cluster);
@@ -174,6 +176,7 @@ impl BrokerClients {
         self.looked_up.retain(|position, (found, version)| {
             wanted.contains(position) && cluster.version(position, *found) == *version
         });
+
         for is_uncommitted in [false, true] {
             // The first reader may not get past a large aborted transaction in time, and would start over in
             // each round. The second one then supplies the time of the transaction's first record.
@@ -183,6 +186,7 @@ impl BrokerClients {
                     && !is_denied
                     && (is_uncommitted || !cluster.is_uncommitted(at))
             };
+
             let (missing, slot) =
                 (Vec::from_iter(wanted.iter().filter(is_missing).cloned()), usize::from(is_uncommitted));
             if !missing.is_empty()
@@ -198,6 +202,7 @@ impl BrokerClients {
                 }
             }
         }
+
         cluster.next_records = self.looked_up.iter().map(|(at, (next, _))| (at.clone(), *next)).collect();
     }
 
@@ -239,6 +244,7 @@ async fn describe(
         }
         found.subscriptions.insert(stored.group.clone(), topics);
     }
+
     let names = Vec::from_iter(BTreeSet::from_iter(found.subscriptions.values().flatten().cloned()));
     found.id = monitor.cluster().await?.id;
     let topics = monitor.visible_topics(&names).await?;
@@ -247,6 +253,7 @@ async fn describe(
     let ends = monitor.ends(&places).await?;
     found.ends = places.into_iter().zip(ends).collect();
     found.members = members(monitor, groups, described_at).await;
+
     for stored in groups {
         let (Some(section), Some(rows)) = (&stored.section, &stored.rows) else { continue };
         let with_rows = BTreeSet::from_iter(rows.iter().map(|row| &row.place));

@@ -88,6 +88,7 @@ pub(super) fn trend(points: &[HistoryPoint], lag_seconds: Option<f64>) -> (LagTr
     if !is_behind(lag, lag_seconds) || lag as f64 <= in_flight {
         return (LagTrend::CaughtUp, None);
     }
+
     let mut recent: Vec<(i64, i64)> = Vec::new();
     for point in points.iter().rev() {
         let Some(then) = point.lag_records else { break };
@@ -96,6 +97,7 @@ pub(super) fn trend(points: &[HistoryPoint], lag_seconds: Option<f64>) -> (LagTr
             break;
         }
     }
+
     // Measuring from the peak leaves out the time before a burst arrived, or before the sink was started.
     let (peak_age, peak) = recent.iter().rev().copied().max_by_key(|(_, lag)| *lag).unwrap_or((0, lag));
     let (observed, oldest) = recent.last().copied().unwrap_or((0, lag));

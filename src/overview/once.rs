@@ -245,6 +245,7 @@ impl StallWatch {
             began + TRANSACTION_WATCH.max(SnapshotUse::Command.stalled_after() + self.sink.batch.linger);
         // The next snapshot reports a store that fails here.
         let Some(Ok(store)) = self.has_suspects().then(|| stores.get(context, &self.sink)) else { return };
+
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = store.status(&self.sink.group).await.unwrap_or_default();
@@ -257,6 +258,7 @@ impl StallWatch {
                     builder.restart_stall_timer(row);
                 }
             }
+
             if !self.has_suspects() || Instant::now() > deadline {
                 return;
             }

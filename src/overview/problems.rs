@@ -46,12 +46,14 @@ pub(super) fn of_sink(
     if let Some(Err(error)) = &stored.outbox {
         problems.push(obstacle("The outbox cannot be read".to_owned(), error, Vec::new()));
     }
+
     match (stalls, cluster) {
         (Some(stalls), _) => problems.extend(of_stalls(stalls, &problems)),
         // A process reports these topics among its stalls.
         (None, Some(cluster)) => problems.extend(of_missing_topics(sink, stored, cluster)),
         (None, None) => {}
     }
+
     if problems.is_empty() && sink.flow.trend == LagTrend::NotCatchingUp {
         let lag = grouped(sink.flow.lag_records.unwrap_or(0));
         let reason = format!(
@@ -59,6 +61,7 @@ pub(super) fn of_sink(
         );
         problems.push(warning("The lag is not falling".to_owned(), &reason, Vec::new()));
     }
+
     problems.into_iter().map(|problem| StatusProblem { sink: Some(sink.name.clone()), ..problem }).collect()
 }
 
@@ -124,6 +127,7 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
         };
         similar.entry((partition.state, reason)).or_default().push(partition);
     }
+
     let problem =
         |((state, reason), affected): ((PartitionState, Option<&String>), Vec<&PartitionStatus>)| {
             let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
@@ -261,12 +265,14 @@ pub(super) fn summary(
     let is_down = |side| connections.iter().any(|connection| connection.side == side && !connection.up);
     let level = problems.first().map_or(Severity::Ok, |problem| problem.level);
     let partitions = || sinks.iter().flat_map(|sink| &sink.partitions);
+
     let mut counts: BTreeMap<PartitionState, usize> = BTreeMap::new();
     for partition in partitions().filter(|partition| partition.level == level) {
         *counts.entry(partition.state).or_default() += 1;
     }
     // Of equally severe states, the headline names the one that affects the most partitions.
     let worst = counts.into_iter().rev().max_by_key(|(_, count)| *count);
+
     let (level, headline) =
         match (is_down(ConnectionKind::Kafka), is_down(ConnectionKind::Database), problems.first()) {
             (true, true, _) => (level, "Kafka and the database are unavailable"),

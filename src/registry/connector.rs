@@ -227,6 +227,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
                 sharing: SessionSharing::Writer,
             });
         }
+
         let config = self.config_source(sink)()?;
         let store = (self.stores)(sink, &sink.group, who)?;
         let session = store.connect().await?;
@@ -235,6 +236,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         let opened = K::open(config, &names, &mut tx).await;
         store.rollback(tx).await;
         let opened = opened?;
+
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
         let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
         Ok(InspectedTargets { warnings: TableWarning::all(&opened, &targets), targets, sharing })

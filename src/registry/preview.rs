@@ -43,6 +43,7 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
         .as_ref()
         .map_or((opened, Vec::new()), |foreseen| (&foreseen.sink, foreseen.alterations.clone()));
     let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
+
     let previews = |record| match sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(record)) {
         Some(bad) => Err(bad.into()),
         None => opened.previews(record),
@@ -55,6 +56,7 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
         },
         Err(failed) => Err(failed),
     });
+
     Ok(TopicPreview {
         managed,
         alteration_warnings: alterations.iter().filter_map(|one| opened.alteration_warning(one)).collect(),

@@ -38,6 +38,7 @@ impl SelectedDeadLetters<'_> {
             );
             return Err(CliError::new(Exit::Fatal, message));
         }
+
         let mut text =
             format!("{sink}: {deleted} {}", if arguments.dry_run { "would be deleted" } else { "deleted" });
         if pending > 0 {
@@ -45,6 +46,7 @@ impl SelectedDeadLetters<'_> {
                 ", {pending} kept. A dead letter with the status new must be replayed or discarded first"
             );
         }
+
         let result =
             json!({ "sink": sink, "deleted": deleted, "pending": pending, "dry_run": arguments.dry_run });
         self.context.output.print(&result, &text)?;
@@ -57,12 +59,14 @@ impl SelectedDeadLetters<'_> {
         let places = BTreeSet::from_iter(
             self.letters.count(&self.selection).await?.into_iter().map(|count| count.place),
         );
+
         for place in places {
             let mut within = EVERY_OFFSET;
             while within.from < within.to {
                 let mut page = self.letters.list(&self.selection, &place, within, PAGE).await?;
                 within.from = page.get(PAGE - 1).map_or(within.to, |last| after(last.offset));
                 page.retain(|letter| letter.last_seen <= newest);
+
                 let offsets = Vec::from_iter(
                     page.iter().filter(|letter| letter.status != NEW).map(|letter| letter.offset),
                 );

@@ -147,6 +147,7 @@ impl<'c> SelectedDeadEvents<'c> {
                 "name one dead event by its position, as in: {example}"
             )));
         }
+
         let relay = self.context.relay(self.sink)?;
         let (mut events, mut blocks) = (Vec::new(), Vec::new());
         // After a failover, two events can have had the same position.
@@ -162,6 +163,7 @@ impl<'c> SelectedDeadEvents<'c> {
             blocks.push(members.map(|member| format!("{member:<10} {}\n", cell(&shown, member))).concat());
             events.push(shown);
         }
+
         self.context.output.print(&json!({ "relay": name, "events": events }), &blocks.join("\n"))?;
         Ok(Exit::Done)
     }
@@ -169,6 +171,7 @@ impl<'c> SelectedDeadEvents<'c> {
     async fn replay(&self, force: bool) -> Result<Exit, CliError> {
         let all = self.load().await?;
         let unusable = self.unusable_topics(&all).await?;
+
         let (mut rows, mut left) = (Vec::new(), Vec::new());
         // The position of the first event of each aggregate that stays dead.
         let mut first_dead = HashMap::new();
@@ -184,12 +187,14 @@ impl<'c> SelectedDeadEvents<'c> {
                 }
             }
         }
+
         let replayed = if rows.is_empty() {
             0
         } else {
             let replayed = self.context.relay(self.sink)?.replay(&self.relay.outbox, &rows).await;
             replayed.map_err(|failure| sink_error(self.sink, failure))?
         };
+
         self.report(replayed, &left)?;
         Ok(match (replayed, left.len()) {
             (_, 0) => Exit::Done,

@@ -22,6 +22,7 @@ impl SelectedDeadLetters<'_> {
                 count.letters;
             places.insert(count.place);
         }
+
         let mut first = Vec::new();
         for place in &places {
             if first.len() < limit {
@@ -30,11 +31,13 @@ impl SelectedDeadLetters<'_> {
                 first.extend(self.with_sink_context(found)?.iter().map(|letter| letter_json(place, letter)));
             }
         }
+
         let total: i64 = counts.values().sum();
         let counts = counts.iter().map(|((topic, reason, column), letters)| {
             json!({ "topic": topic, "reason": reason, "column": column, "letters": letters })
         });
         let counts: Vec<Value> = counts.collect();
+
         let (sink, status) = (&self.sink.name, self.selection.status.as_deref().unwrap_or_default());
         let more = if total > first.len() as i64 { "; use --limit to list more" } else { "" };
         let text = format!(
@@ -42,6 +45,7 @@ impl SelectedDeadLetters<'_> {
             columns(&first, &["letter", "reason", "table", "column", "last_seen"]),
             columns(&counts, &["topic", "reason", "column", "letters"]),
         );
+
         self.context
             .output
             .print(&json!({ "sink": sink, "total": total, "counts": counts, "letters": first }), &text)?;

@@ -19,6 +19,7 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
     if let Some(events) = events::SelectedDeadEvents::named_by(context, command) {
         return events.run(command).await;
     }
+
     let (sink, selection) = match command {
         DeadLettersCommand::List { filter, reason, status, .. } => {
             filtered_selection(context, filter, reason.as_deref(), Some(status))?
@@ -34,10 +35,12 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
             filtered_selection(context, &delete.filter, None, delete.status.as_deref())?
         }
     };
+
     let store = context.store(sink)?;
     let letters = store_result(sink, store.letters())?;
     let dead_letters = SelectedDeadLetters { context, sink, letters: &*letters, selection };
     dead_letters.require_known().await?;
+
     match command {
         DeadLettersCommand::List { limit, .. } => dead_letters.list(*limit as usize).await,
         DeadLettersCommand::Show { .. } => dead_letters.show().await,

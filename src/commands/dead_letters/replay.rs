@@ -26,10 +26,12 @@ impl SelectedDeadLetters<'_> {
         let (handled, who) = (Arc::new(AtomicU64::new(0)), operator_name());
         let counts = self.letters.count(selection).await.map_err(|failure| sink_error(sink, failure))?;
         let pending = counts.iter().map(|count| count.letters.unsigned_abs()).sum();
+
         let progress = ProgressReporter::start("replaying", "dead letters", Some(pending));
         let replay = kind.replay(&context.config.kafka, sink, &who, selection, risks, handled.clone());
         let report = progress.follow(replay, || (handled.load(Ordering::Relaxed), None)).await;
         let mut report = store_result(sink, report)?;
+
         let replayed = report.replayed;
         if let Some(failure) = report.failure.take() {
             if failure.has_cause(oncesink::internal::FailureCause::StrayCommit) {
@@ -42,6 +44,7 @@ impl SelectedDeadLetters<'_> {
             );
             return Err(CliError::new(Exit::Fatal, message));
         }
+
         let left = report.left.iter().map(|((place, offset), obstacle)| {
             json!({
                 "topic": &*place.topic,
@@ -53,6 +56,7 @@ impl SelectedDeadLetters<'_> {
         });
         let object = json!({ "sink": sink.name, "replayed": replayed, "left": left.collect::<Value>() });
         context.output.print(&object, &text(&sink.name, &report, self.advice(&report, risks)))?;
+
         Ok(match (replayed, report.left.len()) {
             (_, 0) => Exit::Done,
             (0, _) => Exit::Refused,

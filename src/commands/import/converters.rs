@@ -64,6 +64,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
             return settings.replace_all(&format!("{key}."), &format!("see {key}"));
         }
     }
+
     let prefix = format!("{key}.");
     for setting in settings.unhandled(&prefix) {
         option(settings, &setting, &setting[prefix.len()..]);

@@ -55,6 +55,7 @@ impl ConfigDraft {
             rows: TomlSectionLines(rows),
             ..
         } = self;
+
         let mut text = format!("[kafka]\n{kafka}");
         if !self.registry.is_empty() {
             text += "\n[schema_registry]\n";
@@ -63,6 +64,7 @@ impl ConfigDraft {
             );
         }
         text += &format!("\n[sinks.{name}]\n{sink}\n[sinks.{name}.target]\n{target}");
+
         for (topic, table) in &self.tables {
             let head = match topic {
                 Some(topic) => format!("[sinks.{name}.tables.{}]", key(topic)),

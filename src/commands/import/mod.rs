@@ -119,6 +119,7 @@ fn translate(
     registry: &ConnectorRegistry,
 ) -> Result<String, CliError> {
     let vendor = vendor(settings).ok_or_else(|| settings.refusals())?;
+
     kafka::translate(settings, draft, brokers);
     database::translate(settings, draft, &registry.kinds());
     let chain = transforms::read(settings, draft.kind);
@@ -129,6 +130,7 @@ fn translate(
     if settings.is_refused() {
         return Err(settings.refusals());
     }
+
     let text = draft.text();
     let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &registry.kinds() };
     // The secrets need not be available on the machine that runs the import.

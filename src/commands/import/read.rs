@@ -123,11 +123,13 @@ pub(super) fn properties(text: &str, name: &str) -> Result<ConnectorSettings, St
         if line.is_empty() || line.starts_with(['#', '!']) {
             continue;
         }
+
         let (mut line, at) = (line.to_owned(), format!("{name}:{number}"));
         while ends_in_escape(&line) {
             line.pop();
             line.push_str(lines.next().map_or("", |(next, _)| next));
         }
+
         let ends = line
             .match_indices(['=', ':', ' ', '\t'])
             .map(|(end, _)| end)

@@ -108,6 +108,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendo
             settings.replace(key, "no option is needed");
         }
     }
+
     for key in settings.unhandled("") {
         if key.ends_with(".plugin.version") {
             settings.replace(&key, "oncesink loads no plugins");

@@ -32,6 +32,7 @@ pub(super) fn translate(
     let mode = mode.filter(|mode| *mode != "multi").unwrap_or("insert");
     let (line, by_key) = (draft.rows.set("mode", mode), mode != "insert");
     settings.take("insert.mode", line);
+
     // Debezium's sink unwraps change events without a transform.
     let has_events = chain.unwraps || (vendor == ConnectorVendor::Debezium && !chain.is_flat);
     let mut rows = RowSettingsTranslator { settings, draft, chain, vendor, by_key, reads_key: false };
@@ -41,10 +42,12 @@ pub(super) fn translate(
     rows.key();
     rows.deletes(has_events);
     rows.converters();
+
     times::translate_zone(rows.settings, rows.draft, vendor);
     if vendor == ConnectorVendor::Confluent {
         times::translate_epoch_fields(rows.settings, &mut rows.chain);
     }
+
     rows.evolution();
     rows.columns();
 }
@@ -138,12 +141,14 @@ impl RowSettingsTranslator<'_> {
             _ if self.by_key => Err("upsert and update need a key".to_owned()),
             _ => Ok("no key is needed"),
         };
+
         if let Some(field) = self.chain.computed_fields().find(|field| self.by_key && fields.contains(field))
         {
             self.settings.refuse(fields_key, format!("the key column {field} cannot be masked or cast"));
         } else if self.by_key && !fields.is_empty() {
             self.settings.take(fields_key, self.draft.rows.set("key", fields));
         }
+
         self.settings.take(fields_key, format!("see {mode_key}"));
         match from {
             Ok(says) => self.settings.take(mode_key, says),
@@ -236,9 +241,11 @@ impl RowSettingsTranslator<'_> {
         if (by_event || by_tombstone) && !(self.by_key && self.reads_key) {
             self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
         }
+
         let mark = self.chain.columns.iter().find(|(_, column)| column.contains_key(SOFT));
         let mark = mark.map(|(name, _)| name.clone());
         self.chain.columns.retain(|name, _| Some(name) != mark.as_ref());
+
         let mut delete = if by_event || by_tombstone { "tombstone" } else { "none" }.to_owned();
         let delete_events = match (events, mark) {
             // The tombstone after the event removes the marked row at once.
@@ -257,6 +264,7 @@ impl RowSettingsTranslator<'_> {
             _ if by_event && !by_tombstone => Some("apply-only"),
             _ => (has_events && !self.by_key).then_some("skip"),
         };
+
         self.settings.take(KEY, self.draft.rows.set("delete", delete));
         if let Some(word) = delete_events {
             self.draft.rows.set("delete_events", word);
@@ -303,6 +311,7 @@ impl RowSettingsTranslator<'_> {
             }
             _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
         };
+
         let obstacle = if self.has_text_values() {
             Some("strings have no schema")
         } else {
@@ -325,6 +334,7 @@ impl RowSettingsTranslator<'_> {
                 self.settings.take(key, lines.join(", "));
             }
         }
+
         for key in [create, evolve] {
             self.settings.take(key, "tables are not created or altered");
         }

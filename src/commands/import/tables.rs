@@ -161,8 +161,10 @@ impl TableNamingRules<'_> {
                 (regex, self.placeholder("topic"))
             }
         };
+
         // Java matches the whole name.
         settings.take("topics.regex", draft.sink.set("topics", vec![format!("^(?:{pattern})$")]));
+
         if !self.mapping.is_empty() {
             return Err("cannot be combined with topics.regex; list the topics in topics".to_owned());
         }
@@ -204,6 +206,7 @@ impl TableNamingRules<'_> {
         if format.contains(['"', '`']) {
             return Err("quotes in a table name are not supported; remove them".to_owned());
         }
+
         let (mut template, mut rest) = (String::new(), format);
         while let Some((before, from)) = rest.split_once("${") {
             let (name, after) = from.split_once('}').unwrap_or((from, ""));
@@ -223,6 +226,7 @@ impl TableNamingRules<'_> {
             rest = after;
         }
         template += &self.text(rest);
+
         match template.split('.').collect::<Vec<_>>()[..] {
             [_] | [_, _] => Ok(template),
             // The first of three parts names the database, which can only be that of the connection.

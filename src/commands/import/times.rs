@@ -30,6 +30,7 @@ pub(super) fn translate_zone(
         Ok(zone) => zone,
         Err(why) => return settings.refuse(key, why),
     };
+
     if vendor == ConnectorVendor::Debezium {
         let line = draft.rows.set("zone", "UTC");
         if !zone.is_utc() {
@@ -39,6 +40,7 @@ pub(super) fn translate_zone(
         }
         return settings.take(key, line);
     }
+
     let mut says = draft.rows.set("connector_zone", zone.name());
     // MySQL's driver sends local times without their offset, and the server reads them in its own zone.
     if draft.kind == "mysql" && !zone.is_utc() {
@@ -58,6 +60,7 @@ pub(super) fn translate_epoch_fields(settings: &mut ConnectorSettings, chain: &m
         Some("nanoseconds") => "epoch-ns",
         _ => "epoch-us",
     };
+
     for field in settings.list(FIELDS) {
         if !chain.has(&field) {
             continue;
@@ -73,6 +76,7 @@ pub(super) fn translate_epoch_fields(settings: &mut ConnectorSettings, chain: &m
         }
         column.insert("as".to_owned(), unit.into());
     }
+
     settings.take(
         FIELDS,
         format!("as = {unit:?} in columns. Digits that a column lacks are cut off, and not rounded"),

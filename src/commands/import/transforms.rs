@@ -102,6 +102,7 @@ pub(super) fn read(settings: &mut ConnectorSettings, database: &'static str) -> 
     let mut chain = TransformChain { database, ..TransformChain::default() };
     let prefixes: Vec<String> =
         settings.list("transforms").iter().map(|name| format!("transforms.{name}.")).collect();
+
     for prefix in &prefixes {
         let key = format!("{prefix}type");
         let class = settings.get(&key).unwrap_or_else(|| "a transform without a type".to_owned());
@@ -125,6 +126,7 @@ pub(super) fn read(settings: &mut ConnectorSettings, database: &'static str) -> 
             }
         }
     }
+
     settings.take("transforms", "see the type of each transform");
     for key in settings.unhandled("transforms.") {
         if !prefixes.iter().any(|prefix| key.starts_with(prefix)) {

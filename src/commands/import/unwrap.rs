@@ -17,6 +17,7 @@ impl TransformChain {
         if self.delete_events == DeleteEventHandling::Rewritten {
             self.add("__deleted", SOFT, true);
         }
+
         let is_set =
             options.settings.unhandled(&options.prefix).iter().any(|key| key.ends_with("add.fields.prefix"));
         let prefix =
@@ -34,6 +35,7 @@ impl TransformChain {
             };
             self.add(&format!("{prefix}{name}"), "from", format!("value.{within}{field}"));
         }
+
         options.get("add.headers.prefix");
         self.changes_headers |= options.get("add.headers").is_some();
         Ok("format = \"debezium\"")
@@ -44,10 +46,12 @@ impl TransformChain {
             .one_of(MODE, &["drop", "tombstone", "delete-to-tombstone", "rewrite", "rewrite-with-tombstone"]);
         let old_mode = options.one_of("delete.handling.mode", &["drop", "none", "rewrite"]);
         let old_drop = options.one_of("drop.tombstones", &["true", "false"]);
+
         let drops_tombstones = self.drops_tombstones || old_drop != Some("false");
         let enabled =
             options.settings.get("delete.enabled").is_some_and(|on| on.eq_ignore_ascii_case("true"));
         let is_default = old_mode.is_none() && old_drop.is_none() && !self.drops_tombstones;
+
         let (events, drops_tombstones) = match (mode, old_mode) {
             (Some("drop"), _) => (DeleteEventHandling::Dropped, true),
             (Some("rewrite"), _) => (DeleteEventHandling::Rewritten, true),
@@ -69,6 +73,7 @@ impl TransformChain {
                 ));
             }
         };
+
         self.delete_events = events;
         self.drops_tombstones |= drops_tombstones;
         Ok(())

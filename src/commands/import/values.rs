@@ -59,6 +59,7 @@ impl TransformChain {
         let precision =
             options.one_of("unix.precision", &["seconds", "milliseconds", "microseconds", "nanoseconds"]);
         let format = options.get("format");
+
         let settings = [
             ("target", target.or(Some("timestamp"))),
             ("format", format.as_deref()),
@@ -66,10 +67,12 @@ impl TransformChain {
         ];
         let transform: Table =
             settings.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into()))).collect();
+
         // The parser of the configuration file knows which formats are supported.
         let probe = serde_json::json!({ "columns": { "c": { TIMESTAMP_CONVERTER: transform } } });
         serde_json::from_value::<oncesink::plan::TableMappingSection>(probe)
             .map_err(|error| error.to_string())?;
+
         if self.computed_fields().any(|computed| *computed == field) {
             return Err(format!("{field} is masked or cast by an earlier transform"));
         }
@@ -83,6 +86,7 @@ impl TransformChain {
         {
             return Err(format!("{field} is also converted by an earlier transform"));
         }
+
         Ok(match format {
             Some(format) if format.contains("SSSS") => {
                 "timestamp_converter in columns. As in Connect, S counts milliseconds, so .123456 adds two \

@@ -112,6 +112,7 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
             S::of(sink, &sink.group, &operator_name()).map_err(|failure| sink_error(sink, failure))?;
         let mut done = store_result(sink, store.migrate(None).await)?;
         let ours = done.len();
+
         let outcome = async {
             let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
             for script in scripts {
@@ -124,6 +125,7 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
                 })?;
                 done.push(script.done.clone());
             }
+
             if S::COMMITS_DDL {
                 store.rollback(tx).await;
                 return Ok(());
@@ -134,6 +136,7 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
                 .map(drop)
                 .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
         };
+
         match outcome.await {
             Ok(()) => Ok(done),
             Err(failure) => Err(with_completed_steps(

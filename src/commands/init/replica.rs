@@ -32,6 +32,7 @@ impl ExistingCopies {
         if copies.is_empty() {
             return Ok(found);
         }
+
         // Connect once first, so that an unreachable server costs only one timeout.
         let mut error = connector.inspect(sink, &[], &who).await.err();
         for topic in if error.is_none() { &copies[..] } else { &[] } {
@@ -43,6 +44,7 @@ impl ExistingCopies {
                 Err(failed) => error = error.or(Some(failed)),
             }
         }
+
         if found.needs_replica_mode {
             found.hints.push(
                 "the target has replica = true, because its tables have foreign keys or triggers. The command \

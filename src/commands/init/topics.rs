@@ -150,6 +150,7 @@ async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Res
             monitor.explain(&error, kafka.brokers())
         ))
     })?;
+
     let matching = monitor.matching(&topics).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let mut names: Vec<Arc<str>> = matching.into_iter().map(|(name, _)| name).collect();
     names.sort();
@@ -161,6 +162,7 @@ async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Res
             names.len()
         )));
     }
+
     names.splice(0..0, topics.names().iter().cloned());
     let unmet = topics.patterns().iter().find(|pattern| !names.iter().any(|name| pattern.matches(name)));
     match unmet.filter(|_| !asked.is_empty()) {

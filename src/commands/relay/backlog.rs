@@ -92,6 +92,7 @@ pub(crate) async fn preview(
         },
         Err(bad) => OutboxEventPreview::Bad { position: event.position, bad },
     };
+
     Ok(RelayPreview {
         waiting: OutboxBacklog::new(sink, &found),
         events: found.events.iter().map(show).collect(),

@@ -140,6 +140,7 @@ fn check_events(
             Err(why) => first_bad = first_bad.or(Some((event.position, why))),
         }
     }
+
     let Some((position, why)) = first_bad else {
         let unknown = if topics.is_empty() {
             "; its topics can be checked once the outbox contains events"
@@ -152,6 +153,7 @@ fn check_events(
             Ok(format!("{}{unknown}", OutboxBacklog::new(sink, outbox))),
         );
     };
+
     let bad = format!("the event at position {position} cannot be published: {why}");
     match relay.on_bad_event {
         OnBadRecord::DeadLetter => CheckFinding::warning(

@@ -24,10 +24,12 @@ pub(crate) async fn skip(
         context.output.print(&json!({ "relay": name, "skipped": position, "dry_run": true }), &line)?;
         return Ok(Exit::Done);
     }
+
     store_result(
         sink,
         context.relay(sink)?.skip(position, skip.reason.as_deref().unwrap_or_default()).await,
     )?;
+
     let line = format!(
         "{name}: on its next attempt, the relay moves the event at position {position} to \
          oncesink_dead_events, unless it can be published by then"

@@ -174,6 +174,7 @@ impl StatusReport {
         let kafka_error = snapshot.connections.iter().find_map(|connection| {
             Some(format!("{} {}: {}", connection.side.name(), connection.target, connection.error.as_ref()?))
         });
+
         for sink in &context.config.sinks {
             let Some(status) = snapshot.sinks.iter().find(|status| status.group == sink.group) else {
                 continue;
@@ -183,6 +184,7 @@ impl StatusReport {
             report.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
             report.outboxes.extend(relay::waiting(context, sink).await);
         }
+
         let mut first_failure = None;
         for (sink, failed) in unread {
             // A store is refused only if it does not support the command.
@@ -192,6 +194,7 @@ impl StatusReport {
             report.unread.push(sink.name.clone());
             first_failure.get_or_insert(failed);
         }
+
         match first_failure {
             Some(failed) if report.unread.len() == context.config.sinks.len() => return Err(failed),
             Some(failed) if failed.exit == Exit::Refused => tracing::warn!("{failed}"),

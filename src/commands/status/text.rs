@@ -26,6 +26,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     }
     rows.extend(report.obstacles.iter().map(|obstacle| obstacle_row(obstacle, terminal)));
     let table = if rows.len() > 1 { terminal.table(&rows) } else { "no offset is stored yet\n".to_owned() };
+
     let mut notes = advice(report);
     notes.extend(further_causes(report));
     notes.extend(report.pauses.iter().map(|pause| wide_pause(pause, &report.lines)));
@@ -37,6 +38,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     }
     notes.extend(dead_letters(&report.lines));
     notes.extend(report.outboxes.iter().map(ToString::to_string));
+
     let notes = Vec::from_iter(notes.iter().flat_map(|note| note.lines()).map(escaped));
     (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
 }
@@ -97,6 +99,7 @@ fn advice(report: &StatusReport) -> Vec<String> {
         let names = problem.partitions.iter().map(|name| (problem.sink.as_ref(), name.clone()));
         shared_fixes.extend(names.map(|name| (name, &problem.fixes)));
     }
+
     let mut groups = Vec::<AdviceGroup<'_>>::new();
     let mut index = HashMap::new();
     for line in &report.lines {
@@ -114,6 +117,7 @@ fn advice(report: &StatusReport) -> Vec<String> {
             None => groups.push(AdviceGroup { first: line, others: 0, commands }),
         }
     }
+
     let note = |AdviceGroup { first: line, others, commands }: AdviceGroup<'_>| {
         let has = matches!(line.effective_state, PartitionState::NoProcess | PartitionState::NoTopic);
         let subject = match others {

@@ -78,15 +78,18 @@ pub(crate) fn run(
 ) -> Result<Exit, CliError> {
     let files = ConfigFiles::read(path)?.map_texts(|text| secrets::with_placeholders(text, known));
     let config = Config::parse_files(&files, environment, known, false)?;
+
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink = partition_selector::sink(test.sink.as_deref(), &config)
         .map_err(|failed| CliError::configuration(failed.message))?;
     let dialect = registry.offline(sink)?.dialect();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
+
     let beside_sink = || super::init::tables_beside(files.file_of_sink(&sink.name).unwrap_or(path));
     let sql = test.tables.clone().unwrap_or_else(beside_sink);
     let tables = offline::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;
+
     let entries = json_file::read(&test.records, "--records")?;
     let results = map_records(registry, sink, &tables, &records::parse(&entries, test, sink)?)?;
     match &test.rows {
@@ -104,6 +107,7 @@ fn map_records(
     // This does not contact the schema registry. It only reveals which records would need a schema from it.
     sink.schemas.serve(parts);
     let all: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+
     let (mut results, mut outcomes) = (MappingTestResults::default(), Vec::new());
     for topic in all.iter().map(Record::topic).collect::<BTreeSet<_>>() {
         let (places, records): (Vec<usize>, Vec<Record<'_>>) =
@@ -114,6 +118,7 @@ fn map_records(
             .extend(trial.account.remarks().into_iter().map(|(_, remark)| format!("{topic}: {remark}")));
         results.warnings.extend(trial.warnings.iter().map(|warning| format!("{topic}: {warning}")));
         results.unknown.extend(trial.unknown);
+
         for (nth, effects) in places.into_iter().zip(trial.effects) {
             if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))
             {
@@ -127,6 +132,7 @@ fn map_records(
             outcomes.push((nth, MappedRecord::new(without_id.map_or(effects, |bad| Err(bad.into())))?));
         }
     }
+
     results.unknown.extend(sink.dedupe.iter().map(|_| "which records dedupe drops".to_owned()));
     outcomes.sort_by_key(|(nth, _)| *nth);
     results.outcomes = outcomes.into_iter().map(|(_, outcome)| outcome).collect();
@@ -165,18 +171,21 @@ fn compare(
             counted(expected.len(), "record")
         )));
     }
+
     let each = records.iter().zip(&expected).zip(&results.outcomes);
     let mut lines: Vec<String> =
         each.filter_map(|((record, expected), outcome)| outcome.difference(record, expected)).collect();
     let unknown: Vec<&str> =
         [UNKNOWN].into_iter().chain(results.unknown.iter().map(String::as_str)).collect();
     let result = json!({ "ok": lines.is_empty(), "records": records.len(), "differences": lines, "warnings": results.warnings, "not_checked": unknown });
+
     let (exit, verdict) =
         match (lines.len(), results.outcomes.iter().filter(|outcome| outcome.why.is_some()).count()) {
             (0, 0) => (Exit::Done, format!("ok: {all} as expected")),
             (0, bad) => (Exit::Done, format!("ok: {all} as expected, {bad} of them bad")),
             (wrong, _) => (Exit::Refused, format!("FAILED: {wrong} of {all} not as expected")),
         };
+
     lines.extend(results.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines.extend([verdict, format!("not checked without the database: {}", unknown.join("; "))]);
     output.print(&result, &lines.join("\n"))?;

@@ -42,6 +42,7 @@ pub(super) fn parse(
 ) -> Result<Vec<Part>, CliError> {
     let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let only = topics.names().first().filter(|_| sink.topics.len() == 1).map(|name| &**name);
+
     let part = |nth, json: &RawValue| {
         let line = match test.whole {
             // The message from serde is not used, because it would quote a value.
@@ -63,6 +64,7 @@ pub(super) fn parse(
             test.whole,
         )
     };
+
     (0..)
         .zip(entries)
         .map(|(nth, entry)| {
@@ -88,12 +90,14 @@ impl RecordLine<'_> {
             .map_err(|fault| format!("{name}_hex is {}", fault.what)),
             _ => Err(format!("{name} and {name}_hex cannot be used together")),
         };
+
         let key = either("key", self.key, self.key_hex)?;
         let value = either("value", self.value, self.value_hex)?;
         let offset = self.offset.unwrap_or(nth);
         if !(0..i64::MAX).contains(&offset) {
             return Err("offset is out of range; Kafka offsets start at 0".to_owned());
         }
+
         let headers: Vec<_> = self.headers.iter().map(|(name, value)| (name, value.map(bytes))).collect();
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
         let mut slice = SliceBuilder::new(TopicPartition::new(topic, self.partition.into()), offset);

@@ -33,6 +33,7 @@ fn collect(
 ) {
     let kind = table.get("kind").and_then(|kind| kind.get_ref().as_str());
     let url = known.kinds.iter().find(|known| Some(known.name) == kind).map(|kind| kind.example);
+
     for (key, value) in table {
         let path = [path, &[key.get_ref()]].concat();
         match value.get_ref() {

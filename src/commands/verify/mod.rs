@@ -105,6 +105,7 @@ impl VerifyArgs {
                     .to_owned(),
             );
         }
+
         if self.sql.as_ref().is_some_and(|path| path.as_os_str() == "-") {
             return Err(
                 "--sql cannot write to standard output. Give the name of a new file. If this container \

@@ -67,6 +67,7 @@ pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> 
             "the differences may be deliberate. To see what a repair would change, run: {repair}"
         ));
     }
+
     let left = Vec::from_iter(report.tables.iter().flat_map(|table| &table.not_repaired));
     let is_only_excluded = !left.is_empty() && left.iter().all(|gap| gap.code == "not_selected");
     let step = match (report.is_repairable(), report.repaired) {
