@@ -59,10 +59,16 @@ impl RowSource {
     }
 
     /// Does the same as [`Self::new`] for a statement that finds the stored row of each key.
-    pub(super) fn for_lookup(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+    pub(super) fn for_lookup(
+        table_changes: &TableChanges,
+        rows: &[StepRow<'_>],
+        columns: &[usize],
+        form: partitioned::LookupForm,
+    ) -> Self {
         let mut source = Self::new(&table_changes.table, rows, columns);
         if table_changes.table.finds_partition_of(&table_changes.key) {
-            source.partitioned_key = Some(partitioned::same_key(table_changes, rows, &mut source.parameters));
+            source.partitioned_key =
+                Some(partitioned::same_key(table_changes, rows, form, &mut source.parameters));
         }
         source
     }

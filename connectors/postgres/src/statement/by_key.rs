@@ -9,6 +9,7 @@ use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
+use super::partitioned::LookupForm;
 use super::{RowSource, WriteStatement, expression, single_row};
 use crate::catalog::Table;
 use crate::quote;
@@ -46,7 +47,7 @@ pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
 fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
     let TableChanges { table, changes, .. } = run.step.table_changes;
     let statement = |rows| {
-        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns);
+        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns, LookupForm::Join);
         let sql = format!(
             "{beginning} {} AS k ({}) WHERE {}{}{}",
             source.from(),
@@ -129,7 +130,7 @@ pub(super) fn probes(run: &Run<'_>) -> Vec<WriteStatement> {
 
 fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
     let TableChanges { table, key, .. } = run.step.table_changes;
-    let source = RowSource::for_lookup(run.step.table_changes, rows, key);
+    let source = RowSource::for_lookup(run.step.table_changes, rows, key, LookupForm::Join);
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.numbered(),

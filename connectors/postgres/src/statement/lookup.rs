@@ -6,6 +6,7 @@
 use oncesink_sql::plan::{AcceptedValueKind, Mode, Table as _};
 
 use super::by_key::{self, column_of};
+use super::partitioned::LookupForm;
 use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, insert};
 use crate::catalog::SequenceColumn;
 use crate::sink::{Run, TableChanges};
@@ -45,7 +46,7 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
 
     let into = insert::into(table, &columns);
     let conflict = by_key::on_conflict(table_changes, &stored, &[]);
-    statements(run, |source, same_key| {
+    statements(run, LookupForm::Subquery, |source, same_key| {
         let mut values = new_values(table_changes, &stored);
         for (sequence, oid) in sequences.iter().zip(&oids) {
             let stored_id = select_stored(table_changes, &column_of(table, "t")(sequence.column), same_key);
@@ -86,7 +87,7 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         new_values(table_changes, &stored),
         by_key::on_conflict(table_changes, &stored, &[])
     );
-    statements(run, |source, same_key| {
+    statements(run, LookupForm::Join, |source, same_key| {
         let found = select_stored(table_changes, "1", same_key);
         let update = if has_update { update(same_key) } else { String::new() };
         format!(
@@ -104,7 +105,7 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         return None;
     }
 
-    statements(run, |source, same_key| {
+    statements(run, LookupForm::Join, |source, same_key| {
         let found = select_stored(run.step.table_changes, "1", same_key);
         format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
     })
@@ -141,7 +142,11 @@ fn select_stored(table_changes: &TableChanges, value: &str, same_key: &str) -> S
 /// Builds the statements from `sql`, which receives the FROM item `k` and the condition that `t` has its
 /// key. Returns `None` for the tables of TimescaleDB and Citus, which need the key as a constant to
 /// choose a chunk or a shard.
-fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<WriteStatement>> {
+fn statements(
+    run: &Run<'_>,
+    form: LookupForm,
+    sql: impl Fn(&str, &str) -> String,
+) -> Option<Vec<WriteStatement>> {
     let TableChanges { table, changes, .. } = run.step.table_changes;
     if (table.has_children || table.row_lock().is_empty()) && !table.lacks_plpgsql {
         return None;
@@ -149,7 +154,7 @@ fn statements(run: &Run<'_>, sql: impl Fn(&str, &str) -> String) -> Option<Vec<W
 
     let aliases = expression::aliases(table, changes.merge(), &run.columns);
     let statement = |rows| {
-        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns);
+        let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns, form);
         let sql =
             sql(&format!("{} AS k ({aliases})", source.from()), &source.same_key(run.step.table_changes));
         WriteStatement::WithLookup(BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) })

@@ -31,11 +31,21 @@ pub(super) fn as_single_row(from: &str) -> String {
     )
 }
 
+/// How a statement finds the stored row of each key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LookupForm {
+    /// The planner may join the table with the keys.
+    Join,
+    /// A scalar subquery runs for each key.
+    Subquery,
+}
+
 /// Returns the condition that the stored row `t` has the key of `k`, for these rows, and adds its parameters.
 /// It excludes partitions only if the statement is planned for these parameters.
 pub(super) fn same_key(
     table_changes: &TableChanges,
     rows: &[StepRow<'_>],
+    form: LookupForm,
     parameters: &mut Vec<BinaryParameter>,
 ) -> String {
     let table = &*table_changes.table;
@@ -43,7 +53,7 @@ pub(super) fn same_key(
         |column: &usize| table.partitioning.columns.contains(&table.columns[*column].name);
     let partition_columns = Vec::from_iter(table_changes.key.iter().copied().filter(is_partition_column));
 
-    let mut conditions = equalities(table_changes, &partition_columns);
+    let mut conditions = equalities(table_changes, &partition_columns, form);
     conditions
         .extend(partition_columns.iter().filter_map(|column| has_value_of(table, *column, rows, parameters)));
     conditions.push(cost_for_each_row(&column_of(table, "t")(table_changes.key[0])));
@@ -58,14 +68,15 @@ pub(super) fn same_key(
 ///   value, as after an import. Listing the value twice makes the planner expect two rows from that index.
 ///
 /// The server cannot combine an array with another column to choose a partition. With a hash of several
-/// columns, it would always search all of them. Such a column is therefore listed only for the second reason.
-fn equalities(table_changes: &TableChanges, partition_columns: &[usize]) -> Vec<String> {
+/// columns, it searches all of them. A subquery has no join to rule out, so it lists such a column only for the
+/// second reason.
+fn equalities(table_changes: &TableChanges, partition_columns: &[usize], form: LookupForm) -> Vec<String> {
     let table = &*table_changes.table;
     let name = |column: usize| &table.columns[column].name;
     let first_indexed = table
         .index_within(&table_changes.key)
         .and_then(<[String]>::first)
-        .filter(|first| !table.composite_hash_columns.contains(first));
+        .filter(|first| form == LookupForm::Join || !table.composite_hash_columns.contains(first));
 
     let has_own_index =
         |column: &usize| table_changes.key.len() > 1 && table.indexed_columns.contains(name(*column));

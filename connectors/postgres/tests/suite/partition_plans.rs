@@ -185,12 +185,9 @@ impl Table {
     }
 
     /// If a partition had only dead rows when it was analysed, the planner expects one row however it reads
-    /// it. No hint then prevails over a second index, and a hash of several columns that begins the key has to
-    /// do without the hint for this state.
+    /// it. No hint then prevails over a second index.
     fn is_protected_when_refilled(&self) -> bool {
-        let begins_with_composite_hash =
-            self.layout.sql == HASH_OF_TWO.sql && matches!(self.position, Position::First);
-        self.indexed.is_none() && !begins_with_composite_hash
+        self.indexed.is_none()
     }
 }
 
