@@ -99,13 +99,16 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 /// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to
 /// some hundred thousand rows.
 pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    // A short run is not worth planning a statement for.
+    // A short run is not worth planning a statement for, unless a join would search every partition.
     const ROWS_MIN: usize = 500;
-    if run.rows.len() < ROWS_MIN {
+    let TableChanges { table, mode, .. } = run.step.table_changes;
+    if run.rows.len() < ROWS_MIN && table.composite_hash_columns.is_empty() {
         return None;
     }
 
-    statements(run, LookupForm::Join, |source, same_key| {
+    // The planner can turn EXISTS into a join, unless its subquery locks rows.
+    let form = if mode.folds() { LookupForm::Subquery } else { LookupForm::Join };
+    statements(run, form, |source, same_key| {
         let found = select_stored(run.step.table_changes, "1", same_key);
         format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
     })

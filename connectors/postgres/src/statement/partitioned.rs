@@ -36,7 +36,7 @@ pub(super) fn as_single_row(from: &str) -> String {
 pub(super) enum LookupForm {
     /// The planner may join the table with the keys.
     Join,
-    /// A scalar subquery runs for each key.
+    /// A subquery runs for each key.
     Subquery,
 }
 
