@@ -439,7 +439,7 @@ async fn refuse_duplicates(
         let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
         let advice = if stored.has_topic(topic) {
             advice_for_rereading(context, sink, topic).await
-        } else if originals.is_empty() {
+        } else if stored.foreign().next().is_none() {
             "The topic has no stored offsets. If its records have not been written, add --write-again"
                 .to_owned()
         } else {
