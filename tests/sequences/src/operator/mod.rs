@@ -101,7 +101,23 @@ impl<'s> Operator<'s> {
         Ok(output)
     }
 
+    /// Runs a command. A `reset` is repeated if a partition had no leader yet, as just after its creation.
     async fn launch(&self, command: &Command) -> Output {
+        const ATTEMPTS_MAX: usize = 5;
+
+        let mut output = self.launch_once(command).await;
+        for _ in 1..ATTEMPTS_MAX {
+            let lacks_leader = output.code == 3 && output.text.contains("leader did not return an offset");
+            if command.name() != "reset" || !lacks_leader {
+                break;
+            }
+
+            output = self.launch_once(command).await;
+        }
+        output
+    }
+
+    async fn launch_once(&self, command: &Command) -> Output {
         let program = program();
         let mut launch = Launch::new(&program).args(command.words());
         // `init` does not overwrite a configuration.
