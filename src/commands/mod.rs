@@ -31,6 +31,7 @@ pub(crate) mod reset;
 mod reset_copy;
 mod reset_prompt;
 pub(crate) mod reset_rows;
+mod reset_warnings;
 pub(crate) mod resume;
 pub(crate) mod run;
 pub(crate) mod sample;

@@ -18,10 +18,9 @@ use oncesink::{TopicPartition, command_hints};
 
 use super::reset::holds_rows;
 use super::reset_copy::offsets_since;
-use super::reset_prompt::warning_line;
+use super::reset_prompt::warn;
 use super::{CommandContext, cluster, label, sink_error, store_result};
 use crate::exit::CliError;
-use crate::logging;
 use crate::output::counted;
 use crate::registry::AnyStore;
 
@@ -80,11 +79,6 @@ impl StoredOffsets {
 
 pub(super) fn refusal(sink: &SinkSection, reason: &str) -> CliError {
     CliError::refused(format!("{}: {reason}. Nothing was changed", label(sink)))
-}
-
-fn warn(warning: &str) {
-    logging::print_line(&warning_line(warning));
-    logging::finish();
 }
 
 /// Warns that a reset of a renamed copy leaves the offsets of its original, unlike `--to copy`.

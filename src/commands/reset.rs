@@ -22,6 +22,7 @@ use super::other_log::{
 };
 use super::reset_prompt::{DeletionPrompt, REVERTS_CHANGES};
 use super::reset_rows::{self, PlannedDeletion};
+use super::reset_warnings::Reload;
 use super::{
     CommandContext, OffsetMoveJson, cluster, moved_line, operator_name, store_result, with_completed_steps,
     with_sink,
@@ -77,6 +78,11 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             }
             for planned in &resets {
                 warn_about_originals(sink, &planned.topic, &stored);
+                if target != ResetPosition::Policy(StartPolicy::Latest) {
+                    let reload = Reload::new(&planned.topic, &planned.partitions, &planned.to, &stored);
+                    reload.warn_about_event_ids(context, sink, reset.write_again).await;
+                    reload.warn_about_replayed_letters(&*store).await;
+                }
             }
         }
     }

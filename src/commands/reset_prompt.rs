@@ -66,6 +66,12 @@ impl DeletionPrompt {
     }
 }
 
-pub(super) fn warning_line(warning: &str) -> String {
+/// Writes a warning to standard error at once.
+pub(super) fn warn(warning: &str) {
+    logging::print_line(&warning_line(warning));
+    logging::finish();
+}
+
+fn warning_line(warning: &str) -> String {
     format!("Warning: {warning}.")
 }

@@ -86,7 +86,17 @@ impl Database for Postgres {
         // Citus rejects an empty select list.
         let query = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
         let has_rows = sqlx::query_scalar(&query).persistent(false).fetch_one(tx.sql()).await;
-        Ok(has_rows.map_err(Failure::from)?)
+        let has_rows: bool = has_rows.map_err(Failure::from)?;
+
+        if !has_rows && table.row_security {
+            tracing::warn!(
+                "{}.{} looks empty, but row-level security may hide its rows. If it already has the rows of the \
+                 records that the sink will read, they are written a second time",
+                table.schema,
+                table.name
+            );
+        }
+        Ok(has_rows)
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {

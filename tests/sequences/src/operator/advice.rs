@@ -127,9 +127,13 @@ impl Operator<'_> {
         Ok(output)
     }
 
-    /// Runs the resets that a successful command has printed, where their conditions hold.
+    /// Runs the commands that a successful command has printed, where their conditions hold.
     async fn run_next_commands(&mut self, output: &Output) -> Result<(), Failure> {
         for command in output.commands() {
+            if command.name() == "dedupe" && self.has_new_tables {
+                self.execute(&command).await?;
+            }
+
             let command = self.fill_in(&command);
             let topics = self.topics_in(self.cluster);
             let exists =

@@ -54,9 +54,6 @@ impl Operator<'_> {
     pub(crate) async fn reload(&mut self) -> Result<Outcome, Failure> {
         self.drop_tables().await;
         self.tables.create().await;
-        if matches!(self.scenario.sink, SinkKind::Dedupe(_)) {
-            self.execute(&Command::new("dedupe forget-ids --reason ...")).await?;
-        }
 
         let topics = self.topics_in(self.cluster).join(" ");
         let reset = self.reset_command(&topics, "earliest");

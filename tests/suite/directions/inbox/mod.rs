@@ -140,8 +140,16 @@ async fn duplicate_at_the_same_offset_of_a_recreated_topic_is_dropped() {
 
     pipeline.kafka.delete_topic(&pipeline.topic).await;
     pipeline.kafka.create_topic(&pipeline.topic, 2, &[]).await;
-    run_command(&pipeline, "reset @ --to earliest --reason anew", 0).await;
+    let output = run_command(&pipeline, "reset @ --to earliest --reason anew", 0).await;
+    assert!(!output.contains("forget-ids"), "the table still has its rows: {output}");
     assert_eq!(rows_after(&pipeline, [event(0, 1, 2), event(0, 2, 1)]).await, "1=1 2=1");
+
+    // A reload needs the record that was dropped, because its original is in the earlier topic.
+    pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
+    let advice = "dedupe forget-ids ledger --reason";
+    assert_command_output(&pipeline, "reset @ --to earliest --reason reload", 0, advice).await;
+    run_command(&pipeline, &format!("{advice} reload"), 0).await;
+    assert_eq!(rows_after(&pipeline, []).await, "1=2 2=1");
 }
 
 #[tokio::test(flavor = "multi_thread")]

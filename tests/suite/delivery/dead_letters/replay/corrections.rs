@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::{
     UPSERT, good_record, key_only_record, pipeline_with_records, replay, run_json, set_content,
-    table_contents,
+    start_command, table_contents,
 };
-use crate::harness::{TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -22,6 +22,8 @@ on_all!(
     verify_expects_the_corrected_row_and_a_repair_restores_it,
     #[ignore = "slow"]
     corrected_key_decides_which_records_concern_the_same_row,
+    #[slow_on(postgres, mysql)]
+    reset_warns_before_a_corrected_dead_letter_is_read_again,
 );
 
 const COLUMNS: &str = "id bigint PRIMARY KEY, v bigint, version bigint";
@@ -63,6 +65,18 @@ async fn assert_only_key_1_is_replayed<P: TestDatabase>(pipeline: &TestPipeline<
 
 async fn corrected_dead_letter_is_written_unless_a_later_record_supersedes_it<P: TestDatabase>() {
     assert_only_key_1_is_replayed(&corrected_upserts::<P>().await).await;
+}
+
+async fn reset_warns_before_a_corrected_dead_letter_is_read_again<P: TestDatabase>() {
+    let pipeline = corrected_upserts::<P>().await;
+    assert_only_key_1_is_replayed(&pipeline).await;
+
+    // The replayed dead letter has the offset 0.
+    for (offset, expects_warning) in [(1, false), (0, true)] {
+        let reset = start_command(&pipeline, &format!("reset T/0 --to {offset} --reason reload"));
+        assert_eq!(reset.wait_exit(TIMEOUT).await, 0, "{}", reset.text());
+        assert_eq!(reset.text().contains("replayed dead letters again"), expects_warning, "{}", reset.text());
+    }
 }
 
 async fn corrected_debezium_event_is_written_unless_a_later_event_supersedes_it<P: TestDatabase>() {

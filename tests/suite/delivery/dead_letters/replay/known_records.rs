@@ -62,7 +62,7 @@ async fn skipped_record_counts_once_a_reset_has_led_to_its_row() {
     run_json(&pipeline, "skip T/0 --expect 1 --reason test", 0).await;
 
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN more bigint", pipeline.topic)).await;
-    run_json(&pipeline, "reset T/0 --to 1 --reason mended", 0).await;
+    run_json(&pipeline, "reset T/0 --to 1 --reason fixed", 0).await;
     pipeline.run_until_end().await;
 
     assert_eq!(replay(&pipeline, "", 1).await, "0 replayed, 0 superseded");

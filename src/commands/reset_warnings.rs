@@ -1,0 +1,104 @@
+//! Warns about what a sink will not restore when a `reset` makes it read records again.
+
+use oncesink::config::SinkSection;
+use oncesink::letters::{DeadLetterFilter, REPLAYED};
+use oncesink::position::Interval;
+use oncesink::store::TopicIdentity;
+use oncesink::store::operator_rules::CommandError;
+use oncesink::{TopicPartition, command_hints};
+
+use super::CommandContext;
+use super::duplicates::is_for_earlier_topic;
+use super::other_log::StoredOffsets;
+use super::reset::holds_rows;
+use super::reset_prompt::warn;
+use crate::registry::AnyStore;
+
+/// The records that a reset of one topic may make the sink write again.
+pub(super) struct Reload<'r> {
+    topic: &'r str,
+    /// The offsets that the sink has read in this topic, and will read again.
+    rereads: Vec<(&'r TopicPartition, Interval)>,
+    /// Whether the sink may have read the same records in another cluster or in another topic.
+    is_in_other_log: bool,
+}
+
+impl<'r> Reload<'r> {
+    /// `offsets` has the next offset to read after the reset, for each of `partitions`.
+    pub(super) fn new(
+        topic: &'r TopicIdentity,
+        partitions: &'r [TopicPartition],
+        offsets: &[i64],
+        stored: &StoredOffsets,
+    ) -> Self {
+        let mut rereads = Vec::new();
+        let mut is_in_other_log = false;
+        for (place, &offset) in partitions.iter().zip(offsets) {
+            let Some(row) = stored.rows.iter().find(|row| row.place == *place) else {
+                is_in_other_log |= !stored.rows.is_empty();
+                continue;
+            };
+
+            if stored.is_foreign(place) || is_for_earlier_topic(row, &topic.id) {
+                is_in_other_log = true;
+            } else if offset < row.offset {
+                rereads.push((place, Interval { from: offset, to: row.offset }));
+            }
+        }
+
+        Self { topic: &topic.name, rereads, is_in_other_log }
+    }
+
+    /// Warns that `dedupe` can keep an emptied table from being filled. It writes a record again only if the
+    /// event ID was stored for the same offset of the same topic.
+    pub(super) async fn warn_about_event_ids(
+        &self,
+        context: &CommandContext,
+        sink: &SinkSection,
+        writes_again: bool,
+    ) {
+        if sink.dedupe.is_none() || (self.rereads.is_empty() && !self.is_in_other_log) {
+            return;
+        }
+        if !writes_again && matches!(holds_rows(context, sink, self.topic).await, Ok(true)) {
+            return;
+        }
+
+        let forget = command_hints::command(format_args!("dedupe forget-ids {} --reason \"...\"", sink.name));
+        warn(&format!(
+            "dedupe will drop those records of {} that were written before a move, or from an earlier topic. \
+             If you have deleted their rows, stop the sink and run: {forget}",
+            self.topic
+        ));
+    }
+
+    /// Warns if the sink will read a record whose dead letter was replayed, and may have been corrected.
+    pub(super) async fn warn_about_replayed_letters(&self, store: &dyn AnyStore) {
+        match self.partitions_with_replayed_letters(store).await {
+            Ok(partitions) if partitions.is_empty() => {}
+            Ok(partitions) => warn(&format!(
+                "the sink will read the records of replayed dead letters again, in {}. If you have corrected \
+                 those dead letters, save your corrections now, because the original records replace them",
+                partitions.join(", ")
+            )),
+            Err(CommandError::Unsupported(_)) => {}
+            Err(error) => warn(&format!("could not look for corrected dead letters: {error}")),
+        }
+    }
+
+    async fn partitions_with_replayed_letters(
+        &self,
+        store: &dyn AnyStore,
+    ) -> Result<Vec<String>, CommandError> {
+        let mut replayed = DeadLetterFilter::default();
+        replayed.status = Some(REPLAYED.to_owned());
+
+        let mut partitions = Vec::new();
+        for (place, range) in &self.rereads {
+            if !store.letters()?.list(&replayed, place, *range, 1).await?.is_empty() {
+                partitions.push(place.to_string());
+            }
+        }
+        Ok(partitions)
+    }
+}
