@@ -124,7 +124,7 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
 
         Ok(match (place, value) {
             (FieldPath::Record(Path::Value(path)), Some(value)) => {
-                value.at(path)?.and_then(FoundField::of_node)
+                value.json_at(path)?.and_then(FoundField::of_node)
             }
             (FieldPath::Schema, Some(value)) => {
                 value.schema.and_then(|schema| schema.name.as_deref()).map(text)

@@ -125,7 +125,7 @@ mod tests {
         let mut decoder = DocumentDecoder::new(true, &arena);
         let [one, other, again, longer] = records
             .each_ref()
-            .map(|record| decoder.payload(record.as_bytes()).unwrap().map(|found| found.node()));
+            .map(|record| decoder.open_envelope(record.as_bytes()).unwrap().map(|found| found.node()));
         let [one, other, again] = [one, other, again].map(Option::unwrap);
         assert!(std::ptr::eq(one.schema.unwrap(), again.schema.unwrap()));
         assert!(!std::ptr::eq(one.schema.unwrap(), other.schema.unwrap()));

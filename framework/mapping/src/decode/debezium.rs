@@ -154,7 +154,7 @@ pub(crate) enum SourceDatabase {
 
 /// Returns the database that an event names. A flattened event names it only if `add.fields` says so.
 pub(crate) fn source_database(value: &Document<'_>) -> Option<SourceDatabase> {
-    let at = |path: &[&str]| value.at(path).ok()?;
+    let at = |path: &[&str]| value.json_at(path).ok()?;
     let name = at(&["source", "connector"])
         .or_else(|| at(&["__source_connector"]))
         .or_else(|| at(&["__connector"]))?;

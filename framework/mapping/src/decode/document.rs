@@ -1,4 +1,10 @@
-//! [`Document`], a decoded key or value, and the decoder that recognizes its format.
+//! [`Document`], the decoded key or value of a record, and [`DocumentDecoder`], which detects its format.
+//!
+//! - An *envelope* is the object `{"schema": ..., "payload": ...}` in which the JSON converter of Kafka
+//!   Connect wraps data. To *open* it is to read the payload with that schema.
+//! - A key or value is *framed* if it begins with the ID of a schema in a schema registry.
+//! - The *arena* owns the text that decoding produces, so that it can be borrowed like the bytes of the
+//!   record. Both have the lifetime `'b`.
 
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
@@ -22,6 +28,7 @@ use crate::value::Value;
 /// The JSON text of a value, together with its schema if it has one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JsonNode<'b> {
+    /// The text as it is in the document, such as a string with its quotes.
     pub(crate) raw: &'b str,
     pub(crate) schema: Option<&'b Schema>,
 }
@@ -53,17 +60,20 @@ pub(crate) enum RowLocation<'b> {
 /// What the documents of one [`DocumentDecoder`] share.
 pub(super) struct DocumentContext<'b> {
     pub(super) arena: &'b RecordArena,
+    /// Parses JSON objects, and reuses the buffers of dropped documents.
     pub(super) objects: RefCell<ObjectReader<'b>>,
 }
 
 /// The whole decoded key or value of a record.
 ///
-/// It has two forms, and makes each from the other only on demand. A JSON record begins as text, whose syntax
-/// is checked when a field is first needed. A record of another format begins as typed fields, which are
-/// printed only if something needs the whole value as JSON.
+/// It has two forms, JSON text and typed fields, and derives one from the other only on demand. A JSON record
+/// begins as text, whose syntax is checked when a field is first needed. A record of another format begins as
+/// typed fields, which are serialized only if something needs the whole value as JSON.
 pub(crate) struct Document<'b> {
     pub(crate) schema: Option<&'b Schema>,
+    /// The JSON text. At least one of `json` and `object` is set.
     json: OnceCell<&'b str>,
+    /// The typed top-level fields.
     object: OnceCell<Object<'b>>,
     context: Rc<DocumentContext<'b>>,
 }
@@ -88,10 +98,14 @@ impl<'b> Document<'b> {
         Self { schema, json: OnceCell::new(), object: object.into(), context: Rc::clone(context) }
     }
 
-    /// Returns whether the JSON form begins with this character, without printing it.
+    /// Returns whether the JSON form begins with this character, without serializing the document.
     #[inline]
     pub(crate) fn starts_with(&self, first: u8) -> bool {
-        self.json.get().map_or(first == b'{', |json| json.as_bytes().first() == Some(&first))
+        match self.json.get() {
+            Some(json) => json.as_bytes().first() == Some(&first),
+            // Typed fields are always an object.
+            None => first == b'{',
+        }
     }
 
     #[inline]
@@ -102,33 +116,38 @@ impl<'b> Document<'b> {
     /// Returns the whole document as JSON.
     #[inline]
     pub(crate) fn node(&self) -> JsonNode<'b> {
-        JsonNode { raw: self.json.get_or_init(|| self.print()), schema: self.schema }
+        JsonNode { raw: self.json.get_or_init(|| self.serialize_fields()), schema: self.schema }
     }
 
-    fn print(&self) -> &'b str {
+    /// Writes the typed fields as a JSON object.
+    fn serialize_fields(&self) -> &'b str {
+        let fields =
+            self.object.get().into_iter().flat_map(|object| object.names().iter().zip(&object.values));
+
         let mut out = JsonWriter::new(self.context.arena);
         out.raw("{");
-        for (name, value) in
-            self.object.get().into_iter().flat_map(|object| object.names().iter().zip(&object.values))
-        {
+        for (name, value) in fields {
             out.value(Value::Text(name));
             out.raw(":");
             out.value(*value);
             out.raw(",");
         }
+        // This also removes the last comma.
         out.close("}");
-        // The writer has only received UTF-8.
+
+        // This takes all output. It can fail only for invalid UTF-8, which the writer has not received.
         out.keep_since(0).unwrap_or_default()
     }
 
     /// Returns the top-level fields. Fails if the document is not a valid object.
     #[inline]
     pub(crate) fn object(&self) -> Result<&Object<'b>, RecordError> {
-        self.object.get().map_or_else(|| self.read_object(), Ok)
+        self.object.get().map_or_else(|| self.parse_fields(), Ok)
     }
 
+    /// Parses the JSON text into typed fields, and caches them.
     #[inline(never)]
-    fn read_object(&self) -> Result<&Object<'b>, RecordError> {
+    fn parse_fields(&self) -> Result<&Object<'b>, RecordError> {
         let object = self.context.objects.borrow_mut().read(self.node())?;
         Ok(self.object.get_or_init(|| object))
     }
@@ -154,7 +173,7 @@ impl<'b> Document<'b> {
 
     /// Like [`Document::value_at`], but returns JSON.
     #[inline]
-    pub(crate) fn at(&self, path: &[impl AsRef<str>]) -> Result<Option<JsonNode<'b>>, RecordError> {
+    pub(crate) fn json_at(&self, path: &[impl AsRef<str>]) -> Result<Option<JsonNode<'b>>, RecordError> {
         let as_json = |field: FieldValue<'b>| JsonNode {
             raw: self.context.arena.json(field.value),
             schema: field.schema,
@@ -164,7 +183,7 @@ impl<'b> Document<'b> {
 
     /// Returns a top-level field as JSON.
     pub(crate) fn field(&self, name: &str) -> Result<Option<JsonNode<'b>>, RecordError> {
-        self.at(&[name])
+        self.json_at(&[name])
     }
 
     /// Returns a row of this document as JSON.
@@ -177,6 +196,7 @@ impl<'b> Document<'b> {
 }
 
 impl Drop for Document<'_> {
+    /// Returns the buffers of the fields to the parser, so that the next record does not allocate them.
     #[inline]
     fn drop(&mut self) {
         if let Some(object) = self.object.take() {
@@ -191,12 +211,14 @@ impl fmt::Debug for Document<'_> {
     }
 }
 
-/// Decodes the values, or the keys, of successive records in any format that a record reveals by itself.
+/// Decodes the values, or the keys, of successive records whose format can be detected from the record: JSON
+/// with or without an envelope, and the formats of a schema registry.
 pub(crate) struct DocumentDecoder<'b> {
     pub(super) context: Rc<DocumentContext<'b>>,
     /// This is false if a Kafka Connect envelope is to be read like any other object.
     pub(crate) opens_envelopes: bool,
     envelopes: EnvelopeReader<'b>,
+    /// Decodes framed keys and values.
     pub(super) registry: RegistryDecoder<'b>,
 }
 
@@ -215,7 +237,7 @@ impl<'b> DocumentDecoder<'b> {
         Self { envelopes: EnvelopeReader::for_one_record(), ..Self::new(true, arena) }
     }
 
-    /// Makes a document of JSON text.
+    /// Wraps JSON text in a document, without parsing it yet.
     #[inline]
     pub(crate) fn document(&self, node: JsonNode<'b>) -> Document<'b> {
         Document::from_json(node, &self.context)
@@ -224,8 +246,8 @@ impl<'b> DocumentDecoder<'b> {
     /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as
     /// that object, because this is how Debezium's outbox router sends a payload.
     #[inline]
-    pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
-        let mut value = self.decoded_value_of(record);
+    pub(crate) fn decode_value(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
+        let mut value = self.decode_value_keeping_string(record);
         if let Some(Ok(value)) = &mut value
             && value.starts_with(b'"')
         {
@@ -234,35 +256,38 @@ impl<'b> DocumentDecoder<'b> {
         value
     }
 
+    /// Replaces a document that is a JSON string with its content, if that begins like an object.
     #[cold]
     fn unwrap_object_in_string(&self, string: &mut Document<'b>) {
         let text: String = serde_json::from_str(string.node().raw).unwrap_or_default();
-        if text.trim_ascii().starts_with('{') {
-            *string =
-                self.document(JsonNode { raw: self.context.arena.keep(text.trim_ascii()), schema: None });
+        let content = text.trim_ascii();
+        if content.starts_with('{') {
+            *string = self.document(JsonNode { raw: self.context.arena.keep(content), schema: None });
         }
     }
 
-    /// Like [`DocumentDecoder::value_of`], but a string stays a string.
+    /// Like [`DocumentDecoder::decode_value`], but a string stays a string.
     #[inline]
-    pub(crate) fn decoded_value_of(
+    pub(crate) fn decode_value_keeping_string(
         &mut self,
         record: &Record<'b>,
     ) -> Option<Result<Document<'b>, RecordError>> {
         if let Err(error) = unsupported::refuse_apicurio_header(record, RecordPart::Value) {
             return Some(Err(error));
         }
+
+        // Without a registry, even a value that looks framed is treated as JSON.
         Some(match record.framed_value() {
             Ok(Some(framed)) if self.registry.has_registry(record) => {
-                self.framed(record, framed, RecordPart::Value)
+                self.decode_framed(record, framed, RecordPart::Value)
             }
             Err(reason) if self.registry.has_registry(record) => Err(RecordError::invalid_record(reason)),
-            _ => self.json(record.value()?),
+            _ => self.decode_json(record.value()?),
         })
     }
 
-    /// Decodes a key or a value that names a schema of the registry.
-    pub(super) fn framed(
+    /// Decodes a framed key or value with its schema from the registry.
+    pub(super) fn decode_framed(
         &mut self,
         record: &Record<'b>,
         framed: FramedPayload<'b>,
@@ -273,21 +298,24 @@ impl<'b> DocumentDecoder<'b> {
 
     /// Decodes a value that should be JSON, with or without a Kafka Connect envelope.
     #[inline]
-    fn json(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, RecordError> {
+    fn decode_json(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, RecordError> {
+        // A known binary format gets an error that names it, instead of a JSON syntax error.
         if !matches!(bytes, [b'{' | b'[', ..])
             && let Some(error) = unsupported::explain_binary(bytes)
         {
             return Err(error);
         }
-        match self.payload(bytes)? {
+
+        match self.open_envelope(bytes)? {
             Some(payload) => Ok(payload),
             None => Ok(self.document(JsonNode { raw: json::utf8(bytes)?.trim_ascii(), schema: None })),
         }
     }
 
-    /// Returns the payload of a Kafka Connect envelope, or `None` if the bytes are not an envelope.
+    /// Returns the payload of a Kafka Connect envelope, or `None` if the bytes are not an envelope or
+    /// `opens_envelopes` is false.
     #[inline]
-    pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, RecordError> {
+    pub(crate) fn open_envelope(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, RecordError> {
         if self.opens_envelopes && may_be_envelope(bytes) {
             self.envelopes.open(bytes, &self.context)
         } else {

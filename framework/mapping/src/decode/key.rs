@@ -34,13 +34,14 @@ impl<'b> RecordKey<'b> {
             return record.key().map_or(Ok(Self::None), |bytes| Self::parse(bytes, decoder));
         };
         let framed = framed.map_err(RecordError::invalid_record)?;
-        Self::from_document(decoder.framed(record, framed, RecordPart::Key).map_err(in_key)?).map_err(in_key)
+        Self::from_document(decoder.decode_framed(record, framed, RecordPart::Key).map_err(in_key)?)
+            .map_err(in_key)
     }
 
     /// Decodes the bytes of a key that names no schema of a registry.
     pub(crate) fn parse(bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> Result<Self, RecordError> {
         let unreadable = |error: RecordError| error.with_prefix("the key cannot be read: ");
-        let document = match decoder.payload(bytes).map_err(unreadable)? {
+        let document = match decoder.open_envelope(bytes).map_err(unreadable)? {
             Some(payload) => payload,
             None => match json::utf8(bytes).map_err(unreadable)? {
                 text if text.trim_start().starts_with('{') => {
@@ -90,7 +91,7 @@ impl<'b> RecordKey<'b> {
     /// Returns the JSON at a path. An empty path is the whole key.
     pub(crate) fn at(&self, path: &[String]) -> Option<JsonNode<'b>> {
         match self {
-            Self::Object(object) => object.at(path).ok()?,
+            Self::Object(object) => object.json_at(path).ok()?,
             Self::Scalar(node) => node.below(path),
             Self::None | Self::Text(_) => None,
         }

@@ -39,7 +39,7 @@ pub(crate) struct TextDecoder<'t> {
 impl TextDecoder<'_> {
     /// Returns a record's value, or `None` for a tombstone. A value that names a schema is not text, and is
     /// decoded with that schema.
-    pub(crate) fn value_of<'b>(
+    pub(crate) fn decode_value<'b>(
         &self,
         record: &Record<'b>,
         decoder: &mut DocumentDecoder<'b>,
@@ -48,7 +48,7 @@ impl TextDecoder<'_> {
         let raw = match record.framed_value() {
             _ if self.is_binary => Ok("\"\""),
             Ok(None) => self.json(record, bytes, decoder),
-            _ => return decoder.decoded_value_of(record),
+            _ => return decoder.decode_value_keeping_string(record),
         };
         Some(raw.map(|raw| decoder.document(JsonNode { raw, schema: None })))
     }

@@ -1,4 +1,4 @@
-//! Builds the messages about fields that have no column.
+//! Builds the messages about fields that have no column, and defines [`NamedWarning`].
 //!
 //! A message names fields, but never quotes a value.
 
@@ -13,6 +13,21 @@ use crate::decode::json;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::value::Value;
+
+/// A warning about sampled records.
+#[derive(Clone, PartialEq)]
+pub(crate) struct NamedWarning {
+    /// Identifies the warning, so that it is logged only once.
+    pub(crate) name: String,
+    pub(crate) text: String,
+}
+
+impl NamedWarning {
+    /// Returns the form that the public API uses.
+    pub(crate) fn into_pair(self) -> (String, String) {
+        (self.name, self.text)
+    }
+}
 
 /// Describes fields that have no column, and suggests a fix if the cause can be recognized.
 pub(crate) fn without_column<T: Table>(

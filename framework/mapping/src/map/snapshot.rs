@@ -7,6 +7,7 @@
 //! Invariant: a change that follows a snapshot event is never ignored because of that event's position.
 
 use super::mapping::Mapping;
+use super::messages::NamedWarning;
 use super::source::ColumnSource;
 use crate::dialect::capability::Class;
 use crate::route::step::{RowAction, RowStep};
@@ -69,14 +70,14 @@ impl<T: Table> Mapping<T> {
 
     /// Returns the warning for events that [hide their snapshots](RowStep::hides_snapshots), with a name that
     /// identifies the warning.
-    pub(crate) fn hidden_snapshot_warning(&self) -> (String, String) {
+    pub(crate) fn hidden_snapshot_warning(&self) -> NamedWarning {
         let place = format!("option newer of table {}", self.table.display());
         let text = format!(
             "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A change that \
              is in progress when a snapshot begins can then be lost. Add op to add.fields in the source \
              connector's ExtractNewRecordState transform, or remove newer"
         );
-        (place, text)
+        NamedWarning { name: place, text }
     }
 }
 
@@ -134,7 +135,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 
     /// Returns a field of a whole event, or the field or header that replaces it in a flattened event.
     fn metadata(&self, path: &[&str], flattened: &[&str]) -> Option<&str> {
-        let field = |path: &[&str]| Some(self.input.value?.at(path).ok()??.raw);
+        let field = |path: &[&str]| Some(self.input.value?.json_at(path).ok()??.raw);
         let header = |name: &str| std::str::from_utf8(self.input.record.headers().last(name)?).ok();
         let text = if self.is_at_top() {
             flattened.iter().find_map(|name| field(&[*name]).or_else(|| header(name)))

@@ -437,10 +437,15 @@ impl<T: Table> Mapping<T> {
         self.sources.iter().flatten().any(|source| source.each().contains(wanted))
     }
 
+    /// Returns whether a column stores the whole record value.
+    pub(crate) fn stores_whole_value(&self) -> bool {
+        self.has(&ColumnSource::Value(Vec::new()))
+    }
+
     /// Returns whether a column stores the whole row as a document. A column for the whole record value does
     /// so if the value is the row, as in a flattened change event.
     pub(crate) fn stores_whole_row(&self, value_is_row: bool) -> bool {
-        self.has(&ColumnSource::Row) || (value_is_row && self.has(&ColumnSource::Value(Vec::new())))
+        self.has(&ColumnSource::Row) || (value_is_row && self.stores_whole_value())
     }
 
     /// Returns whether a column takes a whole value as bytes, which need not be text.

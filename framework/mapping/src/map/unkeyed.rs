@@ -11,7 +11,7 @@ use crate::route::step::RowStep;
 use crate::table::column::Table;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
-const FILLERS: [&str; 8] = [
+const PLACEHOLDERS: [&str; 8] = [
     "0",
     "0.0",
     "false",
@@ -64,11 +64,11 @@ impl<T: Table> Mapping<T> {
 }
 
 impl<T: Table> RowStep<'_, '_, T> {
-    /// Returns whether a key column in `before` may hold a filler instead of the old value.
+    /// Returns whether a key column in `before` may hold a placeholder instead of the old value.
     ///
     /// The log of a table without a primary key has whole rows, and its records have no key. For any other
     /// table, only the fields of the record key are certain to be real.
-    pub(crate) fn may_delete_by_filler(&self) -> bool {
+    pub(crate) fn key_may_be_placeholder(&self) -> bool {
         let key = self
             .input
             .key
@@ -77,7 +77,7 @@ impl<T: Table> RowStep<'_, '_, T> {
             .filter(|key| self.mapping.deletes_by_before && key.as_object().is_some());
         let Some((row, key)) = key.and_then(|key| Some((self.row()?, key))) else { return false };
         let is_doubtful = |(name, raw): &(String, Option<&str>)| {
-            raw.is_some_and(|raw| FILLERS.contains(&raw)) && !key.has_field(name)
+            raw.is_some_and(|raw| PLACEHOLDERS.contains(&raw)) && !key.has_field(name)
         };
         self.mapping.key_values(row.raw).iter().any(is_doubtful)
     }

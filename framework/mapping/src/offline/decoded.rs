@@ -26,7 +26,7 @@ impl DecodedRecord {
         let arena = RecordArena::default();
         let mut envelopes = DocumentDecoder::new(true, &arena);
         let key = RecordKey::decode(record, &mut envelopes).ok().and_then(|key| key.at(&[]));
-        let value = envelopes.value_of(record).and_then(Result::ok).map(|document| document.node());
+        let value = envelopes.decode_value(record).and_then(Result::ok).map(|document| document.node());
         Self {
             key: key.and_then(|key| readable(&key, record.key(), &arena)),
             value: value.and_then(|value| readable(&value, record.value(), &arena)),

@@ -3,17 +3,23 @@
 //! The report says which of the configured field paths the records have, and which of their fields are not
 //! written. It finds data that would be missing although no record is bad, such as after a misspelled path.
 //! It contains field names, but never values.
+//!
+//! - A *field path*, such as `value.customer.name`, says where in a record the data for a column is.
+//! - A *table mapping*, or *section*, is the part of a topic's configuration for one table.
+//! - A *step* is one action of a mapping for a record, such as writing a row.
+//! - The *row* of a step is the object whose fields fill the columns. It is the record's value, unless the
+//!   option `rows` or the format names a part of the value.
+//! - A *projection* is the set of fields that a mapping reads of an object.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use oncesink_engine::internal::config::nearest;
-use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{Account, FieldPathMatch, Reason, Record};
 
 use super::ambiguous::{self, MisreadDetector};
 use super::notations::NotationDetector;
+use super::path_root::{PathRoot, add_name, describe_alternatives};
 use crate::batch::encode::TopicMappings;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
@@ -21,6 +27,7 @@ use crate::decode::change_tools::change_tool;
 use crate::decode::json::{below, fields};
 use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::messages::NamedWarning;
 use crate::map::projection::paths;
 use crate::map::source::ColumnSource;
 use crate::map::wrapped::WrappedRow;
@@ -29,23 +36,33 @@ use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::table::column::Table;
-use crate::value;
 
-/// The maximum number of rows that are examined in one record.
-const ROWS_MAX: usize = 10;
-/// The maximum number of records that are examined if only their fields have to be counted. It is small
-/// because a running sink asks repeatedly, with many records.
-const RECORDS_FOR_FIELDS: usize = 20;
+/// The maximum number of elements that are examined in an array of rows or of values.
+const ELEMENTS_MAX: usize = 10;
+/// The number of records or rows that is enough to learn the names of their fields. It is small because a
+/// running sink builds the report repeatedly, from many records.
+const SMALL_SAMPLE: usize = 20;
+/// The path that leads to a whole value, row or key.
+const EMPTY_PATH: &[String] = &[];
 
 /// What a sample of records has shown about a topic's mappings.
 struct TopicSample<'r> {
     /// One sample for each section of the topic's configuration.
     sections: Vec<MappingSample<'r>>,
-    known_fields: KnownFields<'r>,
+    /// For each top-level field of the sampled rows, whether any mapping uses it.
+    is_field_used: BTreeMap<FieldKey<'r>, bool>,
     /// The nested fields that are silently dropped.
     dropped_fields: Vec<String>,
     /// Whether the records are the change events of a tool such as Debezium.
     are_change_events: bool,
+}
+
+/// Identifies a top-level field of a row. Mappings with the same option `rows` see the same fields.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FieldKey<'r> {
+    /// The path in the option `rows`, if that is set.
+    rows_path: Option<Vec<String>>,
+    name: Cow<'r, str>,
 }
 
 /// The sampled data that one table mapping received.
@@ -57,43 +74,48 @@ struct MappingSample<'r> {
     keys: Vec<PathRoot<'r>>,
     headers: Vec<PathRoot<'r>>,
 
+    /// Finds values that are probably read in the wrong way, such as seconds taken for milliseconds.
     misread_values: MisreadDetector,
+    /// Finds columns that would store a stand-in for a value, such as the number of an enum label.
     notations: NotationDetector,
-    changes: SampledChanges,
+    /// Finds changes from Maxwell or Canal that the table would miss.
+    binlog_changes: SampledChanges,
+    /// Whether an event does not say if it is part of a snapshot, although the option `newer` must know that.
     hides_snapshots: bool,
+    /// The warning that neither the source nor the target applies cascading foreign keys.
     lost_cascades: Option<NamedWarning>,
-    /// The first row that seems to be in a field which `unknown_fields` ignores.
+    /// The first nested object that looks like the intended row, but that `unknown_fields` ignores.
     ignored_row: Option<WrappedRow>,
 }
 
-/// The name under which a warning is logged only once, and its text.
-type NamedWarning = (String, String);
-
 impl<T: Table> TopicMappings<T> {
-    /// Reports which of the configured field paths these records of a topic have. Returns `None` if the topic
-    /// has no mapping.
+    /// Builds the field report for these records of a topic. Returns `None` if the topic has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
         let arena = RecordArena::default();
-        let sample = TopicSample::take(topic, records, &arena);
+        let sample = TopicSample::collect(topic, records, &arena);
 
         let mut path_matches = Vec::new();
         let mut warnings = Vec::new();
-        for (section, sample) in topic.sections.iter().zip(&sample.sections) {
+        for (section, section_sample) in topic.sections.iter().zip(&sample.sections) {
             let Some(mapping) = section.mapping() else { continue };
-            warnings.extend(sample.warnings(topic, mapping));
-            path_matches.extend(sample.path_matches(mapping));
+            warnings.extend(section_sample.warnings(topic, mapping));
+            path_matches.extend(section_sample.path_matches(mapping));
         }
 
         // Several mappings of one table can have the same warning.
         warnings.dedup();
         warnings.extend(super::incomplete::warnings(topic, records));
+        let envelope_warnings = super::envelopes::warnings(topic, records);
 
+        let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
+        let total_field_count = sample.is_field_used.len();
+
+        // `Account` is public API, which represents the counts and the warnings as pairs.
         let mut report = Account::new(path_matches, sample.dropped_fields);
-        let taken_fields = sample.known_fields.values().filter(|is_known| **is_known).count();
-        report.fields = Some((taken_fields, sample.known_fields.len()));
-        report.misread = warnings;
-        report.envelope_warnings = super::envelopes::warnings(topic, records);
+        report.fields = Some((used_field_count, total_field_count));
+        report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();
+        report.envelope_warnings = envelope_warnings.into_iter().map(NamedWarning::into_pair).collect();
         report.without_schema = topic.without_schema(records);
         if !records.is_empty() {
             report.unmet = unmatched_mappings(topic, &sample.sections, sample.are_change_events);
@@ -114,115 +136,219 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
     report.has_conditions = topic
         .mappings()
         .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
-    report.has_ambiguous_columns = topic.mappings().any(|mapping| {
-        ambiguous::columns(mapping).next().is_some()
-            || mapping.has_source_version()
-            || disabled_actions(mapping).next().is_some()
-            || !mapping.section.excluded.is_empty()
-    });
+    report.has_ambiguous_columns = topic.mappings().any(needs_sample);
     report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
+}
+
+/// Returns whether a mapping can have a problem that only records reveal: a misread column, a hidden
+/// snapshot, a lost cascade, or a misspelled entry of `exclude`.
+fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
+    ambiguous::columns(mapping).next().is_some()
+        || mapping.has_source_version()
+        || disabled_actions(mapping).next().is_some()
+        || !mapping.section.excluded.is_empty()
 }
 
 impl<'r> TopicSample<'r> {
     /// Routes the records to their mappings, and collects what each mapping receives.
-    fn take<T: Table>(topic: &'r TopicRoutes<T>, records: &'r [Record<'_>], arena: &'r RecordArena) -> Self {
-        let mut values = records.iter().take(RECORDS_FOR_FIELDS).filter_map(Record::value);
-        let are_change_events =
-            values.any(|value| str::from_utf8(value).ok().and_then(change_tool).is_some());
+    fn collect<T: Table>(
+        topic: &'r TopicRoutes<T>,
+        records: &'r [Record<'_>],
+        arena: &'r RecordArena,
+    ) -> Self {
         let mut sample = Self {
             sections: topic.sections.iter().map(|_| MappingSample::default()).collect(),
-            known_fields: BTreeMap::new(),
+            is_field_used: BTreeMap::new(),
             dropped_fields: Vec::new(),
-            are_change_events,
+            are_change_events: has_change_event(records),
         };
 
-        let has_field_paths =
+        // A field path or a condition may apply only to rare records, so all records are examined for those.
+        let needs_all_records =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
-        let limit = if has_field_paths { usize::MAX } else { RECORDS_FOR_FIELDS };
+        let record_limit = if needs_all_records { records.len() } else { SMALL_SAMPLE };
 
         let mut router = RecordRouter::new(topic, arena);
-        for record in records.iter().take(limit) {
+        for record in records.iter().take(record_limit) {
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
-                if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
+                if is_beyond_element_limit(step) {
                     return Ok(());
                 }
 
-                note_known_fields(step, &mut sample.known_fields)
-                    .map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
+                // On `InvalidJson`, the router tries to split concatenated objects. It needs no message.
+                sample.note_used_fields(step).map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
                 sample.sections[step.section].add(step, arena);
-                collect_dropped_fields(step, are_change_events, &mut sample.dropped_fields);
+                sample.note_dropped_fields(step);
                 Ok(())
             });
         }
 
         sample
     }
+
+    /// Notes for each top-level field of a step's row whether it is used.
+    fn note_used_fields<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) -> Result<(), serde_json::Error> {
+        let Some(row) = step.row() else { return Ok(()) };
+        if !row_has_fields(step, row.raw) {
+            return Ok(());
+        }
+
+        let mapping = step.mapping;
+        let stores_all_fields = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
+            || mapping.has(&ColumnSource::Row)
+            || mapping.stores_whole_value();
+
+        for (name, _value) in fields(row.raw)? {
+            let has_column = mapping.slot_for(&name).is_some() || mapping.flattens(&name);
+            let is_used = stores_all_fields || has_column || step.is_taken(&name);
+
+            let key = FieldKey { rows_path: mapping.section.rows.clone(), name };
+            *self.is_field_used.entry(key).or_default() |= is_used;
+        }
+        Ok(())
+    }
+
+    /// Notes the nested fields that are silently dropped. For example, if a column reads only
+    /// `value.customer.name`, then `customer.address` is dropped unless an option says what to do with it.
+    fn note_dropped_fields<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
+        let mapping = step.mapping;
+        let is_decided_by_option =
+            mapping.checks_nested_fields || mapping.unknown == UnknownFieldPolicy::Ignore;
+        let table_exists = mapping.absent.is_none();
+        if is_decided_by_option || !table_exists {
+            return;
+        }
+
+        let mut dropped = dropped_in_row(step);
+        // The fields around the row of a change event are only metadata.
+        if !self.are_change_events {
+            dropped.extend(dropped_in_value(step));
+        }
+        dropped.extend(dropped_in_key(step));
+
+        for path in &dropped {
+            add_name(&mut self.dropped_fields, path);
+        }
+    }
 }
 
-/// Whether any mapping takes a field, by the path of the field's rows and by its name.
-type KnownFields<'b> = BTreeMap<(Option<Vec<String>>, Cow<'b, str>), bool>;
+/// Returns whether one of the first records is the change event of a tool such as Debezium.
+fn has_change_event(records: &[Record<'_>]) -> bool {
+    let mut values = records.iter().take(SMALL_SAMPLE).filter_map(Record::value);
+    values.any(|value| str::from_utf8(value).ok().and_then(change_tool).is_some())
+}
 
-/// Notes for each top-level field of a step's row whether the step's mapping takes it.
-fn note_known_fields<'b, T: Table>(
-    step: &RowStep<'_, 'b, T>,
-    known: &mut KnownFields<'b>,
-) -> Result<(), serde_json::Error> {
-    let mapping = step.mapping;
-    let row = step.row().filter(|row| {
-        let may_be_whole = mapping.section.text.is_some()
-            || mapping.takes_any_value()
-            || mapping.has(&ColumnSource::Value(Vec::new()));
-        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
-    });
-    let Some(row) = row else { return Ok(()) };
+/// Returns whether a step comes too late in its record to be examined.
+fn is_beyond_element_limit<T>(step: &RowStep<'_, '_, T>) -> bool {
+    let row_index = step.element.unwrap_or(0);
+    let value_index = step.input.nth.unwrap_or(0);
+    row_index >= ELEMENTS_MAX || value_index >= ELEMENTS_MAX
+}
 
-    for (name, _) in fields(row.raw)? {
-        let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
-            || mapping.stores_whole_row(true)
-            || mapping.slot_for(&name).is_some()
-            || mapping.flattens(&name)
-            || step.is_taken(&name);
-        *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
+/// Returns whether the JSON of a step's row is to be read as an object with fields.
+fn row_has_fields<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool {
+    if row_json.starts_with('{') {
+        return true;
     }
-    Ok(())
+
+    // A record's value must be an object, unless the mapping can store it whole.
+    let mapping = step.mapping;
+    let may_be_stored_whole =
+        mapping.section.text.is_some() || mapping.takes_any_value() || mapping.stores_whole_value();
+    step.is_at_top() && !may_be_stored_whole
+}
+
+/// Returns the paths of the unread fields in those objects of the row of which a column reads only a part.
+fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
+    let mapping = step.mapping;
+    let mut dropped = Vec::new();
+    for (slot, projection) in &mapping.projections {
+        let name = &mapping.slots[*slot];
+        if step.is_taken(name) || mapping.flattens(name) {
+            continue;
+        }
+
+        if let Some(row) = step.row()
+            && let Some(object) = below(row.raw, &[name])
+            && let Ok(Some(unread)) = projection.unmapped(object)
+        {
+            dropped.extend(paths(&[(Cow::Borrowed(name.as_str()), unread)]));
+        }
+    }
+    dropped
+}
+
+/// Returns the paths of the unread fields in the value that surrounds nested rows.
+fn dropped_in_value<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
+    let Some(projection) = step.input.outer_projection() else { return Vec::new() };
+    let Some(Ok(members)) = step.input.value.map(|value| value.members()) else { return Vec::new() };
+
+    let unread = projection.unmapped_of(members).unwrap_or_default();
+    paths(&unread).iter().map(|path| format!("value.{path}")).collect()
+}
+
+/// Returns the paths of the unread fields in those objects of the key of which a column reads only a part.
+fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
+    let Some(members) = step.input.key.as_ref().ok().and_then(RecordKey::members) else { return Vec::new() };
+    let projection = &step.mapping.key_projection;
+
+    let mut unread = projection.unmapped_of(members).unwrap_or_default();
+    unread.retain(|(name, _)| projection.reads(name));
+    paths(&unread).iter().map(|path| format!("key.{path}")).collect()
 }
 
 impl<'r> MappingSample<'r> {
+    /// Adds a step to the sample, and shows it to each detector.
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>, arena: &'r RecordArena) {
         self.hides_snapshots |= step.hides_snapshots();
-        self.lost_cascades = self.lost_cascades.take().or_else(|| lost_cascades(step));
+        if self.lost_cascades.is_none() {
+            self.lost_cascades = lost_cascades(step);
+        }
 
         let ignores_fields =
             step.action == RowAction::Write && step.mapping.unknown == UnknownFieldPolicy::Ignore;
-        if ignores_fields && self.ignored_row.is_none() && self.rows.len() < RECORDS_FOR_FIELDS {
+        if ignores_fields && self.ignored_row.is_none() && self.rows.len() < SMALL_SAMPLE {
             self.ignored_row = step.wrapped_row();
         }
 
         self.add_roots(step);
         self.misread_values.note(step, arena);
         self.notations.note(step, arena);
-        self.changes.note(step);
+        self.binlog_changes.note(step);
     }
 
-    /// Remembers the row of a step. The first step of a value also adds the value, the key and the headers.
+    /// Remembers the row of a step. The first row of a value also adds the value, the key and the headers.
     fn add_roots<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
+        /// Stands for a key that is plain text. It only matters that such a key exists and has no fields.
+        const ANY_JSON_STRING: &str = r#""""#;
+
         if step.action == RowAction::Write {
             self.rows.extend(step.row().map(|row| PathRoot::Json(row.raw)));
         }
-        if step.element > Some(0) || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
+
+        // A `Clear` is followed by another step for the same value, and a `Truncate` has no data.
+        if !step.is_first_row() || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
             return;
         }
 
         let input = step.input;
         self.values.extend(input.value.map(|value| PathRoot::Json(value.node().raw)));
-        self.keys.extend(match input.key {
-            Ok(RecordKey::Text(_)) => Some(PathRoot::Json("\"\"")),
-            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| PathRoot::Json(key.raw)),
-        });
-        self.headers.push(PathRoot::Headers(
-            input.record.headers().iter().map(|(name, _)| name.into_owned()).collect(),
-        ));
+
+        let key_json = match input.key {
+            Ok(RecordKey::Text(_)) => Some(ANY_JSON_STRING),
+            Ok(key) => key.at(EMPTY_PATH).map(|whole_key| whole_key.raw),
+            Err(_) => None,
+        };
+        self.keys.extend(key_json.map(PathRoot::Json));
+
+        let header_names = input.record.headers().iter().map(|(name, _)| name.into_owned()).collect();
+        self.headers.push(PathRoot::Headers(header_names));
+    }
+
+    fn has_matched_a_record(&self) -> bool {
+        // `add_roots` adds an entry even for a record without headers.
+        !self.headers.is_empty()
     }
 
     /// Returns the warnings about values that the mapping may misread or lose.
@@ -230,7 +356,7 @@ impl<'r> MappingSample<'r> {
         let mut warnings = Vec::new();
         warnings.extend(self.misread_values.warnings(mapping));
         warnings.extend(self.notations.warnings(mapping));
-        warnings.extend(self.changes.warnings(topic, mapping));
+        warnings.extend(self.binlog_changes.warnings(topic, mapping));
         if self.hides_snapshots {
             warnings.push(mapping.hidden_snapshot_warning());
         }
@@ -240,44 +366,33 @@ impl<'r> MappingSample<'r> {
         let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.field_paths());
         warnings.extend(delete_paths.filter_map(|path| self.absent_delete_path_warning(path)));
 
-        let sampled_rows = self.rows.iter().take(RECORDS_FOR_FIELDS).filter_map(|row| row.at(&[]));
+        let sampled_rows = self.rows.iter().take(SMALL_SAMPLE).filter_map(|row| row.at(EMPTY_PATH));
         warnings.extend(super::excluded::warnings(mapping, sampled_rows));
         warnings
     }
 
-    /// Returns how many records have the field path of the option `rows`, and that of each column.
-    fn path_matches<T: Table>(&self, mapping: &Mapping<T>) -> Vec<FieldPathMatch> {
-        let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
-        let of_rows =
-            rows.map(|path| self.best_match(mapping, "", &[FieldPath::Record(Path::Value(path.clone()))]));
-
-        let of_columns = mapping.places.iter().map(|(column, field_paths)| {
-            self.best_match(mapping, &mapping.table.columns()[*column].name, field_paths)
-        });
-        of_rows.chain(of_columns).collect()
-    }
-
-    /// Returns a named warning if columns stay empty in the whole sample, because their fields are nested.
+    /// Returns a warning if columns stay empty in the whole sample, because their fields are nested.
     fn ignored_row_warning<T: Table>(&self, mapping: &Mapping<T>) -> Option<NamedWarning> {
-        let wrapped = self.ignored_row.as_ref()?;
-        let is_at_top =
-            |field: &String| self.rows.iter().any(|row| row.at(std::slice::from_ref(field)).is_some());
-        if wrapped.inner.values().any(is_at_top) {
+        let nested_row = self.ignored_row.as_ref()?;
+
+        // If some row has one of the nested fields at its top level, the mapping is probably right.
+        let is_at_top = |field: &String| self.rows.iter().any(|row| row.has(std::slice::from_ref(field)));
+        if nested_row.inner.values().any(is_at_top) {
             return None;
         }
 
         let table = mapping.table.display();
         let text = format!(
             "some columns of {table} stay empty, because unknown_fields ignores their data ({})",
-            wrapped.advice()
+            nested_row.advice()
         );
-        Some((format!("rows of {table}"), text))
+        Some(NamedWarning { name: format!("rows of {table}"), text })
     }
 
-    /// Returns a named warning if no sampled value has this field path of `delete_when`.
+    /// Returns a warning if no sampled value has this field path of `delete_when`.
     fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<NamedWarning> {
         let FieldPath::Record(Path::Value(names)) = path else { return None };
-        if self.values.is_empty() || self.values.iter().any(|value| value.at(names).is_some()) {
+        if self.values.is_empty() || self.values.iter().any(|value| value.has(names)) {
             return None;
         }
 
@@ -286,111 +401,52 @@ impl<'r> MappingSample<'r> {
              wrong rows are deleted ({})",
             describe_alternatives(path, names, &self.values)
         );
-        Some((format!("delete_when {path}"), text))
+        Some(NamedWarning { name: format!("delete_when {path}"), text })
     }
 
-    /// Counts the records that have each of these field paths, and returns the result for the most frequent
-    /// path.
-    fn best_match<T: Table>(
+    /// Returns how many records have the field path of the option `rows`, and that of each column.
+    fn path_matches<T: Table>(&self, mapping: &Mapping<T>) -> Vec<FieldPathMatch> {
+        /// The column name by which a `FieldPathMatch` refers to the option `rows`.
+        const NO_COLUMN: &str = "";
+
+        let mut matches = Vec::new();
+        if let Some(names) = &mapping.section.rows
+            && !names.is_empty()
+        {
+            let rows_path = FieldPath::Record(Path::Value(names.clone()));
+            matches.push(self.count_matches(mapping, NO_COLUMN, &rows_path));
+        }
+
+        for (column, alternative_paths) in &mapping.places {
+            let column_name = &mapping.table.columns()[*column].name;
+            let counts = alternative_paths.iter().map(|path| self.count_matches(mapping, column_name, path));
+
+            // The most frequent path represents the column. In a tie, the first one does.
+            matches.extend(counts.reduce(|best, next| if next.found > best.found { next } else { best }));
+        }
+        matches
+    }
+
+    /// Counts the sampled records or rows that have a field path.
+    fn count_matches<T: Table>(
         &self,
         mapping: &Mapping<T>,
         column: &str,
-        field_paths: &[FieldPath],
+        path: &FieldPath,
     ) -> FieldPathMatch {
-        let count = |path: &FieldPath| {
-            let (roots, names) = match (mapping.in_row(path), path) {
-                (Some(names), _) => (&self.rows, names),
-                (_, FieldPath::Record(Path::Key(names))) => (&self.keys, &names[..]),
-                (_, FieldPath::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
-                (_, FieldPath::Record(Path::Value(names))) => (&self.values, &names[..]),
-                _ => (&self.values, &[][..]),
-            };
-
-            let found = roots.iter().filter(|root| root.at(names).is_some()).count();
-            let instead = if found == 0 { describe_alternatives(path, names, roots) } else { String::new() };
-            FieldPathMatch::new(column.to_owned(), path.to_string(), found, roots.len(), instead)
+        // `names` is the part of the path below its root.
+        let (roots, names) = match (mapping.in_row(path), path) {
+            (Some(names_in_row), _) => (&self.rows, names_in_row),
+            (None, FieldPath::Record(Path::Key(names))) => (&self.keys, names.as_slice()),
+            (None, FieldPath::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
+            (None, FieldPath::Record(Path::Value(names))) => (&self.values, names.as_slice()),
+            (None, _) => (&self.values, EMPTY_PATH),
         };
 
-        let first = count(&field_paths[0]);
-        field_paths[1..]
-            .iter()
-            .map(count)
-            .fold(first, |best, next| if next.found > best.found { next } else { best })
+        let found = roots.iter().filter(|root| root.has(names)).count();
+        let hint = if found == 0 { describe_alternatives(path, names, roots) } else { String::new() };
+        FieldPathMatch::new(column.to_owned(), path.to_string(), found, roots.len(), hint)
     }
-}
-
-/// The part of a record at which a field path begins.
-enum PathRoot<'r> {
-    Json(&'r str),
-    Headers(Vec<String>),
-}
-
-impl PathRoot<'_> {
-    fn at(&self, names: &[String]) -> Option<&str> {
-        match self {
-            Self::Json(raw) => below(raw, names),
-            Self::Headers(headers) => names
-                .first()
-                .and_then(|name| headers.iter().find(|header| *header == name))
-                .map(String::as_str),
-        }
-    }
-}
-
-/// Describes what the records have at the first step of the path that they lack.
-fn describe_alternatives(path: &FieldPath, names: &[String], roots: &[PathRoot<'_>]) -> String {
-    let root = match path {
-        FieldPath::Record(Path::Header(_)) => {
-            let mut present = Vec::new();
-            for root in roots {
-                if let PathRoot::Headers(headers) = root {
-                    headers.iter().for_each(|name| add_name(&mut present, name));
-                }
-            }
-            return describe_fields("a record", &present, names.last());
-        }
-        FieldPath::Record(Path::Key(_)) => "the key",
-        FieldPath::Row(_) => "the row",
-        _ => "the value",
-    };
-
-    for depth in (0..names.len()).rev() {
-        let above = names.get(..depth).unwrap_or_default();
-        let parent = above.last().map_or(root, String::as_str);
-        let mut present: Vec<String> = Vec::new();
-        let mut shape = None;
-        for raw in roots.iter().filter_map(|root| root.at(above)) {
-            match fields(raw) {
-                Ok(fields) => fields.iter().for_each(|(name, _)| add_name(&mut present, name)),
-                Err(_) if value::is_null(raw) => {}
-                Err(_) => shape = Some(value::shape(raw)),
-            }
-        }
-
-        match shape {
-            _ if !present.is_empty() => return describe_fields(parent, &present, names.get(depth)),
-            Some(shape) => return format!("{} is {shape}", names::kept(parent)),
-            None => {}
-        }
-    }
-    String::new()
-}
-
-/// Adds a name to a list for a message, unless it is there already or the list is too long to be shown.
-fn add_name(present: &mut Vec<String>, name: &str) {
-    if present.len() <= names::SHOWN && !present.iter().any(|one| one == name) {
-        present.push(names::kept(name));
-    }
-}
-
-/// Returns a hint such as `customer has id, name, address; did you mean name?`.
-fn describe_fields(parent: &str, present: &[String], wanted: Option<&String>) -> String {
-    if present.is_empty() {
-        return format!("{} has no fields", names::kept(parent));
-    }
-    let near = wanted.and_then(|wanted| nearest(wanted, present.iter().map(String::as_str)));
-    let near = near.map(|near| format!("; did you mean {near}?")).unwrap_or_default();
-    format!("{} has {}{near}", names::kept(parent), names::list(present.iter().map(String::as_str)))
 }
 
 /// Names the mappings whose `when` no record has met. A mistake there can drop records without any error.
@@ -399,67 +455,28 @@ fn unmatched_mappings<T: Table>(
     samples: &[MappingSample<'_>],
     are_change_events: bool,
 ) -> Vec<String> {
-    let mappings = topic.sections.iter().zip(samples).zip(1..);
-    let (matched, unmatched): (Vec<_>, Vec<_>) = mappings
-        .filter_map(|((section, sample), nth)| Some((nth, section.mapping()?, sample)))
-        .partition(|(_, _, sample)| !sample.headers.is_empty());
+    let sections = || topic.sections.iter().zip(samples);
+    let tables_with_records: Vec<String> = sections()
+        .filter(|(_, sample)| sample.has_matched_a_record())
+        .filter_map(|(section, _)| Some(section.mapping()?.table.display()))
+        .collect();
 
     let mut names = Vec::new();
-    for (nth, mapping, _) in unmatched {
-        let table = mapping.table.display();
-        // Many source tables and kinds of change are rare. Unless all others are skipped, a mistake is an error.
-        let is_expected = are_change_events
-            && (!topic.skips_the_rest()
-                || matched.iter().any(|(_, other, _)| other.table.display() == table));
-        if !mapping.section.when.is_empty() && !is_expected {
-            names.push(format!("section {nth} ({table})"));
-        }
-    }
-    names
-}
-
-/// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
-/// configuration does not say what to do with them. The fields around the row of a change event are only
-/// metadata.
-fn collect_dropped_fields<T: Table>(
-    step: &RowStep<'_, '_, T>,
-    is_change_event: bool,
-    dropped: &mut Vec<String>,
-) {
-    let mapping = step.mapping;
-    if mapping.checks_nested_fields
-        || mapping.absent.is_some()
-        || mapping.unknown == UnknownFieldPolicy::Ignore
-    {
-        return;
-    }
-
-    for (slot, used) in &mapping.projections {
-        let name = &mapping.slots[*slot];
-        if step.is_taken(name) || mapping.flattens(name) {
+    for (index, (section, sample)) in sections().enumerate() {
+        let Some(mapping) = section.mapping() else { continue };
+        if sample.has_matched_a_record() || mapping.section.when.is_empty() {
             continue;
         }
 
-        let raw = step.row().and_then(|row| below(row.raw, std::slice::from_ref(name)));
-        if let Some(Ok(Some(unmapped))) = raw.map(|raw| used.unmapped(raw)) {
-            paths(&[(Cow::Borrowed(name.as_str()), unmapped)])
-                .iter()
-                .for_each(|path| add_name(dropped, path));
+        // A sample of change events often lacks a rare source table or kind of change. Such a mapping is
+        // therefore reported only if both of these hold:
+        // - The last mapping skips the rest. Otherwise a mistyped condition shows up as a bad record.
+        // - No other mapping of its table has matched a record.
+        let table = mapping.table.display();
+        let may_hide_mistake = topic.skips_the_rest() && !tables_with_records.contains(&table);
+        if !are_change_events || may_hide_mistake {
+            names.push(format!("section {} ({table})", index + 1));
         }
     }
-
-    if let (Some(used), Some(Ok(members))) =
-        (step.input.outer_projection(), step.input.value.map(|value| value.members()))
-        && !is_change_event
-    {
-        paths(&used.unmapped_of(members).unwrap_or_default())
-            .iter()
-            .for_each(|path| add_name(dropped, &format!("value.{path}")));
-    }
-
-    if let Some(fields) = step.input.key.as_ref().ok().and_then(RecordKey::members) {
-        let mut unmapped = mapping.key_projection.unmapped_of(fields).unwrap_or_default();
-        unmapped.retain(|(name, _)| mapping.key_projection.reads(name));
-        paths(&unmapped).iter().for_each(|path| add_name(dropped, &format!("key.{path}")));
-    }
+    names
 }

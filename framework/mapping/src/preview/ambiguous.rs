@@ -19,6 +19,7 @@ use crate::decode::object::ObjectReader;
 use crate::decode::schema::{Encoding, LogicalType};
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
+use crate::map::messages::NamedWarning;
 use crate::map::row_fields::RowFields;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
@@ -134,18 +135,18 @@ impl MisreadDetector {
     }
 
     /// Returns a warning for each column that is probably misread, with a name that identifies the warning.
-    pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<(String, String)> {
+    pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<NamedWarning> {
         let difference = |(column, text): &(usize, &str)| {
             let table = mapping.table.display();
             let name = &mapping.table.columns()[*column].name;
             let text =
                 format!("column {table}.{name}: new rows can differ from those of Kafka Connect: {text}");
-            (text.clone(), text)
+            NamedWarning { name: text.clone(), text }
         };
         let lost_zeros = self.leading_zeros.iter().map(|column| {
             let text =
                 leading_zeros::warning(&mapping.table.display(), &mapping.table.columns()[*column].name);
-            (text.clone(), text)
+            NamedWarning { name: text.clone(), text }
         });
         let differences = self.differences.iter().map(difference);
         let misread =
@@ -154,12 +155,12 @@ impl MisreadDetector {
     }
 }
 
-/// Returns the name and the text of a warning, if enough of a column's values suggest another reading.
+/// Returns a warning if enough of a column's values suggest another reading.
 fn misread_warning<T: Table>(
     mapping: &Mapping<T>,
     column: usize,
     values: &[Option<AlternativeReading>],
-) -> Option<(String, String)> {
+) -> Option<NamedWarning> {
     let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
     let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
     kinds.dedup();
@@ -215,7 +216,7 @@ fn misread_warning<T: Table>(
     if can_be_confirmed {
         text.push_str(&format!(". Otherwise, as = {otherwise:?} ends this warning"));
     }
-    Some((subject, text))
+    Some(NamedWarning { name: subject, text })
 }
 
 /// Returns the field in each slot of the mapping, or `None` if the row cannot be read.
@@ -247,9 +248,11 @@ pub(super) fn find<'b, T: Table>(
         ColumnSource::Field(slot) => *slots.get(*slot)?,
         ColumnSource::Below(slot, path) => slots.get(*slot)?.as_ref()?.below(path),
         ColumnSource::Value(path) if matches!(path.first()?.as_str(), "before" | "after") => {
-            step.input.value?.at(path).ok()?
+            step.input.value?.json_at(path).ok()?
         }
-        ColumnSource::Value(path) if !step.mapping.section.is_debezium => step.input.value?.at(path).ok()?,
+        ColumnSource::Value(path) if !step.mapping.section.is_debezium => {
+            step.input.value?.json_at(path).ok()?
+        }
         ColumnSource::Header(name) if !step.mapping.section.is_debezium => {
             let raw = str::from_utf8(step.input.record.headers().find(name)??).ok()?;
             raw.parse::<i64>().is_ok().then_some(JsonNode { raw, schema: None })

@@ -6,6 +6,7 @@ use oncesink_engine::Record;
 
 use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;
+use crate::map::messages::NamedWarning;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
@@ -24,29 +25,32 @@ const KEY_PATHS: &str = "the keys have a Kafka Connect envelope, and a field pat
                          unwrap_key = false, so that other options cannot change what that path finds";
 
 /// Returns a named warning for the values, and one for the keys, if such an envelope is among these records.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<(String, String)> {
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
     let arena = RecordArena::default();
     let mut detector = DocumentDecoder::new(true, &arena);
     let mut decoder = DocumentDecoder::new(true, &arena);
-    let mut is_envelope = |bytes| detector.payload(bytes).is_ok_and(|payload| payload.is_some());
+    let mut is_envelope = |bytes| detector.open_envelope(bytes).is_ok_and(|payload| payload.is_some());
     let mut warnings = Vec::new();
 
     // No option changes a value that is only stored as bytes.
-    if let Some(archive) = topic.implied_archive().filter(|_| topic.text_decoder().is_none()) {
+    if let Some(choice) = topic.envelope_choice()
+        && topic.configured_text_decoder().is_none()
+    {
         let envelopes = records.iter().filter_map(Record::value).filter(|value| is_envelope(value));
-        let are_unwrapped = Vec::from_iter(envelopes.map(|value| archive.unwraps(value, &mut decoder)));
+        let are_unwrapped = Vec::from_iter(envelopes.map(|value| choice.unwraps(value, &mut decoder)));
 
-        if are_unwrapped.contains(&true) && archive.is_plausible() {
-            warnings.push(("unwrap_value".to_owned(), UNWRAPPED_VALUES.to_owned()));
+        if are_unwrapped.contains(&true) && choice.may_be_archive() {
+            warnings
+                .push(NamedWarning { name: "unwrap_value".to_owned(), text: UNWRAPPED_VALUES.to_owned() });
         } else if are_unwrapped.contains(&false) {
             let text = if topic.has_path_into_envelope(false) { VALUE_PATHS } else { VALUES };
-            warnings.push(("unwrap_value".to_owned(), text.to_owned()));
+            warnings.push(NamedWarning { name: "unwrap_value".to_owned(), text: text.to_owned() });
         }
     }
 
     if topic.implies_wrapped_keys() && records.iter().filter_map(Record::key).any(is_envelope) {
         let text = if topic.has_path_into_envelope(true) { KEY_PATHS } else { KEYS };
-        warnings.push(("unwrap_key".to_owned(), text.to_owned()));
+        warnings.push(NamedWarning { name: "unwrap_key".to_owned(), text: text.to_owned() });
     }
     warnings
 }

@@ -6,6 +6,7 @@ use oncesink_engine::internal::names;
 
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
+use crate::map::messages::NamedWarning;
 use crate::table::column::Table;
 
 /// The number of levels of nesting that are searched.
@@ -15,7 +16,7 @@ const DEPTH_MAX: usize = 8;
 pub(super) fn warnings<'r, T: Table>(
     mapping: &Mapping<T>,
     rows: impl Iterator<Item = &'r str>,
-) -> Vec<(String, String)> {
+) -> Vec<NamedWarning> {
     let section = &mapping.section;
     if section.excluded.is_empty() {
         return Vec::new();
@@ -49,7 +50,7 @@ pub(super) fn warnings<'r, T: Table>(
              To exclude {}, {fix}",
             names::kept(&meant.join("."))
         );
-        Some((format!("exclude {entry}"), text))
+        Some(NamedWarning { name: format!("exclude {entry}"), text })
     };
     section.excluded.iter().filter_map(warning).collect()
 }

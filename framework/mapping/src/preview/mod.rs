@@ -6,5 +6,6 @@ mod envelopes;
 mod excluded;
 mod incomplete;
 mod notations;
+mod path_root;
 pub(crate) mod rows;
 pub(crate) mod summary;

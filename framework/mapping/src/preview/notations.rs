@@ -13,6 +13,7 @@ use crate::decode::json;
 use crate::decode::schema::Encoding;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
+use crate::map::messages::NamedWarning;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::RowStep;
@@ -94,7 +95,7 @@ impl NotationDetector {
     }
 
     /// Returns a warning for each affected column, with a name that identifies the warning.
-    pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<(String, String)> {
+    pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<NamedWarning> {
         let documents =
             self.with_documents.difference(&self.with_other_values).map(|column| (column, DOCUMENTS));
         let findings = self.findings.iter().map(|(column, text)| (column, text.as_str()));
@@ -102,7 +103,7 @@ impl NotationDetector {
         let warning = |(column, text): (&usize, &str)| {
             let subject =
                 format!("column {}.{}", mapping.table.display(), mapping.table.columns()[*column].name);
-            (subject.clone(), format!("{subject}: {text}"))
+            NamedWarning { text: format!("{subject}: {text}"), name: subject }
         };
         documents.chain(findings).map(warning).collect()
     }

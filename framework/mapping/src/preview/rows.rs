@@ -73,14 +73,14 @@ impl<T: Table> TopicMappings<T> {
     #[doc(hidden)]
     pub fn unwraps_possible_archive(&self, topic: &str, records: &[Record<'_>]) -> bool {
         let Ok(topic) = self.topic(topic) else { return false };
-        let Some(archive) = topic.implied_archive() else { return false };
-        if topic.text_decoder().is_some() || !archive.is_plausible() {
+        let Some(choice) = topic.envelope_choice() else { return false };
+        if topic.configured_text_decoder().is_some() || !choice.may_be_archive() {
             return false;
         }
 
         let arena = RecordArena::default();
         let mut decoder = DocumentDecoder::new(true, &arena);
-        records.iter().filter_map(Record::value).any(|value| archive.unwraps(value, &mut decoder))
+        records.iter().filter_map(Record::value).any(|value| choice.unwraps(value, &mut decoder))
     }
 
     /// Returns the rows whose final state depends on when this record is written relative to other records.

@@ -3,6 +3,7 @@
 use crate::batch::encode::TopicMappings;
 use crate::decode::json;
 use crate::map::mapping::Mapping;
+use crate::map::messages::NamedWarning;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::route::topic::TopicRoutes;
@@ -59,12 +60,15 @@ impl SampledChanges {
         &self,
         topic: &TopicRoutes<T>,
         mapping: &Mapping<T>,
-    ) -> Vec<(String, String)> {
+    ) -> Vec<NamedWarning> {
         let mut warnings = Vec::new();
         let Some(reader) = self.reader.filter(|_| !mapping.is_selection()) else { return warnings };
         let table = mapping.table.display();
         let mut warn = |name: &str, text: &str| {
-            warnings.push((format!("{name} of {table}"), format!("table {table}: {text}")));
+            warnings.push(NamedWarning {
+                name: format!("{name} of {table}"),
+                text: format!("table {table}: {text}"),
+            });
         };
 
         let follows_keys =

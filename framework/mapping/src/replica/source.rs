@@ -2,6 +2,7 @@
 
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::map::mapping::Mapping;
+use crate::map::messages::NamedWarning;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
@@ -53,7 +54,7 @@ pub(crate) fn disabled_actions<T: Table>(mapping: &Mapping<T>) -> impl Iterator<
 }
 
 /// Returns a named warning if neither the source of this event nor the target carries out cascades.
-pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<(String, String)> {
+pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
     let keys = Vec::from_iter(disabled_actions(step.mapping));
     if keys.is_empty() || source_database(step.input.value?)? != SourceDatabase::Mysql {
         return None;
@@ -65,5 +66,5 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<(Stri
          itself, or see docs/guides/copying-a-database.md for the servers that log cascades",
         keys.join(", ")
     );
-    Some((format!("cascades of {table}"), text))
+    Some(NamedWarning { name: format!("cascades of {table}"), text })
 }

@@ -1,6 +1,11 @@
-//! Warns about the foreign keys, triggers, unique indexes and partitions of a copied table.
+//! Warns about the definitions of a sink's target tables, above all those of a copy of another table.
 //!
-//! If statements fix a problem, they follow `Run: ` at the end of the message.
+//! - A *copy* is a table that follows a source table through Debezium's change events.
+//! - An *object* of a table is something that the catalog lists for it, such as a foreign key, a trigger, a
+//!   unique index or a parent table.
+//! - *Replica mode* is the option `replica = true`, which turns off foreign keys and triggers for the sink.
+//!
+//! If SQL statements fix a problem, they follow `Run: ` at the end of the message.
 
 use std::collections::BTreeSet;
 
@@ -9,118 +14,157 @@ use oncesink_engine::internal::tables::TableWarning;
 use crate::batch::encode::TopicMappings;
 use crate::batch::order::OrderRules;
 use crate::map::mapping::Mapping;
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 const USE_REPLICA_MODE: &str = "Set replica = true in the sink's target";
 
+/// The fix for a Postgres source that publishes each partition of a table to a topic of its own.
 const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partition.root=true and list the \
     partitions in table.exclude.list. Then remove their topics from the sink, and copy the table again";
 
 impl<T: Table> TopicMappings<T> {
-    /// See [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
-    pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
-        let mappings = self.all_of(topic).unwrap_or_default();
+    /// Returns all warnings about the tables of a topic. `written_tables` names every table that the sink
+    /// writes. This implements [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
+    pub(crate) fn table_warnings(&self, topic: &str, written_tables: &BTreeSet<&str>) -> Vec<TableWarning> {
+        let Ok(routes) = self.topic(topic) else { return Vec::new() };
         let mut warnings = Vec::new();
-        for mapping in &mappings {
-            let messages = mapping.time_zone_warning().into_iter().chain(mapping.option_warnings());
-            let messages = messages.chain(self.describe_deleted_children(mapping));
-            warnings
-                .extend(messages.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
-        }
-        for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
-            let table = mapping.table.display();
-            // The objects of a partition are already listed for its table, if the sink writes that too.
-            let is_written_root = |object: &TableObject| match object {
-                TableObject::Ancestor { name, is_partitioned } => {
-                    *is_partitioned && written.contains(name.as_str())
-                }
-                _ => false,
-            };
-            let has_root = mapping.table.objects().iter().any(is_written_root);
-            for object in mapping.table.objects().iter().filter(|object| !has_root || is_written_root(object))
-            {
-                let needs_replica_mode =
-                    matches!(object, TableObject::ForeignKey { .. } | TableObject::Trigger { .. });
-                let message = describe(object, mapping, written);
-                warnings
-                    .extend(message.map(|message| TableWarning::new(&table, message, needs_replica_mode)));
-            }
-            let message = self.describe_separate_partitions(topic, mapping);
-            warnings.extend(message.map(|message| TableWarning::new(&table, message, false)));
-        }
-        warnings.extend(mappings.iter().flat_map(|mapping| mapping.obstacles()));
 
-        if let Ok(routes) = self.topic(topic) {
-            for mapping in mappings {
-                warnings.extend(mapping.describe_triggers(OrderRules::new(routes, mapping).may_merge_rows));
+        for mapping in routes.mappings() {
+            warnings.extend(self.option_warnings(mapping));
+        }
+
+        for mapping in routes.mappings().filter(|mapping| updates_existing_table(mapping)) {
+            warnings.extend(object_warnings(mapping, written_tables));
+            if let Some(message) = self.describe_separate_partitions(topic, mapping) {
+                warnings.push(warning_for(mapping, message));
             }
         }
+
+        warnings.extend(routes.mappings().flat_map(Mapping::obstacles));
+        warnings.extend(trigger_warnings(routes));
         warnings
+    }
+
+    /// Returns the warnings about options that do not suit the table of a mapping.
+    fn option_warnings(&self, mapping: &Mapping<T>) -> Vec<TableWarning> {
+        let mut messages = Vec::new();
+        messages.extend(mapping.time_zone_warning());
+        messages.extend(mapping.option_warnings());
+        messages.extend(self.describe_deleted_children(mapping));
+
+        messages.into_iter().map(|message| warning_for(mapping, message)).collect()
     }
 
     /// Returns a message for each table of a topic that seems to lack the changes of its source's partitions.
     #[doc(hidden)]
     pub fn separate_partitions(&self, topic: &str) -> Vec<String> {
         let describe = |mapping: &Mapping<T>| {
-            Some(format!(
-                "table {}: {}",
-                mapping.table.display(),
-                self.describe_separate_partitions(topic, mapping)?
-            ))
+            let message = self.describe_separate_partitions(topic, mapping)?;
+            Some(format!("table {}: {message}", mapping.table.display()))
         };
         self.all_of(topic).into_iter().flatten().filter_map(describe).collect()
     }
 
-    /// Recognizes a partitioned source table whose partitions have become unrelated tables, as they do with
-    /// `create = true`. The events do not show partitioning, so this goes by names and columns.
+    /// Returns a message if the partitions of a source table seem to have become unrelated tables in the
+    /// target, as they do with `create = true`.
+    ///
+    /// The events do not show partitioning, so this goes by names and columns. For the topic `orders`, it
+    /// looks for topics such as `orders_2025` and `orders_2026` whose tables have the same columns.
     fn describe_separate_partitions(&self, topic: &str, mapping: &Mapping<T>) -> Option<String> {
-        let columns = |mapping: &Mapping<T>| -> BTreeSet<String> {
-            mapping.table.columns().iter().map(|column| column.name.clone()).collect()
-        };
-        let is_partition = |object: &TableObject| matches!(object, TableObject::Ancestor { .. });
+        if !mapping.section.is_copy() {
+            return None;
+        }
+
+        // The topics are sorted, so those with the prefix are adjacent.
         let prefix = format!("{topic}_");
-        let similar: BTreeSet<String> = self
-            .by_topic
-            .range(prefix.clone()..)
-            .take_while(|(name, _)| mapping.section.is_copy() && name.starts_with(&prefix))
+        let prefixed_topics =
+            self.by_topic.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
+        let similar_tables: BTreeSet<String> = prefixed_topics
             .flat_map(|(_, routes)| routes.mappings())
-            .filter(|other| {
-                columns(other) == columns(mapping) && !other.table.objects().iter().any(is_partition)
-            })
+            .filter(|other| column_names(other) == column_names(mapping) && !has_parent_table(other))
             .map(|other| other.table.display())
             .collect();
 
-        // A single similar table is more likely an archive.
-        (similar.len() > 1).then(|| {
-            format!(
-                "the tables {} look like partitions of this table. If they are in the source, this table gets \
-                 no changes after its snapshot. {PUBLISH_VIA_ROOT}",
-                similar.into_iter().collect::<Vec<_>>().join(", ")
-            )
-        })
+        // A single similar table is more likely an archive than a partition.
+        if similar_tables.len() < 2 {
+            return None;
+        }
+
+        let names = similar_tables.into_iter().collect::<Vec<_>>().join(", ");
+        Some(format!(
+            "the tables {names} look like partitions of this table. If they are in the source, this table gets \
+             no changes after its snapshot. {PUBLISH_VIA_ROOT}"
+        ))
     }
 }
 
-/// Returns the warning for an object, or `None` if it is harmless for this mapping.
-fn describe<T: Table>(
+/// Returns whether a mapping changes rows by their key, in a table that has already been created.
+fn updates_existing_table<T: Table>(mapping: &Mapping<T>) -> bool {
+    let changes_rows_by_key = mapping.mode.folds();
+    let table_exists = mapping.absent.is_none();
+    changes_rows_by_key && table_exists
+}
+
+fn column_names<T: Table>(mapping: &Mapping<T>) -> BTreeSet<String> {
+    mapping.table.columns().iter().map(|column| column.name.clone()).collect()
+}
+
+/// Returns whether the table of a mapping is a partition of another table, or inherits from one.
+fn has_parent_table<T: Table>(mapping: &Mapping<T>) -> bool {
+    mapping.table.objects().iter().any(|object| matches!(object, TableObject::Ancestor { .. }))
+}
+
+/// Creates a warning about the table of a mapping, for a problem that replica mode does not fix.
+fn warning_for<T: Table>(mapping: &Mapping<T>, message: String) -> TableWarning {
+    let needs_replica_mode = false;
+    TableWarning::new(&mapping.table.display(), message, needs_replica_mode)
+}
+
+/// Returns a warning for each table of a topic whose triggers affect how it is written.
+fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = TableWarning> {
+    routes.mappings().filter_map(move |mapping| {
+        let order = OrderRules::new(routes, mapping);
+        mapping.describe_triggers(order.may_merge_rows)
+    })
+}
+
+/// Returns a warning for each object of a mapping's table that can stop the sink or change its rows.
+fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&str>) -> Vec<TableWarning> {
+    let objects = mapping.table.objects();
+    let is_written_parent = |object: &TableObject| match object {
+        TableObject::Ancestor { name, is_partitioned: true } => written_tables.contains(name.as_str()),
+        _ => false,
+    };
+    let is_partition_of_written_table = objects.iter().any(is_written_parent);
+
+    let mut warnings = Vec::new();
+    for object in objects {
+        // The other objects of such a partition are already reported for the partitioned table.
+        if is_partition_of_written_table && !is_written_parent(object) {
+            continue;
+        }
+        let Some(message) = describe_object(object, mapping, written_tables) else { continue };
+
+        let needs_replica_mode =
+            matches!(object, TableObject::ForeignKey { .. } | TableObject::Trigger { .. });
+        warnings.push(TableWarning::new(&mapping.table.display(), message, needs_replica_mode));
+    }
+    warnings
+}
+
+/// Returns the message for an object, or `None` if it is harmless for this mapping or is reported elsewhere.
+fn describe_object<T: Table>(
     object: &TableObject,
     mapping: &Mapping<T>,
-    written: &BTreeSet<&str>,
+    written_tables: &BTreeSet<&str>,
 ) -> Option<String> {
-    let has_key = |columns: &[String]| {
-        mapping.key.iter().all(|key| columns.contains(&mapping.table.columns()[*key].name))
-    };
-
     Some(match object {
         TableObject::ForeignKey { name, parent } => format!(
             "foreign key {name} to {parent} can stop the sink or lose rows, because changes do not arrive in \
              the order that it needs. {USE_REPLICA_MODE}"
         ),
-        // This depends on the source, which only the records show.
-        TableObject::DisabledAction { .. } => return None,
-        // This applies to every mapping, and has its own warning.
-        TableObject::OtherTimeZone { .. } => return None,
         TableObject::UnvalidatedConstraint { name, fix } => format!(
             "constraint {name} is NOT VALID, so old rows of the source can violate it and stop the sink. Run: {fix}"
         ),
@@ -131,28 +175,13 @@ fn describe<T: Table>(
             "trigger {name} fires even with replica = true, and can change the copy. Keep it only if it was \
              written for the copy. Run: {fix}"
         ),
-        // These are not specific to a copy. See `Mapping::obstacles`.
-        TableObject::WastedSequence { .. }
-        | TableObject::UnusableSequence { .. }
-        | TableObject::MissingPolicy { .. }
-        | TableObject::CommittingProcedure { .. }
-        | TableObject::UnusableType { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(
             "triggers fire even with replica = true, and this account cannot see whether there are any. Run: {fix}"
         ),
-        TableObject::UniqueIndex { name, columns, .. }
-            if has_key(columns) || mapping.merge.accepted_indexes.contains(name) =>
-        {
-            return None;
+        TableObject::UniqueIndex { name, columns, fix } => {
+            describe_unique_index(mapping, name, columns, fix.as_deref())?
         }
-        TableObject::UniqueIndex { name, fix, .. } => format!(
-            "index {name} rejects conflicting rows, so it can stop the sink when a value moves to another row. {}",
-            fix.as_ref().map_or_else(
-                || "Create the table without that UNIQUE constraint".to_owned(),
-                |fix| format!("Run: {fix}")
-            )
-        ),
-        TableObject::Ancestor { name, .. } if !written.contains(name.as_str()) => return None,
+        TableObject::Ancestor { name, .. } if !written_tables.contains(name.as_str()) => return None,
         TableObject::Ancestor { name, is_partitioned: true } => format!(
             "it is a partition of {name}, which the sink also writes, so an old snapshot can undo updates and \
              bring back deleted rows. {PUBLISH_VIA_ROOT}"
@@ -162,5 +191,39 @@ fn describe<T: Table>(
              topic of {name} from the sink, or snapshot that table with SELECT * FROM ONLY in \
              snapshot.select.statement.overrides"
         ),
+
+        // `lost_cascades` reports this, because it depends on the source database, which only records show.
+        TableObject::DisabledAction { .. } => return None,
+        // `Mapping::time_zone_warning` reports this for every write mode.
+        TableObject::OtherTimeZone { .. } => return None,
+        // `Mapping::obstacles` reports these for every write mode.
+        TableObject::WastedSequence { .. }
+        | TableObject::UnusableSequence { .. }
+        | TableObject::MissingPolicy { .. }
+        | TableObject::CommittingProcedure { .. }
+        | TableObject::UnusableType { .. } => return None,
     })
+}
+
+/// Returns the message for a unique index, or `None` if it is harmless or the user has accepted it.
+fn describe_unique_index<T: Table>(
+    mapping: &Mapping<T>,
+    name: &str,
+    columns: &[String],
+    fix: Option<&str>,
+) -> Option<String> {
+    // Two rows always differ in their key, so they cannot conflict in an index that includes it.
+    let includes_key = mapping.key.iter().all(|key| columns.contains(&mapping.table.columns()[*key].name));
+    if includes_key || mapping.merge.accepted_indexes.iter().any(|accepted| accepted == name) {
+        return None;
+    }
+
+    let advice = match fix {
+        Some(statements) => format!("Run: {statements}"),
+        None => "Create the table without that UNIQUE constraint".to_owned(),
+    };
+    Some(format!(
+        "index {name} rejects conflicting rows, so it can stop the sink when a value moves to another row. \
+         {advice}"
+    ))
 }

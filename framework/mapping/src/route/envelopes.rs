@@ -23,7 +23,7 @@ impl<T: Table> TopicRoutes<T> {
         (mapping.section.is_plain() && !mapping.is_selection()).then_some(&**mapping)
     }
 
-    /// Returns false if `unwrap_value` is turned off. See [`Self::implied_archive`] for the other exception.
+    /// Returns false if `unwrap_value` is turned off. See [`Self::envelope_choice`] for the other exception.
     pub(super) fn unwraps_values(&self) -> bool {
         self.mappings().all(|mapping| mapping.section.unwraps_value != Some(false))
     }
@@ -56,7 +56,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the mapping if it could store the envelope of a value, and no option says whether it should.
-    pub(crate) fn implied_archive(&self) -> Option<ImpliedArchive<'_, T>> {
+    pub(crate) fn envelope_choice(&self) -> Option<EnvelopeChoice<'_, T>> {
         let mapping = self.plain_mapping().filter(|mapping| mapping.section.unwraps_value.is_none())?;
         let members = Vec::from_iter(MEMBERS.into_iter().filter_map(|name| mapping.slot_for(name)));
         let takes_envelope = match mapping.unknown {
@@ -72,7 +72,7 @@ impl<T: Table> TopicRoutes<T> {
 
         let mut data = data_slots(mapping);
         data.retain(|slot| !members.contains(slot));
-        Some(ImpliedArchive { mapping, members, data })
+        Some(EnvelopeChoice { mapping, members, data })
     }
 }
 
@@ -98,8 +98,9 @@ fn data_slots<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
     slots
 }
 
-/// A mapping that stores the envelope of a value, unless the payload has data for its columns.
-pub(crate) struct ImpliedArchive<'t, T> {
+/// Chooses for each value whether its envelope is unwrapped, for a mapping that could store the envelope
+/// itself. It is unwrapped only if the payload has data for the mapping's columns.
+pub(crate) struct EnvelopeChoice<'t, T> {
     mapping: &'t Mapping<T>,
     /// The slots of `schema` and `payload`, if the mapping reads them.
     members: Vec<usize>,
@@ -107,19 +108,25 @@ pub(crate) struct ImpliedArchive<'t, T> {
     data: Vec<usize>,
 }
 
-impl<T: Table> ImpliedArchive<'_, T> {
-    /// Returns whether these bytes are an envelope that must be unwrapped. It leaves the decoder in that mode.
-    pub(crate) fn unwraps<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> bool {
+impl<T: Table> EnvelopeChoice<'_, T> {
+    /// Makes the decoder open envelopes if these bytes are an envelope that must be unwrapped, and otherwise
+    /// makes it keep them closed.
+    pub(super) fn configure_decoder<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) {
         decoder.opens_envelopes = !self.data.is_empty();
-        let payload = decoder.payload(bytes).ok().flatten();
+        let payload = decoder.open_envelope(bytes).ok().flatten();
 
         decoder.opens_envelopes = payload.is_some_and(|payload| self.is_filled_by(&payload));
-        decoder.opens_envelopes
+    }
+
+    /// Returns whether these bytes are an envelope that must be unwrapped. It changes the mode of `scratch`.
+    pub(crate) fn unwraps<'b>(&self, bytes: &'b [u8], scratch: &mut DocumentDecoder<'b>) -> bool {
+        self.configure_decoder(bytes, scratch);
+        scratch.opens_envelopes
     }
 
     /// Returns whether the mapping may be meant as an archive even if a payload fills one of its columns. That
     /// column could be the archive's own, and only have the name of a field.
-    pub(crate) fn is_plausible(&self) -> bool {
+    pub(crate) fn may_be_archive(&self) -> bool {
         let mut columns = self.mapping.table.columns().iter().zip(&self.mapping.sources);
         let requires_payload = columns.any(|(column, source)| match source {
             Some(ColumnSource::Field(slot) | ColumnSource::Below(slot, _)) => {

@@ -39,7 +39,7 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     /// The indices of the mappings that take the value.
     pub(super) matched: &'i [usize],
     /// The number of mappings at the front of `matched` whose `delete_when` the value meets.
-    pub(super) deleting: usize,
+    pub(super) delete_count: usize,
     pub(crate) record: &'i Record<'b>,
     /// This is `None` for a tombstone.
     pub(crate) value: Option<&'i Document<'b>>,
@@ -74,11 +74,11 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     #[inline]
     pub(super) fn for_each_step(
         &self,
-        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (position, (section, mapping)) in self.mappings().enumerate() {
             let mut step = |(action, location): ActionWithRow<'b>, element| {
-                take(&RowStep { input: self, section, mapping, action, location, element })
+                on_step(&RowStep { input: self, section, mapping, action, location, element })
             };
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
             match (self.value, &mapping.section.rows) {
@@ -96,7 +96,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                         step((RowAction::Delete, Some(RowLocation::Nested(before))), None)?;
                     }
                 }
-                (Some(value), _) if position < self.deleting => {
+                (Some(value), _) if position < self.delete_count => {
                     self.for_each_delete(mapping, value, &mut step)?
                 }
                 (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
@@ -175,7 +175,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
-        let Some(rows) = value.at(path).map_err(reject)? else {
+        let Some(rows) = value.json_at(path).map_err(reject)? else {
             step((RowAction::Nothing, None), None)?;
             return self.check_nothing_is_lost(mapping, value, path);
         };
@@ -211,7 +211,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         };
 
         // A value without rows still deletes by a key from elsewhere. If it has none, it is a bad record.
-        let rows = value.at(path).map_err(reject)?;
+        let rows = value.json_at(path).map_err(reject)?;
         let Some(rows) = rows.filter(|rows| rows.raw != "null" && !mapping.replaces()) else {
             return step(delete(None), None);
         };
@@ -241,7 +241,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         let has_rows = || {
             self.mappings()
                 .filter_map(|(_, other)| other.section.rows.as_ref())
-                .any(|path| matches!(value.at(path), Ok(Some(_))))
+                .any(|path| matches!(value.json_at(path), Ok(Some(_))))
         };
         let outer =
             self.outer_projection().filter(|_| mapping.unknown != UnknownFieldPolicy::Ignore && !has_rows());
@@ -383,6 +383,12 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
             && !self.mapping.replaces()
             && !self.mapping.deletes_by_before
             && !self.input.is_shared()
+    }
+
+    /// Returns false only for the second and later rows of the array that `rows` names.
+    #[inline]
+    pub(crate) fn is_first_row(&self) -> bool {
+        self.element.is_none_or(|index| index == 0)
     }
 
     /// Returns whether the row is the value itself.

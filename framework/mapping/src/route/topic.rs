@@ -1,13 +1,24 @@
 //! The table mappings of a topic, and [`RecordRouter`], which finds those that take a record.
 //!
-//! Invariant: a record only has no step if the configuration or its format says that there is nothing to
-//! write. This module never looks into a row.
+//! - A *table mapping*, or *section*, is the part of a topic's configuration that writes to one table or
+//!   skips records. It *takes* the records that match its condition `when`.
+//! - A *step* is one action of one mapping for a record, such as writing or deleting a row.
+//! - A *tombstone* is a record without a value, or with the value `null`.
+//! - An *envelope* is the object `{"schema": ..., "payload": ...}` in which Kafka Connect wraps JSON.
+//!
+//! A record can hold several values, as an array `[{..}, {..}]` or as concatenated objects `{..}{..}`. Each
+//! of them is routed separately.
+//!
+//! Invariant: every record results in a step or an error, unless the configuration or the record's format
+//! says that there is nothing to write. This module never looks into a row.
+
+use std::collections::BTreeSet;
 
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::envelopes::ImpliedArchive;
+use super::envelopes::EnvelopeChoice;
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
@@ -25,12 +36,14 @@ use crate::table::column::Table;
 /// A table mapping that has been compiled against its table.
 #[derive(Debug)]
 pub(crate) enum TableRoute<T> {
+    /// Writes the records that match the mapping's condition.
     Write(Box<Mapping<T>>),
     /// `mode = "skip"`. The records that match the condition do not reach any later mapping.
     Skip(RecordFilter),
 }
 
 impl<T> TableRoute<T> {
+    /// Returns the mapping, or `None` if this route skips records.
     #[inline]
     pub(crate) fn mapping(&self) -> Option<&Mapping<T>> {
         match self {
@@ -39,6 +52,7 @@ impl<T> TableRoute<T> {
         }
     }
 
+    /// Returns the condition that a record must match. An empty one matches every record.
     #[inline]
     fn when(&self) -> &RecordFilter {
         match self {
@@ -46,13 +60,33 @@ impl<T> TableRoute<T> {
             Self::Skip(when) => when,
         }
     }
+
+    /// Returns whether a value matches the condition of this route.
+    #[inline]
+    fn takes(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        let when = self.when();
+        if when.is_empty() {
+            return Ok(true);
+        }
+
+        // A tombstone has no value to test. It can match a `when` that reads the value only if the mapping
+        // says what to do with tombstones, and the tests of the value are then left out.
+        let handles_tombstones =
+            || self.mapping().is_some_and(|mapping| mapping.tombstones != TombstonePolicy::Bad);
+        if input.value.is_none() && when.reads_value() && !handles_tombstones() {
+            return Ok(false);
+        }
+
+        when.fits(input)
+    }
 }
 
 /// The table mappings of one topic, in the order of the configuration.
 #[derive(Debug)]
 pub(crate) struct TopicRoutes<T> {
     pub(crate) sections: Vec<TableRoute<T>>,
-    /// The index of the target of each mapping that writes.
+    /// For each section, the index of its table among the write targets of the sink. The entry of a section
+    /// that skips is not used.
     pub(crate) targets: Vec<usize>,
 }
 
@@ -62,6 +96,7 @@ impl<T: Table> TopicRoutes<T> {
         self.sections.iter().filter_map(TableRoute::mapping)
     }
 
+    /// Returns every `when` and `delete_when`.
     fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
         let deletes = self.mappings().flat_map(|mapping| &mapping.section.delete_when);
         self.sections.iter().map(TableRoute::when).chain(deletes)
@@ -72,6 +107,11 @@ impl<T: Table> TopicRoutes<T> {
         self.filters().flat_map(RecordFilter::field_paths)
     }
 
+    fn has_writing_mapping(&self) -> bool {
+        self.mappings().next().is_some()
+    }
+
+    /// Returns whether any mapping reads the records as Debezium's change events.
     fn is_debezium(&self) -> bool {
         self.mappings().any(|mapping| mapping.section.is_debezium)
     }
@@ -80,13 +120,13 @@ impl<T: Table> TopicRoutes<T> {
         self.conditions().any(|field_path| matches!(field_path, FieldPath::Record(Path::Key(_))))
     }
 
-    /// Returns whether keys are only stored as bytes. Such a key may begin like one that names a schema, so
-    /// the registry must not be asked about it.
+    /// Returns whether keys are only stored as bytes. The first bytes of such a key may look like a schema ID
+    /// by chance, so the schema registry must not be asked about it.
     fn takes_keys_raw(&self) -> bool {
+        let sources = self.mappings().flat_map(|mapping| mapping.sources.iter().flatten());
+
         let mut is_raw = false;
-        for source in
-            self.mappings().flat_map(|mapping| mapping.sources.iter().flatten()).flat_map(ColumnSource::each)
-        {
+        for source in sources.flat_map(ColumnSource::each) {
             match source {
                 ColumnSource::KeyBytes => is_raw = true,
                 ColumnSource::Key(_) | ColumnSource::KeyColumn { .. } => return false,
@@ -101,38 +141,52 @@ impl<T: Table> TopicRoutes<T> {
         matches!(self.sections.last(), Some(TableRoute::Skip(when)) if when.is_empty())
     }
 
-    /// Returns the decoder for values that are text or opaque bytes. Returns `None` if they reveal their
-    /// format.
-    pub(crate) fn text_decoder(&self) -> Option<TextDecoder<'_>> {
+    /// Returns the decoder for values that the configuration treats as text, CSV or opaque bytes. Returns
+    /// `None` if the format is to be detected from each record.
+    pub(crate) fn configured_text_decoder(&self) -> Option<TextDecoder<'_>> {
         let skips_by_value = self
             .sections
             .iter()
             .any(|section| matches!(section, TableRoute::Skip(when) if when.reads_value()));
-        let are_raw = !skips_by_value
-            && self.mappings().next().is_some()
-            && self.mappings().all(Mapping::stores_value_raw);
-        let configured = self.mappings().find_map(|mapping| mapping.section.text.as_ref());
-        let format = if are_raw { &TextFormat::Whole } else { configured? };
-        let is_binary =
-            *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
-        let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
-        let optional_values = CsvFormat::optional_values(csv_formats);
-        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
-    }
+        let only_stores_bytes =
+            !skips_by_value && self.has_writing_mapping() && self.mappings().all(Mapping::stores_value_raw);
 
-    /// Returns the decoder for values that are not JSON, if nothing reads a field of the value.
-    fn plain_decoder(&self) -> Option<TextDecoder<'_>> {
-        let reads_no_field = self.mappings().next().is_some()
-            && self.mappings().all(Mapping::takes_any_value)
-            && !self.filters().any(RecordFilter::reads_value);
-        reads_no_field.then(|| TextDecoder {
-            optional_values: 0,
-            format: &TextFormat::Whole,
-            is_binary: !self.mappings().any(needs_value_as_text),
-            skips_by_value: false,
+        let format = if only_stores_bytes {
+            &TextFormat::Whole
+        } else {
+            self.mappings().find_map(|mapping| mapping.section.text.as_ref())?
+        };
+
+        let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
+        Some(TextDecoder {
+            format,
+            is_binary: *format == TextFormat::Whole
+                && !skips_by_value
+                && !self.mappings().any(needs_value_as_text),
+            skips_by_value,
+            optional_values: CsvFormat::optional_values(csv_formats),
         })
     }
 
+    /// Returns the decoder for values whose format cannot be detected, which takes them whole. Returns `None`
+    /// unless every mapping accepts such a value and no condition tests it.
+    fn fallback_decoder(&self) -> Option<TextDecoder<'_>> {
+        let accepts_any_value = self.has_writing_mapping()
+            && self.mappings().all(Mapping::takes_any_value)
+            && !self.filters().any(RecordFilter::reads_value);
+        if !accepts_any_value {
+            return None;
+        }
+
+        Some(TextDecoder {
+            format: &TextFormat::Whole,
+            is_binary: !self.mappings().any(needs_value_as_text),
+            skips_by_value: false,
+            optional_values: 0,
+        })
+    }
+
+    /// Turns an error into a bad record, which is attributed to the topic's mapping if there is only one.
     #[cold]
     fn reject(&self, record: &Record<'_>, error: RecordError) -> Box<BadRecord> {
         Box::new(match self.sections.as_slice() {
@@ -151,15 +205,19 @@ impl<T: Table> TopicRoutes<T> {
         error: RecordError,
     ) -> RecordResult {
         let input = FilterInput { record, value: None, key, is_debezium: self.is_debezium() };
-        match self.sections.iter().find(|section| section.when().fits(input) != Ok(false)) {
+        // A condition that cannot be evaluated does not rule its mapping out.
+        let may_match = |section: &&TableRoute<T>| section.when().fits(input) != Ok(false);
+
+        match self.sections.iter().find(may_match) {
             Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input).is_ok() => Ok(()),
             _ => Err(self.reject(record, error)),
         }
     }
 
-    /// Handles a record that no mapping takes. That is an error, unless it is a Debezium record about no row.
+    /// Handles a record that no mapping takes. That is an error, unless it is a Debezium record that is not
+    /// about a row, such as a heartbeat.
     #[cold]
-    fn unmatched<'b>(
+    fn handle_unmatched<'b>(
         &self,
         record: &Record<'_>,
         value: Option<&Document<'b>>,
@@ -170,8 +228,9 @@ impl<T: Table> TopicRoutes<T> {
         {
             return Ok(());
         }
+
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
-        let field_paths: std::collections::BTreeSet<String> = field_paths.map(ToString::to_string).collect();
+        let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let message = format!(
             "it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
              a final one with mode = \"skip\" for all other records",
@@ -183,34 +242,38 @@ impl<T: Table> TopicRoutes<T> {
 
 /// Returns whether a mapping uses a record's value as anything other than its bytes.
 fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
-    let mut sources = mapping.sources.iter().enumerate();
+    let whole_value = ColumnSource::Value(Vec::new());
+    let stores_value_as_text = |(column, source): (usize, &Option<ColumnSource>)| {
+        !mapping.takes_bytes(column)
+            && source.as_ref().is_some_and(|source| source.each().contains(&whole_value))
+    };
+
     mapping.section.tests_value()
         || mapping.has(&ColumnSource::Row)
-        || sources.any(|(column, source)| {
-            !mapping.takes_bytes(column)
-                && source
-                    .as_ref()
-                    .is_some_and(|source| source.each().contains(&ColumnSource::Value(Vec::new())))
-        })
+        || mapping.sources.iter().enumerate().any(stores_value_as_text)
 }
 
 /// Decodes the records of one topic, and splits each into steps for the table mappings that take it.
 pub(crate) struct RecordRouter<'t, 'b, T> {
     topic: &'t TopicRoutes<T>,
-    values: DocumentDecoder<'b>,
-    /// This is present if each value decides whether its envelope is unwrapped.
-    archive: Option<ImpliedArchive<'t, T>>,
-    text: Option<TextDecoder<'t>>,
+    /// Decodes the values whose format can be detected from the record.
+    value_decoder: DocumentDecoder<'b>,
+    /// Chooses for each value whether its envelope is unwrapped. It is `None` if no choice is needed.
+    envelope_choice: Option<EnvelopeChoice<'t, T>>,
+    /// Decodes the values if the configuration treats them as text, CSV or opaque bytes.
+    configured_text_decoder: Option<TextDecoder<'t>>,
     /// Decodes the values that have no known format, if the mappings accept them.
-    plain: Option<TextDecoder<'t>>,
+    fallback_decoder: Option<TextDecoder<'t>>,
     /// This is `None` if nothing reads the keys.
-    keys: Option<DocumentDecoder<'b>>,
+    key_decoder: Option<DocumentDecoder<'b>>,
+    /// Whether keys are only stored as bytes.
     takes_keys_raw: bool,
-    /// Whether a value that is an array stands for several values, instead of the `rows` of one.
-    splits_arrays: bool,
+    /// Whether an array, or a series of concatenated objects, is split into separate values.
+    splits_values: bool,
     is_debezium: bool,
+    /// Whether any mapping has `delete_when`.
     has_delete_conditions: bool,
-    /// The indices of the mappings that take the current value.
+    /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
 }
 
@@ -218,101 +281,76 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
         let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
             || topic.has_condition_on_key();
+        let needs_whole_array = |mapping: &Mapping<T>| {
+            // `rows = "value"` has an empty path, and makes the elements the rows of a single value.
+            let has_rows_at_root = mapping.section.rows.as_ref().is_some_and(Vec::is_empty);
+            has_rows_at_root || mapping.stores_arrays_whole()
+        };
+
         Self {
             topic,
-            values: DocumentDecoder::new(topic.unwraps_values(), arena),
-            archive: topic.implied_archive(),
-            text: topic.text_decoder(),
-            plain: topic.plain_decoder(),
-            keys: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
+            value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
+            envelope_choice: topic.envelope_choice(),
+            configured_text_decoder: topic.configured_text_decoder(),
+            fallback_decoder: topic.fallback_decoder(),
+            key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
             takes_keys_raw: topic.takes_keys_raw(),
-            splits_arrays: !topic.mappings().any(|mapping| {
-                mapping.section.rows.as_ref().is_some_and(Vec::is_empty) || mapping.stores_arrays_whole()
-            }),
+            splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.delete_when.is_some()),
             matched: Vec::new(),
         }
     }
 
-    #[inline]
-    fn key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
-        let Some(decoder) = &mut self.keys else { return Ok(RecordKey::None) };
-        match record.key() {
-            None => Ok(RecordKey::None),
-            Some(bytes) if self.takes_keys_raw && record.has_registry() => {
-                RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
-            }
-            Some(_) => RecordKey::decode(record, decoder),
-        }
-    }
-
-    /// Calls `take` with the steps of a record in their order. Stops at the first error.
+    /// Calls `on_step` with the steps of a record in their order. Stops at the first error.
     #[inline]
     pub(crate) fn route(
         &mut self,
         record: &Record<'b>,
-        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
-        let key = self.key(record);
-        if let Some(archive) = &self.archive {
-            archive.unwraps(record.value().unwrap_or_default(), &mut self.values);
-        }
-
-        let text_decoder =
-            self.text.as_ref().or_else(|| self.plain.as_ref().filter(|plain| plain.is_needed(record)));
-        let decoded = match text_decoder {
-            None => self.values.value_of(record),
-            Some(text) => text.value_of(record, &mut self.values),
-        };
+        // An unreadable key is an error only for the mappings and conditions that need it.
+        let key = self.decode_key(record);
+        let decoded = self.decode_value(record);
         let value = match &decoded {
             Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
             Some(Ok(value)) if !value.is_null() => value,
-            _ => return self.route_value(record, None, &key, None, take),
+            _tombstone => return self.route_value(record, None, &key, None, on_step),
         };
 
-        let values_in_record = if self.splits_arrays && value.starts_with(b'[') {
-            match value.node().elements() {
-                Ok(elements) => elements,
-                Err(error) => return self.topic.skip_or_reject(record, &key, error),
-            }
-        } else {
-            // Text after the first object is a syntax error, which occurs before any step is taken. Splitting
-            // the value only then costs other records nothing.
-            let Err(bad) = self.route_value(record, Some(value), &key, None, take) else { return Ok(()) };
-            if !self.splits_arrays || bad.reason != Reason::InvalidJson {
-                return Err(bad);
-            }
-            let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
-            objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect()
-        };
-
-        for (nth, node) in values_in_record.into_iter().enumerate() {
-            if let Some(archive) = &self.archive {
-                archive.unwraps(node.raw.as_bytes(), &mut self.values);
-            }
-
-            let payload =
-                self.values.payload(node.raw.as_bytes()).map_err(|error| self.topic.reject(record, error))?;
-            let value = payload.unwrap_or_else(|| self.values.document(node));
-            self.route_value(record, Some(&value), &key, Some(nth), take)?;
+        if self.splits_values && value.starts_with(b'[') {
+            return match value.node().elements() {
+                Ok(elements) => self.route_split_values(record, elements, &key, on_step),
+                Err(error) => self.topic.skip_or_reject(record, &key, error),
+            };
         }
-        Ok(())
+
+        // Concatenated objects first fail as invalid JSON, before any step is emitted. They are split only
+        // after that failure, so ordinary records pay nothing.
+        match self.route_value(record, Some(value), &key, None, on_step) {
+            Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
+                let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
+                let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
+                self.route_split_values(record, objects, &key, on_step)
+            }
+            result => result,
+        }
     }
 
-    /// Calls `take` with a delete for each mapping, as if the record had no value and met all conditions.
+    /// Calls `on_step` with a delete for each mapping, as if the record had no value and met all conditions.
     pub(crate) fn route_key(
         &mut self,
         record: &Record<'b>,
-        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
-        let key = &self.key(record);
+        let key = &self.decode_key(record);
         let topic = self.topic;
-        let input = &RoutedValue { topic, matched: &[], deleting: 0, record, value: None, key, nth: None };
+        let input =
+            &RoutedValue { topic, matched: &[], delete_count: 0, record, value: None, key, nth: None };
 
         for (section, route) in topic.sections.iter().enumerate() {
             let Some(mapping) = route.mapping() else { continue };
-            take(&RowStep {
+            on_step(&RowStep {
                 input,
                 section,
                 mapping,
@@ -324,68 +362,126 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         Ok(())
     }
 
-    /// Routes a record's value, or the `nth` of several values in it.
+    /// Decodes a record's key, unless nothing reads it.
+    #[inline]
+    fn decode_key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
+        let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
+        match record.key() {
+            None => Ok(RecordKey::None),
+            // This bypasses the registry. A key that is only stored as bytes need not be readable.
+            Some(bytes) if self.takes_keys_raw && record.has_registry() => {
+                RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
+            }
+            Some(_) => RecordKey::decode(record, decoder),
+        }
+    }
+
+    /// Decodes a record's value with the decoder that applies to it. Returns `None` if it has no value.
+    #[inline]
+    fn decode_value(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
+        if let Some(choice) = &self.envelope_choice {
+            choice.configure_decoder(record.value().unwrap_or_default(), &mut self.value_decoder);
+        }
+
+        let fallback = || self.fallback_decoder.as_ref().filter(|decoder| decoder.is_needed(record));
+        match self.configured_text_decoder.as_ref().or_else(fallback) {
+            Some(text_decoder) => text_decoder.decode_value(record, &mut self.value_decoder),
+            None => self.value_decoder.decode_value(record),
+        }
+    }
+
+    /// Routes each of the values into which a record was split. Each can have its own envelope.
+    fn route_split_values(
+        &mut self,
+        record: &Record<'b>,
+        values: Vec<JsonNode<'b>>,
+        key: &Result<RecordKey<'b>, RecordError>,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        for (nth, node) in values.into_iter().enumerate() {
+            let bytes = node.raw.as_bytes();
+            if let Some(choice) = &self.envelope_choice {
+                choice.configure_decoder(bytes, &mut self.value_decoder);
+            }
+
+            let payload =
+                self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;
+            let value = payload.unwrap_or_else(|| self.value_decoder.document(node));
+            self.route_value(record, Some(&value), key, Some(nth), on_step)?;
+        }
+        Ok(())
+    }
+
+    /// Emits the steps of one value, which is `None` for a tombstone. `nth` is the position of the value in
+    /// its record, or `None` if the record was not split.
     fn route_value(
         &mut self,
         record: &Record<'b>,
         value: Option<&Document<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         nth: Option<usize>,
-        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
         let input = FilterInput { record, value, key, is_debezium: self.is_debezium };
+        let reject = |error| topic.reject(record, error);
 
-        self.matched.clear();
-        for (index, section) in topic.sections.iter().enumerate() {
-            let when = section.when();
-            // A mapping whose `when` reads the value matches a tombstone only if it sets `delete`.
-            let ignores_record = || {
-                value.is_none()
-                    && when.reads_value()
-                    && section.mapping().is_none_or(|mapping| mapping.tombstones == TombstonePolicy::Bad)
-            };
-            if when.is_empty()
-                || (!ignores_record() && when.fits(input).map_err(|error| topic.reject(record, error))?)
-            {
-                self.matched.push(index);
-                if section.mapping().is_none() {
-                    break;
-                }
-            }
-        }
-        let Some(first) = self.matched.first() else {
-            return topic.unmatched(record, value, key.as_ref().ok());
+        self.match_mappings(input).map_err(reject)?;
+        let Some(first_match) = self.matched.first() else {
+            return topic.handle_unmatched(record, value, key.as_ref().ok());
         };
-        if let (Some(text), Some(value)) = (&self.text, value)
-            && topic.sections[*first].mapping().is_some()
+
+        // A CSV header that no skip mapping has caught must not be written as a row.
+        if let Some(text_decoder) = &self.configured_text_decoder
+            && let Some(value) = value
+            && topic.sections[*first_match].mapping().is_some()
         {
-            text.refuse_header(value).map_err(|error| topic.reject(record, error))?;
+            text_decoder.refuse_header(value).map_err(reject)?;
         }
 
-        let mut deleting = 0;
+        let mut delete_count = 0;
         if value.is_none() {
-            // Child rows are deleted before their parents.
+            // Parent tables are configured first, but child rows must be deleted before their parents.
             self.matched.reverse();
         } else if self.has_delete_conditions {
-            deleting = self.put_deletes_first(input).map_err(|error| topic.reject(record, error))?;
+            delete_count = self.put_deletes_first(input).map_err(reject)?;
         }
-        RoutedValue { topic, matched: &self.matched, deleting, record, value, key, nth }.for_each_step(take)
+
+        RoutedValue { topic, matched: &self.matched, delete_count, record, value, key, nth }
+            .for_each_step(on_step)
+    }
+
+    /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.
+    #[inline]
+    fn match_mappings(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
+        self.matched.clear();
+        for (index, section) in self.topic.sections.iter().enumerate() {
+            if !section.takes(input)? {
+                continue;
+            }
+
+            self.matched.push(index);
+            if matches!(section, TableRoute::Skip(_)) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Moves the mappings whose `delete_when` matches to the front, and returns their number. They are put in
-    /// reverse order, so that child rows are deleted before their parents.
+    /// reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]` becomes
+    /// `[c, a, b]` if `a` and `c` delete.
     fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
-        let mut deleting = 0;
+        let mut delete_count = 0;
         for position in 0..self.matched.len() {
             let mapping = self.topic.sections[self.matched[position]].mapping();
             if let Some(condition) = mapping.and_then(|mapping| mapping.section.delete_when.as_ref())
                 && condition.fits(input)?
             {
                 self.matched[..=position].rotate_right(1);
-                deleting += 1;
+                delete_count += 1;
             }
         }
-        Ok(deleting)
+        Ok(delete_count)
     }
 }

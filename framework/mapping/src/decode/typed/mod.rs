@@ -133,7 +133,7 @@ fn value_of<'b>(
     record: &Record<'b>,
     decoder: &mut DocumentDecoder<'b>,
 ) -> Result<Option<Document<'b>>, RecordError> {
-    let Some(value) = decoder.value_of(record).transpose()?.filter(|value| !value.is_null()) else {
+    let Some(value) = decoder.decode_value(record).transpose()?.filter(|value| !value.is_null()) else {
         return Ok(None);
     };
     if value.starts_with(b'{') {

@@ -184,7 +184,7 @@ impl<'b> RowBuilder<'b> {
     ) -> RecordResult {
         let mapping = step.mapping;
         let (in_value, in_key) =
-            (self.field_cell(mapping, column, slot, self.context(step)), self.cells[column]);
+            (self.field_cell(mapping, column, slot, self.conversion_context(step)), self.cells[column]);
         let Some((in_value, in_key)) = in_value.zip(in_key).filter(|(one, other)| !one.is_same_as(other))
         else {
             return Ok(());

@@ -2,7 +2,7 @@
 
 use oncesink_engine::{Reason, Record};
 
-use super::RowBuilder;
+use super::{CachedLookup, RowBuilder};
 use crate::convert::ConversionContext;
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TIMESTAMP;
@@ -52,7 +52,7 @@ impl<'b> RowBuilder<'b> {
         Some(converter.convert(field, context))
     }
 
-    pub(super) fn find<T: Table>(
+    pub(super) fn find_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
         column: usize,
@@ -64,7 +64,7 @@ impl<'b> RowBuilder<'b> {
         let takes = mapping.table.columns()[column].takes;
         let converter = &mapping.converters[column];
         let key = step.input.key.as_ref().unwrap_or(&RecordKey::None);
-        let context = self.context(step);
+        let context = self.conversion_context(step);
         let convert = |field: FieldValue<'b>| converter.convert(&field, context);
         // The rules for Debezium apply only to the columns of its source table, and not to any metadata.
         let convert_metadata =
@@ -282,7 +282,7 @@ impl<'b> RowBuilder<'b> {
     ) -> FoundValue<'b> {
         let (mut texts, converter) = (Vec::with_capacity(parts.len()), &step.mapping.converters[column]);
         for part in parts {
-            let cell = self.find(step, column, part)?;
+            let cell = self.find_cell(step, column, part)?;
             let Some((raw, _)) = cell.and_then(|cell| converter.json_and_form(cell, self.arena)) else {
                 return Ok(cell);
             };
@@ -320,13 +320,14 @@ impl<'b> RowBuilder<'b> {
     ) -> FoundValue<'b> {
         let was_partial = std::mem::take(&mut self.is_partial);
         let mut found = None;
-        for (nth, source) in sources.iter().enumerate() {
-            found = match self.shared.iter().find(|(place, _)| *place == (column, nth)) {
-                Some((_, found)) => *found,
+        for (path_index, source) in sources.iter().enumerate() {
+            let mut lookups = self.cached_lookups.iter();
+            found = match lookups.find(|lookup| lookup.column == column && lookup.path_index == path_index) {
+                Some(lookup) => lookup.value,
                 None => {
-                    let found = self.find(step, column, source)?;
+                    let found = self.find_cell(step, column, source)?;
                     if step.element.is_some() && !source.is_in_row() {
-                        self.shared.push(((column, nth), found));
+                        self.cached_lookups.push(CachedLookup { column, path_index, value: found });
                     }
                     found
                 }

@@ -57,7 +57,7 @@ impl<'b> RecordSample<'b> {
             TextDecoder { format: &format, is_binary: false, skips_by_value: false, optional_values: 0 };
         let mut decoder = DocumentDecoder::new(false, arena);
         let mut rows = Vec::new();
-        for value in records.iter().filter_map(|record| text.value_of(record, &mut decoder)?.ok()) {
+        for value in records.iter().filter_map(|record| text.decode_value(record, &mut decoder)?.ok()) {
             let node = value.node();
             rows.extend(if value.starts_with(b'[') {
                 node.elements().unwrap_or_default()
@@ -105,7 +105,7 @@ impl<'b> RecordSample<'b> {
     ) -> Result<Vec<Document<'b>>, RecordError> {
         let bytes = record.value().unwrap_or(b"null");
         let node = envelopes
-            .value_of(record)
+            .decode_value(record)
             .transpose()?
             .map_or(JsonNode { raw: "null", schema: None }, |value| value.node());
 
@@ -122,7 +122,8 @@ impl<'b> RecordSample<'b> {
             None => vec![node],
         };
         let object = |node: JsonNode<'b>| {
-            let object = envelopes.payload(node.raw.as_bytes())?.unwrap_or_else(|| envelopes.document(node));
+            let object =
+                envelopes.open_envelope(node.raw.as_bytes())?.unwrap_or_else(|| envelopes.document(node));
             object.object()?;
             Ok(object)
         };
