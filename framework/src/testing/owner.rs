@@ -147,9 +147,9 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             batch: Batch::new(parts),
             gate: Arc::new(CommitGate::default()),
             policy: self.policy,
-            reread: std::mem::take(&mut self.reread),
+            must_reopen_sink: std::mem::take(&mut self.reread),
             call_max: CALL_TIMEOUT,
-            next_number: self.attempts,
+            next_sink_number: self.attempts,
             sink: None,
             took: PhaseDurations::default(),
             inbox: None,
@@ -160,7 +160,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     /// Takes back the connection from a finished transaction, and returns the outcome.
     pub(crate) fn finish_attempt(
         &mut self,
-        (attempt, connection, outcome): FinishedAttempt<S, K>,
+        EndedAttempt { attempt, connection, outcome }: FinishedAttempt<S, K>,
     ) -> TransactionOutcome {
         self.connection = connection;
         if matches!(outcome, TransactionOutcome::Committed(_)) {

@@ -311,12 +311,18 @@ impl Encoded {
     }
 }
 
+/// The result of encoding a batch. It is valid only for the sink instance that produced it.
+pub(crate) struct EncodingResult {
+    pub(crate) sink_number: u64,
+    /// The error holds the records that could not be encoded.
+    pub(crate) verdict: Result<(), Vec<BadRecord>>,
+}
+
 /// The parts of one transaction, at most one per partition, sorted by partition.
 pub struct Batch {
     parts: Vec<Part>,
     encoded: Encoded,
-    /// The number of the sink instance that encoded the batch, and the bad records that it found.
-    pub(crate) encoded_by: Option<(u64, Result<(), Vec<BadRecord>>)>,
+    pub(crate) last_encoding: Option<EncodingResult>,
     /// Whether the writer is searching this batch for bad records.
     suspected: bool,
     /// The work that the last successful write has registered.
@@ -330,10 +336,20 @@ impl Batch {
         Self {
             parts,
             encoded: Encoded::default(),
-            encoded_by: None,
+            last_encoding: None,
             suspected: false,
             after_commit: Mutex::default(),
         }
+    }
+
+    /// Returns whether the last encoding succeeded.
+    pub(crate) fn is_encoded(&self) -> bool {
+        self.last_encoding.as_ref().is_some_and(|encoding| encoding.verdict.is_ok())
+    }
+
+    /// Returns whether the last encoding found bad records.
+    pub(crate) fn encoding_failed(&self) -> bool {
+        self.last_encoding.as_ref().is_some_and(|encoding| encoding.verdict.is_err())
     }
 
     /// Sets the work that runs if this write is committed, and returns the earlier work.
@@ -411,7 +427,7 @@ impl Batch {
             let offsets = duplicates.get(part.topic_partition()).cloned().unwrap_or_default();
             if part.duplicates != offsets {
                 part.duplicates = offsets;
-                (self.encoded, self.encoded_by) = (Encoded::default(), None);
+                (self.encoded, self.last_encoding) = (Encoded::default(), None);
             }
         }
     }

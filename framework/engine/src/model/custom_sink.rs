@@ -16,7 +16,7 @@ pub use self::call::{CallSupervisor, EndedCall, TransactionProbe};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
 use crate::model::record::{Record, TopicPartition};
-use crate::model::suspicion::{SuspectedCause, SuspectedCauseMarker};
+use crate::model::suspicion::{RetryLimit, SuspectedCause, SuspectedCauseMarker};
 
 /// The default time after which the SQL stores end a transaction that sends no statement.
 pub const IDLE_MAX: Duration = Duration::from_secs(10);
@@ -67,7 +67,7 @@ pub fn not_ready_for(message: impl Into<String>, limit: Duration, code: &'static
     if let Some(source) = &mut failure.source
         && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
     {
-        mark.retry_limit = Some((limit, code));
+        mark.retry_limit = Some(RetryLimit { duration: limit, code });
     }
     failure
 }

@@ -80,7 +80,7 @@ impl<'r> DeadLetter<'r> {
     }
 
     /// Returns an error for this record if it is too large for the database to store as a dead letter.
-    pub(crate) fn beyond(&self, room: &DeadLetterLimit) -> Option<BadRecord> {
+    pub(crate) fn error_if_exceeds(&self, room: &DeadLetterLimit) -> Option<BadRecord> {
         let bytes = self.bytes() + self.headers().map_or(0, |headers| headers.len());
         let DeadLetterLimit { bytes: most, limit } = room;
         (bytes > *most).then(|| BadRecord {

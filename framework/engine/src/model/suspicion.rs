@@ -33,6 +33,14 @@ pub enum SuspectedCause {
     SinkUnavailable,
 }
 
+/// How long a record may be retried at the request of a handler.
+#[derive(Clone, Copy)]
+pub(crate) struct RetryLimit {
+    pub(crate) duration: Duration,
+    /// The reason code with which the record is rejected after that time.
+    pub(crate) code: &'static str,
+}
+
 #[derive(Clone)]
 pub(super) struct SuspectedCauseMarker {
     suspicion: SuspectedCause,
@@ -46,8 +54,7 @@ pub(super) struct SuspectedCauseMarker {
     is_invalid_statement: bool,
     /// The partition and the offset of the record, if a custom sink knows them.
     pub(super) record: Option<(TopicPartition, i64)>,
-    /// How long the record is retried, and the reason code with which it is then rejected.
-    pub(super) retry_limit: Option<(Duration, &'static str)>,
+    pub(super) retry_limit: Option<RetryLimit>,
 }
 
 impl fmt::Debug for SuspectedCauseMarker {
@@ -136,7 +143,7 @@ impl Failure {
     }
 
     /// Returns how long the record may be retried, and the reason code with which it is then rejected.
-    pub(crate) fn retry_limit(&self) -> Option<(Duration, &'static str)> {
+    pub(crate) fn retry_limit(&self) -> Option<RetryLimit> {
         self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.retry_limit
     }
 

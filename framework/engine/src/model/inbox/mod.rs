@@ -95,7 +95,7 @@ pub fn of<S: Store>(store: &S) -> Result<Box<dyn SeenIds<S::Tx> + '_>, Failure> 
 }
 
 /// Reclassifies a failure of the table of event ids, so that no record is blamed for it.
-pub(crate) fn of_the_table(failure: Failure) -> Failure {
+pub(crate) fn as_inbox_table_failure(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::BadRecord | Class::StaleCatalog => Class::SickObject,
         class => class,
@@ -104,6 +104,6 @@ pub(crate) fn of_the_table(failure: Failure) -> Failure {
 }
 
 /// Returns the failure for ids that another writer stored between our lookup and our insert.
-pub(crate) fn overtaken() -> Failure {
+pub(crate) fn duplicate_id_failure() -> Failure {
     Failure::new(Class::Transient, "event ids: another writer stored some of them first")
 }

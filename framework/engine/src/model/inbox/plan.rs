@@ -17,7 +17,7 @@ pub(crate) struct BatchEventIds(pub(crate) Vec<EventIdEntry>);
 #[derive(Default)]
 pub(crate) struct DedupePlan {
     /// The ids to store. They are sorted, because two writers could otherwise deadlock.
-    pub(crate) new: Vec<EventIdEntry>,
+    pub(crate) new_ids: Vec<EventIdEntry>,
     /// The sorted offsets of the duplicates in each partition.
     pub(crate) duplicates: BTreeMap<TopicPartition, Vec<i64>>,
     /// The first and the second record of each new id that has several.
@@ -44,6 +44,7 @@ impl BatchEventIds {
         if without.is_empty() { Ok(Self(ids)) } else { Err(without) }
     }
 
+    /// Plans a transaction, given the ids that are `known` to be stored already.
     pub(crate) fn sift(&self, known: &StoredEventIds) -> DedupePlan {
         let mut sifted = DedupePlan::default();
         for same in self.0.chunk_by(|one, next| one.id == next.id) {
@@ -52,7 +53,7 @@ impl BatchEventIds {
                 // A record that is read again after a reset is not a duplicate of itself.
                 Some(stored_for) => stored_for.as_ref(),
                 None => {
-                    sifted.new.push(first.clone());
+                    sifted.new_ids.push(first.clone());
                     sifted.pairs.extend(same.get(1).map(|second| (first.clone(), second.clone())));
                     Some(first)
                 }
@@ -69,7 +70,7 @@ impl BatchEventIds {
 impl DedupePlan {
     /// Keeps only those rejected records that are certainly bad. The duplicate of a bad record is written in
     /// its place, so records after that duplicate may have been rejected only because its row was missing.
-    pub(crate) fn certain(&self, mut refused: Vec<BadRecord>) -> Vec<BadRecord> {
+    pub(crate) fn keep_certainly_bad(&self, mut refused: Vec<BadRecord>) -> Vec<BadRecord> {
         let bad: HashSet<_> = refused.iter().map(|bad| (&bad.place, bad.offset)).collect();
         let of_bad = self.pairs.iter().filter(|(first, _)| bad.contains(&(&first.place, first.offset)));
         if let Some(copy) = of_bad.map(|(_, second)| (&second.place, second.offset)).min() {
@@ -109,12 +110,12 @@ mod tests {
         let (mut batch, ids) = batch("aab bac");
         let sifted = ids.sift(&StoredEventIds::new());
         assert_eq!(written(&mut batch, &sifted), [(0, 0), (0, 2), (1, 2)]);
-        assert!(sifted.new.len() == 3 && sifted.new.is_sorted());
+        assert!(sifted.new_ids.len() == 3 && sifted.new_ids.is_sorted());
 
         let at = |offset| ids.0.iter().find(|one| (one.place.partition, one.offset) == (1, offset)).unwrap();
         let sifted = ids.sift(&[(at(0).id, None), (at(1).id, Some(at(1).clone()))].into());
         assert_eq!(written(&mut batch, &sifted), [(1, 1), (1, 2)]);
-        assert_eq!(sifted.new, [at(2).clone()]);
+        assert_eq!(sifted.new_ids, [at(2).clone()]);
     }
 
     #[test]
@@ -125,7 +126,7 @@ mod tests {
             records.map(|record| record.bad_record(Reason::Check, "")).collect()
         };
         let sifted = ids.sift(&StoredEventIds::new());
-        assert_eq!(sifted.certain(bad(&[0, 1, 3])), bad(&[0, 1]));
-        assert_eq!(sifted.certain(bad(&[1, 3])), bad(&[1, 3]));
+        assert_eq!(sifted.keep_certainly_bad(bad(&[0, 1, 3])), bad(&[0, 1]));
+        assert_eq!(sifted.keep_certainly_bad(bad(&[1, 3])), bad(&[1, 3]));
     }
 }

@@ -1,5 +1,10 @@
 //! One attempt to write a batch. It runs as a task beside the writer's thread, and connects, opens the sink,
 //! encodes the batch if necessary and runs one transaction.
+//!
+//! The *store* is the target database, and a *session* is one connection to it. *Opening* a sink creates an
+//! instance of it for some topics, which reads their table definitions. A batch that one instance has encoded
+//! must be encoded again by the next one, so each instance has a number. A *built-in* sink is one of our own,
+//! and any other is a *custom* sink.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -7,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::Statements;
-use crate::model::batch::Batch;
+use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::inbox::DedupePlan;
@@ -17,7 +22,9 @@ use crate::model::sink::Sink;
 use crate::model::store::{Step, Store};
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
-use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome, transaction};
+use crate::runtime::writer::transaction::{
+    PhaseDurations, TransactionEnd, TransactionOutcome, run_transaction,
+};
 
 /// After encoding for at least this long, the session is checked. No server closes an idle session sooner.
 pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
@@ -42,7 +49,7 @@ pub struct OpenedSink<K> {
     pub number: u64,
     /// The name of the connector, for messages.
     pub kind: &'static str,
-    /// Whether this is a bundled sink. A record that it rejects by itself is also bad in a larger batch.
+    /// Whether this is a built-in sink, which judges each record independently of the rest of its batch.
     pub is_built_in: bool,
 }
 
@@ -58,12 +65,13 @@ impl<K> OpenedSink<K> {
     where
         K: Sink<S>,
     {
-        if let Some((_, verdict)) = batch.encoded_by.as_ref().filter(|(by, _)| *by == self.number) {
-            return verdict.clone().map_err(SinkError::Bad);
+        if let Some(earlier) = &batch.last_encoding
+            && earlier.sink_number == self.number
+        {
+            return earlier.verdict.clone().map_err(SinkError::Bad);
         }
         if let Some(records) = self.confirm_bad_records::<S>(batch) {
-            batch.encoded_by = Some((self.number, Err(records.clone())));
-            return Err(SinkError::Bad(records));
+            return self.remember_verdict(batch, Err(records));
         }
 
         // An uncaught panic on the writer's thread would end more than this sink, and would not name the
@@ -73,23 +81,35 @@ impl<K> OpenedSink<K> {
             Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", self.kind))
                 .into())
         });
+
+        // If the sink has looked up a schema that is not fetched yet, its result cannot be trusted.
         if are_unfetched(batch.parts()) {
             return Err(Failure::new(Class::Transient, "a schema has not been fetched yet").into());
         }
-        let verdict = match encoded {
+
+        match encoded {
             Ok(encoded) => {
                 batch.set_encoded(encoded);
-                Ok(())
+                self.remember_verdict(batch, Ok(()))
             }
-            Err(SinkError::Bad(records)) => Err(records),
-            Err(failed) => return Err(failed),
-        };
-        batch.encoded_by = Some((self.number, verdict.clone()));
+            Err(SinkError::Bad(records)) => self.remember_verdict(batch, Err(records)),
+            // A failure is not about the records and may pass, so it is not remembered.
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Stores the result of encoding in the batch, and returns it. The error holds the bad records.
+    fn remember_verdict(
+        &self,
+        batch: &mut Batch,
+        verdict: Result<(), Vec<BadRecord>>,
+    ) -> Result<(), SinkError> {
+        batch.last_encoding = Some(EncodingResult { sink_number: self.number, verdict: verdict.clone() });
         verdict.map_err(SinkError::Bad)
     }
 
-    /// Encodes only the records that an earlier instance has found bad, and returns them if they all still are.
-    /// The other records are judged when the batch is encoded without these.
+    /// Encodes only the records that an earlier instance has found bad, and returns them if they all still
+    /// are. This saves encoding the other records, which happens anyway once the bad ones are taken out.
     fn confirm_bad_records<S: Store>(&self, batch: &Batch) -> Option<Vec<BadRecord>>
     where
         K: Sink<S>,
@@ -98,11 +118,11 @@ impl<K> OpenedSink<K> {
             return None;
         }
 
-        let (_, verdict) = batch.encoded_by.as_ref()?;
-        let earlier = verdict.as_ref().err()?;
+        let earlier = batch.last_encoding.as_ref()?;
+        let Err(earlier_bad) = &earlier.verdict else { return None };
 
-        match self.encode::<S>(&mut batch.with_only(earlier)) {
-            Err(SinkError::Bad(records)) if records.len() == earlier.len() => Some(records),
+        match self.encode::<S>(&mut batch.with_only(earlier_bad)) {
+            Err(SinkError::Bad(records)) if records.len() == earlier_bad.len() => Some(records),
             _ => None,
         }
     }
@@ -114,84 +134,118 @@ pub struct WriteAttempt<S: Store, K: Sink<S>> {
     pub store: Arc<S>,
     pub config: ConfigSource<K::Config>,
     pub batch: Batch,
+    /// How the stored offset of each partition in the batch must change.
     pub steps: Vec<Step>,
+    /// Lets the writer withdraw the attempt, which cancels it, until COMMIT is sent.
     pub gate: Arc<CommitGate>,
     pub policy: OnBadRecord,
     /// The deduplication state, if the sink has `dedupe`.
     pub inbox: Option<Arc<DedupeState>>,
     /// Whether the sink must be opened again, even if the connection is reused.
-    pub reread: bool,
+    pub must_reopen_sink: bool,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub call_max: Duration,
     /// The number to give to a sink that this attempt opens.
-    pub next_number: u64,
+    pub next_sink_number: u64,
     /// The sink that the attempt used. The writer encodes the next batch with it.
     pub sink: Option<OpenedSink<K>>,
     /// The duration of each phase of the transaction.
     pub took: PhaseDurations,
 }
 
-/// A finished attempt, its connection if that can be reused, and its outcome.
+/// The result of [`WriteAttempt::run`].
 #[doc(hidden)]
-pub type EndedAttempt<S, K> = (WriteAttempt<S, K>, Option<SinkConnection<S, K>>, TransactionOutcome);
+pub struct EndedAttempt<S: Store, K: Sink<S>> {
+    pub attempt: WriteAttempt<S, K>,
+    /// The connection, if the next attempt can use it.
+    pub connection: Option<SinkConnection<S, K>>,
+    pub outcome: TransactionOutcome,
+}
 
 impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+    /// Tries to write the batch, on the previous attempt's `connection` if that is still usable.
     pub async fn run(mut self, connection: Option<SinkConnection<S, K>>) -> EndedAttempt<S, K> {
-        let gate = Arc::clone(&self.gate);
-        let connected = tokio::select! {
-            biased;
-            connected = self.connected(connection) => connected.map_err(TransactionOutcome::RolledBack),
-            () = gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
-        };
-        let ready = async { self.with_tables(connected?).await };
-        let SinkConnection { session, sink } = match ready.await {
+        let SinkConnection { session, sink } = match self.prepare_connection(connection).await {
             Ok(connection) => connection,
-            Err(outcome) => return (self, None, outcome),
+            Err(outcome) => return EndedAttempt { attempt: self, connection: None, outcome },
         };
         self.sink = Some(sink.clone());
-        let (outcome, session) = match self.inbox.clone() {
+
+        let TransactionEnd { outcome, reusable_session } = match self.inbox.clone() {
             None => self.encode_and_write(&sink, session, &DedupePlan::default()).await,
-            Some(inbox) => self.without_duplicates(&inbox, &sink, session).await,
+            Some(inbox) => self.write_without_duplicates(&inbox, &sink, session).await,
         };
-        (self, session.map(|session| SinkConnection { session, sink }), outcome)
+
+        let connection = reusable_session.map(|session| SinkConnection { session, sink });
+        EndedAttempt { attempt: self, connection, outcome }
     }
 
+    /// Returns a connection whose sink and tables are ready for the batch, unless the attempt is withdrawn.
+    async fn prepare_connection(
+        &mut self,
+        connection: Option<SinkConnection<S, K>>,
+    ) -> Result<SinkConnection<S, K>, TransactionOutcome> {
+        let connection = tokio::select! {
+            biased;
+            result = self.ensure_connected(connection) => result.map_err(TransactionOutcome::RolledBack),
+            () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
+        }?;
+        self.create_or_alter_tables(connection).await
+    }
+
+    /// Encodes the batch if necessary, and writes it together with the new event ids of `dedupe_plan`.
     pub(super) async fn encode_and_write(
         &mut self,
         sink: &OpenedSink<K>,
         session: S::Session,
         dedupe_plan: &DedupePlan,
-    ) -> (TransactionOutcome, Option<S::Session>) {
+    ) -> TransactionEnd<S::Session> {
         let began = Instant::now();
-        match sink.encode::<S>(&mut self.batch) {
-            Ok(()) => {}
-            Err(_) if are_unfetched(self.batch.parts()) => {
-                return (TransactionOutcome::SchemasMissing, Some(session));
-            }
-            Err(SinkError::Bad(records)) => return (TransactionOutcome::Bad(records), Some(session)),
-            Err(SinkError::Failed(failure)) => {
-                return (TransactionOutcome::RolledBack(failure.context("encode")), None);
-            }
+        if let Err(error) = sink.encode::<S>(&mut self.batch) {
+            return self.end_for_encoding_error(error, session);
         }
 
         let session = match self.session_after_encoding(session, began.elapsed()).await {
             Ok(session) => session,
-            Err(failure) => return (TransactionOutcome::RolledBack(failure), None),
+            Err(failure) => return TransactionEnd::without_session(TransactionOutcome::RolledBack(failure)),
         };
 
         let mut took = PhaseDurations::default();
-        let ended = transaction(self, &*sink.sink, session, &dedupe_plan.new, &mut took).await;
+        let TransactionEnd { outcome, reusable_session } =
+            run_transaction(self, &*sink.sink, session, &dedupe_plan.new_ids, &mut took).await;
         self.took = took;
-        match ended {
-            (outcome, _) if outcome.is_stray_commit() => (self.stop_partitions(outcome).await, None),
-            (TransactionOutcome::Bad(refused), session) => {
-                (TransactionOutcome::Bad(dedupe_plan.certain(refused)), session)
+
+        if outcome.is_stray_commit() {
+            return TransactionEnd::without_session(self.stop_partitions(outcome).await);
+        }
+        let outcome = match outcome {
+            // A record may have been rejected only because it needs the row of a duplicate that was left out.
+            TransactionOutcome::Bad(rejected) => {
+                TransactionOutcome::Bad(dedupe_plan.keep_certainly_bad(rejected))
             }
-            ended => ended,
+            other => other,
+        };
+        TransactionEnd { outcome, reusable_session }
+    }
+
+    /// Ends the attempt before its transaction has begun, because the batch could not be encoded.
+    fn end_for_encoding_error(&self, error: SinkError, session: S::Session) -> TransactionEnd<S::Session> {
+        if are_unfetched(self.batch.parts()) {
+            return TransactionEnd::with_session(TransactionOutcome::SchemasMissing, session);
+        }
+
+        match error {
+            SinkError::Bad(records) => {
+                TransactionEnd::with_session(TransactionOutcome::Bad(records), session)
+            }
+            SinkError::Failed(failure) => {
+                TransactionEnd::without_session(TransactionOutcome::RolledBack(failure.context("encode")))
+            }
         }
     }
 
-    /// Stops all partitions of the transaction after a stray commit, and returns the outcome to report.
+    /// Stops all partitions of the transaction after a *stray commit*, in which custom code has ended the
+    /// transaction itself. Returns `outcome`, or the failure if a stop could not be stored.
     pub(super) async fn stop_partitions(&self, outcome: TransactionOutcome) -> TransactionOutcome {
         for step in &self.steps {
             let reason = stray_commit::reason(step.interval);
@@ -212,21 +266,24 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if encoding < LONG_ENCODE {
             return Ok(session);
         }
-        self.rested(session).await.ok_or_else(|| {
+
+        self.session_if_alive(session).await.ok_or_else(|| {
             let message = format!(
-                "encoding the batch took {} s, and the server closed the idle session meanwhile; lower batch.rows",
+                "encoding the batch took {} s, and the server closed the idle session meanwhile; \
+                 lower batch.rows",
                 encoding.as_secs()
             );
             Failure::new(Class::Timeout, message)
         })
     }
 
+    /// Returns the topics of the batch.
     pub(super) fn topics(&self) -> BTreeSet<String> {
         self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
     }
 
     /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
-    pub(super) async fn connected(
+    pub(super) async fn ensure_connected(
         &self,
         connection: Option<SinkConnection<S, K>>,
     ) -> Result<SinkConnection<S, K>, Failure> {
@@ -234,30 +291,33 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.session_for_open_sink(session).await?
         {
-            if !self.reread && topics.is_subset(&sink.topics) {
+            if !self.must_reopen_sink && topics.is_subset(&sink.topics) {
                 return Ok(SinkConnection { session, sink });
             }
 
+            // Keep the earlier topics, or batches of alternating topics would open the sink every time.
             topics.extend(sink.topics.iter().cloned());
-            let previous_sink = (!self.reread).then_some(&*sink.sink);
-            if let Ok(connection) = self.open(Some(session), previous_sink, &topics).await {
+            let previous_sink = if self.must_reopen_sink { None } else { Some(&*sink.sink) };
+            if let Ok(connection) = self.open_sink(session, previous_sink, &topics).await {
                 return Ok(connection);
             }
         }
 
-        match self.open(None, None, &topics).await {
-            // A missing table must not block the topics of other tables.
+        // There is no usable session, or the sink could not be opened on it.
+        match self.connect_and_open_sink(&topics).await {
+            // The missing table of an earlier topic must not block the topics of this batch.
             Err(failure) if failure.class == Class::SickObject && topics.len() > self.topics().len() => {
-                self.open(None, None, &self.topics()).await
+                self.connect_and_open_sink(&self.topics()).await
             }
-            answer => answer,
+            result => result,
         }
     }
 
-    /// Returns a session on which the open sink can continue. A built-in sink can use any session. A custom
-    /// sink may rely on what it has left in its own one, such as a temporary table.
+    /// Returns a session on which the open sink can continue. If this one is lost, a built-in sink gets a new
+    /// one. A custom sink gets `None`, because it may rely on the state of its session, such as a temporary
+    /// table, and has to be opened again.
     async fn session_for_open_sink(&self, session: S::Session) -> Result<Option<S::Session>, Failure> {
-        match self.rested(session).await {
+        match self.session_if_alive(session).await {
             None if K::is_built_in_on(&self.store) => self.connect().await.map(Some),
             session => Ok(session),
         }
@@ -265,32 +325,34 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     async fn connect(&self) -> Result<S::Session, Failure> {
         let connected = tokio::time::timeout(self.call_max, self.store.connect()).await;
-        connected.map_err(|_| connect_timeout())?.map_err(refused_while_running)
+        connected.map_err(|_| connect_timeout())?.map_err(as_transient_refusal)
     }
 
     /// Returns the session unless it has lost its connection since it was last used.
-    async fn rested(&self, session: S::Session) -> Option<S::Session> {
+    async fn session_if_alive(&self, session: S::Session) -> Option<S::Session> {
         tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
 
-    /// Opens the sink on this session, or on a new one. If `previous_sink` is given, the new sink may reuse what
-    /// that one knows.
-    async fn open(
+    async fn connect_and_open_sink(
         &self,
-        session: Option<S::Session>,
+        topics: &BTreeSet<String>,
+    ) -> Result<SinkConnection<S, K>, Failure> {
+        let session = self.connect().await?;
+        self.open_sink(session, None, topics).await
+    }
+
+    /// Opens a new instance of the sink. It may reuse the table definitions that `previous_sink` has read.
+    async fn open_sink(
+        &self,
+        session: S::Session,
         previous_sink: Option<&K>,
         topics: &BTreeSet<String>,
     ) -> Result<SinkConnection<S, K>, Failure> {
-        let session = match session {
-            Some(session) => session,
-            None => self.connect().await?,
-        };
-
         let opening = async {
-            let config = (self.config)().map_err(refused_while_running)?;
+            let config = (self.config)().map_err(as_transient_refusal)?;
             open_reusing::<S, K>(&self.store, session, previous_sink, config, topics)
                 .await
-                .map_err(object_error_while_running)
+                .map_err(as_table_failure)
         };
         let (session, sink) =
             tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())??;
@@ -298,7 +360,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         let sink = OpenedSink {
             sink: Arc::new(sink),
             topics: Arc::new(topics.clone()),
-            number: self.next_number,
+            number: self.next_sink_number,
             kind: K::kind_on(&self.store),
             is_built_in: K::is_built_in_on(&self.store),
         };
@@ -316,6 +378,7 @@ pub async fn open_on<S: Store, K: Sink<S>>(
     open_reusing(store, session, None, config, topics).await
 }
 
+/// Does the same as [`open_on`], but extends `previous_sink` if there is one.
 async fn open_reusing<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     session: S::Session,
@@ -333,6 +396,7 @@ async fn open_reusing<S: Store, K: Sink<S>>(
         None => K::open(config, &topics, &mut tx).await,
     };
     let session = store.rollback(tx).await;
+
     let sink = opened.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
         SinkError::Bad(_) => Failure::fatal("the connector reported bad records while it was being opened"),
@@ -349,16 +413,16 @@ fn connect_timeout() -> Failure {
 
 /// Turns a fatal connection failure into a transient one. A running sink waits when the server rejects it or
 /// a secret cannot be read, because both worked at startup.
-fn refused_while_running(failure: Failure) -> Failure {
+fn as_transient_refusal(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal => Failure { class: Class::Transient, refused: true, ..failure },
         _ => failure,
     }
 }
 
-/// Turns a failure that would prevent a start into `SickObject`. A running sink waits for the affected table,
-/// and other tables continue.
-fn object_error_while_running(failure: Failure) -> Failure {
+/// Turns a failure that would prevent a start into `SickObject`, the class for one unusable table. A running
+/// sink waits for that table, and other tables continue.
+fn as_table_failure(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal | Class::StaleCatalog | Class::BadRecord => {
             Failure { class: Class::SickObject, ..failure }

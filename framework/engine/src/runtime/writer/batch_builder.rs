@@ -1,5 +1,7 @@
-//! Collects the records that arrived since the last batch was closed. It has one slice builder per partition,
-//! and limits on rows and bytes.
+//! Collects the records that have arrived since the last batch was closed, and decides when to write them.
+//!
+//! A *slice* holds the records of one partition in one batch, and covers a range of offsets without a gap.
+//! When the batch is closed, each slice becomes a *part*, which the writer can later split without copying.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -11,33 +13,55 @@ use crate::model::settings::BatchLimits;
 use crate::runtime::writer::buffered::FirstRecordTime;
 use crate::runtime::writer::pacer::CommitPacer;
 
-/// The minimum time between transactions that only advance offsets and write no rows.
-const PROGRESS_EVERY: Duration = Duration::from_secs(1);
+/// The minimum time between transactions that only advance offsets and write no rows. They are needed
+/// when a partition ends in offsets without records, such as transaction markers.
+const EMPTY_COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timers count in whole milliseconds and fire about one millisecond late.
 const TIMER_STEP: Duration = Duration::from_millis(1);
 
+/// The offsets `from..to`, whose records were accepted but never reached their slice. This indicates a bug.
+#[derive(Debug)]
+pub(crate) struct Gap {
+    pub(crate) from: i64,
+    pub(crate) to: i64,
+}
+
+/// What the batch holds so far for one partition.
+pub(crate) struct CollectedRecords<'b> {
+    pub(crate) place: &'b TopicPartition,
+    pub(crate) count: usize,
+    pub(crate) first: Option<FirstRecordTime>,
+}
+
 /// Builds the next batch while the previous one commits.
 pub(crate) struct BatchBuilder {
     limits: BatchLimits,
+    /// Delays batches that are not full, so that small transactions do not follow each other too closely.
     pub(crate) pacer: CommitPacer,
     /// Whether compressed records count with their decompressed size.
-    inflates: bool,
+    counts_decompressed: bool,
+
+    /// One builder for each partition in the batch.
     builders: Vec<SliceBuilder>,
     /// The index of each partition's builder in `builders`.
     slots: HashMap<TopicPartition, usize>,
-    topics: HashSet<Arc<str>>,
     /// The index used for the previous record. Consecutive records usually belong to the same partition.
     last_slot: usize,
+    /// The topic names seen so far, which all `TopicPartition`s share.
+    topics: HashSet<Arc<str>>,
     /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
     /// so that they need not grow step by step.
     average_records: usize,
     average_bytes: usize,
+
+    /// The number of records in the batch, which the option `batch.rows` limits.
     rows: usize,
     bytes: usize,
-    first_record: Option<Instant>,
-    /// The earliest time for a transaction that only advances offsets. It starts in the past.
-    progress_from: Instant,
+    /// When the first record of the batch arrived.
+    first_record_at: Option<Instant>,
+    /// The earliest time for a transaction that only advances offsets. The first one need not wait.
+    empty_commit_allowed_at: Instant,
 }
 
 impl BatchBuilder {
@@ -45,7 +69,7 @@ impl BatchBuilder {
         Self {
             limits,
             pacer: CommitPacer::new(Duration::ZERO),
-            inflates: false,
+            counts_decompressed: false,
             builders: Vec::new(),
             slots: HashMap::new(),
             topics: HashSet::new(),
@@ -54,23 +78,23 @@ impl BatchBuilder {
             average_bytes: 0,
             rows: 0,
             bytes: 0,
-            first_record: None,
-            progress_from: Instant::now(),
+            first_record_at: None,
+            empty_commit_allowed_at: Instant::now(),
         }
     }
 
     /// Sets the minimum time between two batches that are not full.
-    pub(crate) fn paced(self, interval: Duration) -> Self {
+    pub(crate) fn with_interval(self, interval: Duration) -> Self {
         Self { pacer: CommitPacer::new(interval), ..self }
     }
 
-    /// Makes compressed frames of AWS Glue count with their decompressed size.
-    pub(crate) fn inflating(self, inflates: bool) -> Self {
-        Self { inflates, ..self }
+    /// Sets whether records that the AWS Glue serializer has compressed count with their decompressed size.
+    pub(crate) fn with_decompressed_sizes(self, counts_decompressed: bool) -> Self {
+        Self { counts_decompressed, ..self }
     }
 
     /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
-    pub(crate) fn place(&mut self, topic: &str, partition: i32) -> TopicPartition {
+    pub(crate) fn topic_partition(&mut self, topic: &str, partition: i32) -> TopicPartition {
         let name = match self.topics.get(topic) {
             Some(name) => Arc::clone(name),
             None => {
@@ -83,31 +107,37 @@ impl BatchBuilder {
     }
 
     /// Returns the builder of a partition. A new builder starts at offset `from`.
-    fn builder(&mut self, place: &TopicPartition, from: i64) -> &mut SliceBuilder {
+    fn builder_for(&mut self, place: &TopicPartition, from: i64) -> &mut SliceBuilder {
         if self.builders.get(self.last_slot).is_none_or(|builder| builder.place() != place) {
             self.last_slot = self.slots.get(place).copied().unwrap_or(self.builders.len());
         }
-        if self.last_slot == self.builders.len() {
+
+        let is_new_partition = self.last_slot == self.builders.len();
+        if is_new_partition {
             self.slots.insert(place.clone(), self.last_slot);
             let builder = SliceBuilder::new(place.clone(), from)
                 .with_capacity(self.average_records, self.average_bytes);
-            self.builders.push(builder.inflating(self.inflates));
+            self.builders.push(builder.inflating(self.counts_decompressed));
         }
+
         &mut self.builders[self.last_slot]
     }
 
-    /// Returns the builder of a partition, which must end at offset `from`. If it ends elsewhere, an accepted
-    /// record never reached it, and the error holds the offset at which it does end.
-    pub(crate) fn follow(&mut self, place: &TopicPartition, from: i64) -> Result<&mut SliceBuilder, i64> {
-        let builder = self.builder(place, from);
-        if builder.to() == from { Ok(builder) } else { Err(builder.to()) }
+    /// Returns the builder of a partition, or the gap if its slice does not end at `offset`.
+    pub(crate) fn builder_continuing_at(
+        &mut self,
+        place: &TopicPartition,
+        offset: i64,
+    ) -> Result<&mut SliceBuilder, Gap> {
+        let builder = self.builder_for(place, offset);
+        if builder.to() == offset { Ok(builder) } else { Err(Gap { from: builder.to(), to: offset }) }
     }
 
-    /// Counts a record that was pushed.
-    pub(crate) fn pushed(&mut self, bytes: usize, now: Instant) {
+    /// Counts a record that the caller has pushed into a slice builder.
+    pub(crate) fn count_record(&mut self, bytes: usize, now: Instant) {
         self.rows += 1;
         self.bytes += bytes;
-        self.first_record.get_or_insert(now);
+        self.first_record_at.get_or_insert(now);
     }
 
     /// Drops the collected records of a partition, and returns their number.
@@ -118,10 +148,11 @@ impl BatchBuilder {
         if let Some(moved) = self.builders.get(slot) {
             self.slots.insert(moved.place().clone(), slot);
         }
+
         self.rows -= builder.len();
         self.bytes = self.bytes.saturating_sub(builder.buffered_bytes());
         if self.rows == 0 {
-            self.first_record = None;
+            self.first_record_at = None;
         }
         builder.len()
     }
@@ -142,32 +173,34 @@ impl BatchBuilder {
 
     /// Returns when the batch should be written if no transaction is running, or `None` if there is nothing
     /// to write.
-    pub(crate) fn due(&self) -> Option<Instant> {
-        if let Some(first) = self.first_record {
-            return Some(if self.is_full() {
-                first
-            } else {
-                self.pacer.delay(first + self.limits.linger.saturating_sub(TIMER_STEP))
-            });
+    pub(crate) fn due_at(&self) -> Option<Instant> {
+        let Some(first_record_at) = self.first_record_at else {
+            let advances_offsets = !self.builders.iter().all(SliceBuilder::is_untouched);
+            return advances_offsets.then_some(self.empty_commit_allowed_at);
+        };
+        if self.is_full() {
+            return Some(first_record_at);
         }
-        if self.builders.iter().all(SliceBuilder::is_untouched) {
-            return None;
-        }
-        Some(self.progress_from)
+
+        let linger_ends_at = first_record_at + self.limits.linger.saturating_sub(TIMER_STEP);
+        Some(self.pacer.delay(linger_ends_at))
     }
 
     /// Closes the batch, and returns each partition's slice as one part.
     pub(crate) fn take_parts(&mut self, now: Instant) -> Vec<Part> {
         self.pacer.closed(now, self.is_full());
-        self.progress_from = now + PROGRESS_EVERY;
-        self.first_record = None;
-        let count = self.builders.len().max(1);
+        self.empty_commit_allowed_at = now + EMPTY_COMMIT_INTERVAL;
+
+        let partitions = self.builders.len().max(1);
         let bytes: usize = self.builders.iter().map(SliceBuilder::bytes).sum();
-        self.average_records = self.rows.div_ceil(count);
-        self.average_bytes = bytes.div_ceil(count);
+        self.average_records = self.rows.div_ceil(partitions);
+        self.average_bytes = bytes.div_ceil(partitions);
+
+        self.first_record_at = None;
         self.rows = 0;
         self.bytes = 0;
         self.slots.clear();
+
         let mut parts: Vec<Part> = self
             .builders
             .drain(..)
@@ -178,13 +211,11 @@ impl BatchBuilder {
         parts
     }
 
-    /// Iterates over the partitions, each with its number of collected records and the first of them.
-    pub(crate) fn collected(
-        &self,
-    ) -> impl Iterator<Item = (&TopicPartition, usize, Option<FirstRecordTime>)> {
+    /// Describes what the batch holds so far for each of its partitions.
+    pub(crate) fn collected_records(&self) -> impl Iterator<Item = CollectedRecords<'_>> {
         self.builders.iter().map(|builder| {
             let first = builder.first().map(|(from, timestamp)| FirstRecordTime { from, timestamp });
-            (builder.place(), builder.len(), first)
+            CollectedRecords { place: builder.place(), count: builder.len(), first }
         })
     }
 }
@@ -195,10 +226,10 @@ mod tests {
 
     /// Adds the records `from..to` of a partition.
     fn gather(batch_builder: &mut BatchBuilder, partition: i32, from: i64, to: i64) {
-        let place = batch_builder.place("t", partition);
+        let place = batch_builder.topic_partition("t", partition);
         for offset in from..to {
-            batch_builder.builder(&place, from).push(offset, None, None, None, Some(b"v"), []);
-            batch_builder.pushed(1, Instant::now());
+            batch_builder.builder_for(&place, from).push(offset, None, None, None, Some(b"v"), []);
+            batch_builder.count_record(1, Instant::now());
         }
     }
 
@@ -207,9 +238,13 @@ mod tests {
         let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
         let mut batch_builder = BatchBuilder::new(limits);
         gather(&mut batch_builder, 0, 0, 10);
-        let place = batch_builder.place("t", 0);
-        assert!(batch_builder.follow(&place, 10).is_ok());
-        assert_eq!(batch_builder.follow(&place, 20).err(), Some(10), "10 to 19 were taken");
+        let place = batch_builder.topic_partition("t", 0);
+        assert!(batch_builder.builder_continuing_at(&place, 10).is_ok());
+        assert_eq!(
+            batch_builder.builder_continuing_at(&place, 20).err().map(|gap| gap.from),
+            Some(10),
+            "10 to 19 were taken"
+        );
         assert_eq!(closed(&mut batch_builder), [(0, 0, 10, 10)], "what stands before them is whole");
     }
 
@@ -220,8 +255,8 @@ mod tests {
 
         for (inflates, inflated) in [(true, 10_000), (false, 0)] {
             let limits = BatchLimits { rows: 10, bytes: 1000, linger: Duration::ZERO };
-            let mut batch_builder = BatchBuilder::new(limits).inflating(inflates);
-            let slice = batch_builder.builder(&TopicPartition::new("t", 0), 0);
+            let mut batch_builder = BatchBuilder::new(limits).with_decompressed_sizes(inflates);
+            let slice = batch_builder.builder_for(&TopicPartition::new("t", 0), 0);
             slice.push(0, None, None, Some(&frame), Some(&frame), []);
             assert_eq!(slice.buffered_bytes(), 2 * frame.len() + inflated);
 
@@ -253,14 +288,14 @@ mod tests {
         let linger = Duration::from_millis(5);
         let mut batch_builder = BatchBuilder::new(BatchLimits { rows: 10, bytes: 100, linger });
         let first = Instant::now();
-        batch_builder.pushed(1, first);
-        assert_eq!(batch_builder.due().map(|due| due + TIMER_STEP), Some(first + linger));
+        batch_builder.count_record(1, first);
+        assert_eq!(batch_builder.due_at().map(|due| due + TIMER_STEP), Some(first + linger));
     }
 
     #[test]
     fn only_a_small_batch_that_closely_follows_another_one_waits() {
         let limits = BatchLimits { rows: 2, bytes: 100, linger: Duration::ZERO };
-        let mut batch_builder = BatchBuilder::new(limits).paced(Duration::from_millis(100));
+        let mut batch_builder = BatchBuilder::new(limits).with_interval(Duration::from_millis(100));
         let start = Instant::now();
         let at = |milliseconds| start + Duration::from_millis(milliseconds);
         for (case, arrival, records, due) in [
@@ -270,8 +305,8 @@ mod tests {
             ("the rest of a backlog", 111, 1, 111),
             ("after a quiet period", 250, 1, 250),
         ] {
-            (0..records).for_each(|_| batch_builder.pushed(1, at(arrival)));
-            assert_eq!(batch_builder.due(), Some(at(due)), "{case}");
+            (0..records).for_each(|_| batch_builder.count_record(1, at(arrival)));
+            assert_eq!(batch_builder.due_at(), Some(at(due)), "{case}");
             batch_builder.take_parts(at(due));
         }
     }
@@ -290,7 +325,7 @@ mod tests {
         let mut batch_builder = BatchBuilder::new(limits);
         gather(&mut batch_builder, 0, 5, 10);
         gather(&mut batch_builder, 1, 0, 4);
-        let place = batch_builder.place("t", 0);
+        let place = batch_builder.topic_partition("t", 0);
         assert_eq!(batch_builder.discard(&place), 5);
         assert!(!batch_builder.is_full());
         // The partition comes back at the offset where it was.

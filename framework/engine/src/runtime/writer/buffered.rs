@@ -185,8 +185,8 @@ impl BufferedCounts {
                 .or_default()
                 .add(part.read(), FirstRecordTime::from_part(part));
         }
-        for (place, records, first) in batch_builder.collected() {
-            all.entry(place.clone()).or_default().add(records, first);
+        for collected in batch_builder.collected_records() {
+            all.entry(collected.place.clone()).or_default().add(collected.count, collected.first);
         }
         for (place, firsts) in &self.known {
             all.entry(place.clone()).or_default().firsts.extend(firsts);
@@ -234,7 +234,7 @@ mod tests {
         let (mut buffered_counts, mut batch_builder) = (BufferedCounts::default(), batch_builder());
         buffered_counts.begin(&[part(5, &[7, 8])]);
         let ready = [part(9, &[9])];
-        batch_builder.follow(&place(), 10).unwrap().push(12, Some(120), None, None, None, []);
+        batch_builder.builder_continuing_at(&place(), 10).unwrap().push(12, Some(120), None, None, None, []);
         let all = held(&buffered_counts, &batch_builder, &ready);
         assert_eq!(all.records, 4);
         // Offsets 5 and 6 carry no record: the first at or after 5 is 7.

@@ -16,7 +16,7 @@ use crate::model::store::Store;
 use crate::model::suspicion::SuspectedCause;
 use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
 use crate::runtime::writer::state::{ExaminationFinding, OtherRecordsEvidence};
-use crate::runtime::writer::transaction::{TransactionOutcome, trial};
+use crate::runtime::writer::transaction::{TransactionOutcome, TrialEnd, run_trial};
 
 /// The number of transactions in one comparison. An error that strikes at random passes all of them with a
 /// probability of at most 1 in 65,536.
@@ -161,7 +161,9 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
         let SinkConnection { session, sink } = tokio::select! {
             biased;
             () = gate.withdrawn() => return Err(ExaminationAborted),
-            connected = self.attempt.connected(self.connection.take()) => connected.map_err(|_| ExaminationAborted)?,
+            result = self.attempt.ensure_connected(self.connection.take()) => {
+                result.map_err(|_| ExaminationAborted)?
+            }
         };
 
         self.attempt.sink = Some(sink.clone());
@@ -170,8 +172,8 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
             return Ok(SingleRecordResult::Irrelevant);
         }
 
-        let (result, session) = trial(&self.attempt, &*sink.sink, session).await;
-        self.connection = session.map(|session| SinkConnection { session, sink });
+        let TrialEnd { result, reusable_session } = run_trial(&self.attempt, &*sink.sink, session).await;
+        self.connection = reusable_session.map(|session| SinkConnection { session, sink });
         match result {
             Ok(topics) if topics.iter().any(|topic| topic.counts.records + topic.counts.deleted > 0) => {
                 Ok(SingleRecordResult::Written)

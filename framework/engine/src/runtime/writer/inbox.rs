@@ -12,7 +12,7 @@ use crate::model::sink::{Sink, Statements};
 use crate::model::store::Store;
 use crate::runtime::metrics::emit;
 use crate::runtime::writer::attempt::{OpenedSink, WriteAttempt};
-use crate::runtime::writer::transaction::{TransactionOutcome, abandon};
+use crate::runtime::writer::transaction::{TransactionEnd, TransactionOutcome, abandon_session};
 use crate::{Class, Failure};
 
 /// After a duplicate is found, this many batches look up their ids first. Duplicates come in runs, and a
@@ -48,26 +48,27 @@ impl DedupeState {
 }
 
 impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
-    pub(super) async fn without_duplicates(
+    /// Writes the batch without the records whose event id is stored already or occurs earlier in the batch.
+    pub(super) async fn write_without_duplicates(
         &mut self,
         inbox: &DedupeState,
         sink: &OpenedSink<K>,
         mut session: S::Session,
-    ) -> (TransactionOutcome, Option<S::Session>) {
+    ) -> TransactionEnd<S::Session> {
         let ids = match BatchEventIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
             Ok(ids) => ids,
-            Err(without) => return (TransactionOutcome::Bad(without), Some(session)),
+            Err(without) => return TransactionEnd::with_session(TransactionOutcome::Bad(without), session),
         };
 
         // A record that cannot be encoded never gets as far as inserting its id, yet it is not bad if it is a
         // duplicate. So an encoding error also requires a lookup.
-        let mut looks = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
+        let mut must_look_up = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
         for _ in 0..ROUNDS {
             let mut known = StoredEventIds::new();
-            if looks && !ids.0.is_empty() {
+            if must_look_up && !ids.0.is_empty() {
                 (known, session) = match self.look(session, &ids).await {
                     Ok(looked) => looked,
-                    Err(outcome) => return (outcome, None),
+                    Err(outcome) => return TransactionEnd::without_session(outcome),
                 };
             }
             if !known.is_empty() {
@@ -77,12 +78,18 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             let dedupe_plan = ids.sift(&known);
             self.batch.leave_out(&dedupe_plan.duplicates);
             match self.encode_and_write(sink, session, &dedupe_plan).await {
-                (TransactionOutcome::DuplicateId, Some(again)) => (session, looks) = (again, true),
+                TransactionEnd {
+                    outcome: TransactionOutcome::DuplicateId,
+                    reusable_session: Some(reused),
+                } => {
+                    session = reused;
+                    must_look_up = true;
+                }
                 ended => return ended,
             }
             emit::transaction(&inbox.group, "rolled_back");
         }
-        (TransactionOutcome::DuplicateId, Some(session))
+        TransactionEnd::with_session(TransactionOutcome::DuplicateId, session)
     }
 
     /// Looks up which ids are stored. It uses a separate transaction, so that no locks are held while the
@@ -99,7 +106,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             let lost = || Failure::new(Class::Transient, "the connection was lost");
             Ok((known, self.store.rollback(tx).await.ok_or_else(lost)?))
         };
-        let looked = self.call("event ids", looking).await.inspect_err(|_| drop(abandon(&self.store, id)))?;
-        looked.map_err(|failure| TransactionOutcome::RolledBack(inbox::of_the_table(failure)))
+        let looked =
+            self.call("event ids", looking).await.inspect_err(|_| abandon_session(&self.store, id))?;
+        looked.map_err(|failure| TransactionOutcome::RolledBack(inbox::as_inbox_table_failure(failure)))
     }
 }

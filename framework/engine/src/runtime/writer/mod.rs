@@ -1,6 +1,6 @@
 //! A writer, which writes any number of partitions over one connection, one transaction at a time.
 //!
-//! [`state`] makes the decisions and [`run`] carries them out. [`transaction`] is the only function that
+//! [`state`] makes the decisions and [`run`] carries them out. [`transaction`] is the only module that
 //! commits a transaction.
 
 mod attempt;

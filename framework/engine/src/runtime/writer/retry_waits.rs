@@ -12,6 +12,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::model::record::TopicPartition;
+use crate::model::suspicion::RetryLimit;
 use crate::util::back_off;
 
 /// The waits of a sink, at most one per partition.
@@ -28,12 +29,12 @@ struct RetryWait {
 }
 
 impl RetryWaits {
-    /// Notes an attempt at the first of the records that have been read, and returns whether it was the last.
-    pub(super) fn is_over(
+    /// Notes an attempt at the first of `records`, and returns whether that record has reached its limit.
+    pub(super) fn note_attempt(
         &self,
         place: &TopicPartition,
         records: Range<i64>,
-        (limit, code): (Duration, &'static str),
+        RetryLimit { duration: limit, code }: RetryLimit,
         now: Instant,
     ) -> bool {
         let offset = records.start;
@@ -99,7 +100,12 @@ mod tests {
         ] {
             let now = begin + Duration::from_secs(second);
             assert_eq!(
-                waits.is_over(&place, records, (Duration::from_secs(8), code), now),
+                waits.note_attempt(
+                    &place,
+                    records,
+                    RetryLimit { duration: Duration::from_secs(8), code },
+                    now
+                ),
                 expected,
                 "{why}"
             );

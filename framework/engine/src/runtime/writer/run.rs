@@ -1,6 +1,16 @@
 //! The writer's thread. It drains its Kafka queue, builds batches, and carries out the decisions of the state
 //! machine.
 //!
+//! To *drain* the queue is to move its records into the batch that is being built. A full batch is *closed*,
+//! and waits in the *backlog* while earlier ones are written. The state machine can start three kinds of
+//! task, and only one of them runs at a time:
+//! - An *attempt* tries to write a batch in one transaction.
+//! - An *examination* finds out whether a record causes an unexplained error. It writes single records in
+//!   transactions that are rolled back.
+//! - *Settling* reads the stored offsets to resolve a *commit in doubt*, whose COMMIT got no answer.
+//!
+//! The modules in `run/` add the other methods of [`WriterLoop`].
+//!
 //! Invariants: instructions are handled between two drains, when every polled record has been dispatched, so
 //! a record of an earlier assignment is never mistaken for one of a later assignment. A transaction runs as a
 //! separate task, and only its gate or its timeouts can interrupt it.
@@ -19,26 +29,24 @@ use std::time::{Duration, Instant};
 
 use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
-use tokio::task::JoinHandle;
-use tracing::Instrument;
+use tokio::task::{JoinError, JoinHandle};
 use uuid::Uuid;
 
 use self::thread::SharedInstant;
 pub(crate) use self::thread::{WriterHandle, start};
-use crate::clients::kafka::{ClaimNumber, QueueItem, RawRecord, WriterQueueReader};
+use crate::clients::kafka::{ClaimNumber, WriterQueueReader};
 use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::custom_sink::AfterCommitQueue;
-use crate::model::error::{BadRecord, Class, DataError, Failure, Reason};
+use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
-use crate::model::schemas::are_unfetched;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::sink::Sink;
-use crate::model::store::{Fence, Settled, Step, Store};
+use crate::model::store::{Fence, Settled, Store};
 use crate::runtime::memory::MemoryShare;
-use crate::runtime::metrics::emit::{self, OffsetGapCause, TopicMetricHandles};
-use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection, WriteAttempt};
+use crate::runtime::metrics::emit::TopicMetricHandles;
+use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection};
 use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
@@ -48,11 +56,8 @@ use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
 use crate::runtime::writer::retry_waits::RetryWaits;
 use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
-use crate::runtime::writer::state::{
-    DataErrorDescription, GiveUpReason, ReadInterruption, RecordAcceptance, SettleOutcome, WriterEffect,
-    WriterEvent, WriterReport, WriterState,
-};
-use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome};
+use crate::runtime::writer::state::{GiveUpReason, WriterEffect, WriterEvent, WriterReport, WriterState};
+use crate::runtime::writer::transaction::TransactionOutcome;
 use crate::util::back_off::back_off;
 
 /// The maximum number of items that the writer polls before it attends to anything else.
@@ -60,20 +65,22 @@ const DRAIN_MAX: usize = 512;
 /// The writer polls its queue at least this often, even without a wake-up.
 const TICK: Duration = Duration::from_millis(200);
 /// The initial back-off before a failed transaction is retried.
-const AGAIN_AFTER: Duration = Duration::from_millis(50);
+const FIRST_BACK_OFF: Duration = Duration::from_millis(50);
 
 /// A message from the supervisor to a writer.
 #[derive(Debug)]
 pub(crate) enum WriterInstruction {
-    /// Start writing a claimed partition at offset `start`. Records below `waited` have already waited for
-    /// the rows that their foreign keys refer to.
+    /// Start writing a claimed partition at offset `start`.
     HandOver {
         place: TopicPartition,
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
+        /// Whether the partition has failed before, and gets its own transactions until it has committed.
         is_isolated: bool,
+        /// Records below this offset have already waited for the rows that their foreign keys refer to.
         waited: i64,
+        /// Bad records before this offset are saved as dead letters, whatever the policy is.
         dead_letter_until: i64,
     },
     /// Stop writing a partition. With `finish`, a running transaction may complete first.
@@ -104,7 +111,8 @@ pub(crate) enum WriterMessage {
     Registry(Option<String>),
     /// The partition is about to stop at a bad record. Holds the missing schemas, if they are the cause.
     AwaitsSchemas { place: TopicPartition, schemas: Option<AwaitedSchemas> },
-    /// The writer is about to resolve a commit in doubt, and will write this token into its offset rows.
+    /// The writer is about to settle a commit in doubt. It will write this token into its offset rows, and
+    /// the supervisor must not mistake that for the claim of another process.
     SettleToken(Uuid),
     /// The sink cannot continue.
     Fatal(Failure),
@@ -114,15 +122,17 @@ pub(crate) enum WriterMessage {
 #[derive(Clone, Debug)]
 pub(crate) struct WriterSettings {
     pub(crate) batch: BatchLimits,
+    /// The minimum time between two batches that are not full.
     pub(crate) batch_interval: Duration,
     /// The writer stops draining its queue when its closed batches take this many bytes.
     pub(crate) ahead: usize,
-    /// The share of the process's memory, from which the limits in bytes follow while the writer runs.
+    /// The sink's share of the process's memory. As it changes, it replaces `ahead` and `batch.bytes`.
     pub(crate) share: Option<Arc<MemoryShare>>,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
     /// The option `timeout`, which limits each statement.
     pub(crate) timeout: Duration,
+    /// The name of the consumer group.
     pub(crate) group: Arc<str>,
     /// What to do with bad records.
     pub(crate) policy: OnBadRecord,
@@ -130,7 +140,9 @@ pub(crate) struct WriterSettings {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.
     pub(crate) bad_record_log: Arc<BadRecordLog>,
+    /// How long the records have waited for which a handler has asked for a retry.
     pub(crate) retry_waits: Arc<RetryWaits>,
+    /// Runs the work that custom code has registered for the time after its commit.
     pub(crate) after_commit: Arc<AfterCommitQueue>,
     /// Whether to report to the supervisor when the end of a partition is reached.
     pub(crate) reports_ends: bool,
@@ -139,44 +151,72 @@ pub(crate) struct WriterSettings {
     pub(crate) schemas: Schemas,
 }
 
-/// A kind of failure: its class, whether access was denied, and its SQLSTATE.
-type FailureKind = (Class, bool, Option<String>);
+/// What distinguishes one database failure from another in the log.
+#[derive(PartialEq)]
+struct FailureKind {
+    class: Class,
+    is_denied: bool,
+    sql_state: Option<String>,
+}
+
+/// A series of database failures without a commit between them.
+struct DatabaseOutage {
+    since: Instant,
+    logged_kinds: Vec<FailureKind>,
+}
+
+/// The batch of a commit in doubt. It goes into the metrics if it turns out to have committed.
+struct InDoubtBatch {
+    batch: Batch,
+    topic_counts: Box<[TopicCounts]>,
+}
 
 /// The state that a writer's thread owns.
 struct WriterLoop<S: Store, K: Sink<S>> {
+    /// The number of this writer among those of its sink.
     index: usize,
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     settings: WriterSettings,
+    /// Each message is sent with the writer's `index`.
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
+    /// The runtime for the writer's tasks, which do not run on its own thread.
     runtime: tokio::runtime::Handle,
     state: WriterState,
     /// Whether the last transaction was serializable, or locked the rows of several calls of a handler.
     expects_conflicts: bool,
+
     batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
     backlog: BatchBacklog,
-    /// The batch that is being started, with what is known about its encoding.
-    next: Option<Batch>,
-    attempt: Option<JoinHandle<EndedAttempt<S, K>>>,
-    examination: Option<JoinHandle<ExaminationResult<S, K>>>,
-    settle: Option<JoinHandle<Result<Vec<Settled>, Failure>>>,
+    /// A batch that may be encoded already. It is set only during a step of the state machine, and an attempt
+    /// that this step starts for the same parts takes it instead of encoding them again.
+    starting_batch: Option<Batch>,
+
+    attempt_task: Option<JoinHandle<EndedAttempt<S, K>>>,
+    examination_task: Option<JoinHandle<ExaminationResult<S, K>>>,
+    settle_task: Option<JoinHandle<Result<Vec<Settled>, Failure>>>,
+    /// Withdraws the running attempt or examination, unless COMMIT has been sent.
     gate: Arc<CommitGate>,
+
+    /// The connection, while no task is using it.
     connection: Option<SinkConnection<S, K>>,
+    /// The sink that the last attempt used. The next batch is encoded with it in advance.
     sink: Option<OpenedSink<K>>,
-    sinks_opened: u64,
+    /// The number that the last task was given for a sink that it opens. Each task gets a new one.
+    last_sink_number: u64,
     /// Whether the sink must be opened again on the current connection.
-    reread: bool,
-    /// The token that every attempt to resolve the current commit in doubt writes.
+    must_reopen_sink: bool,
+
+    /// The token that every try to settle the current commit in doubt writes.
     settle_token: Option<Uuid>,
-    /// The batch and counts of the transaction in doubt. They go into the metrics if it turns out to have
-    /// committed.
-    in_doubt_batch: Option<(Batch, Box<[TopicCounts]>)>,
-    wake_at: Option<Instant>,
+    in_doubt_batch: Option<InDoubtBatch>,
+    back_off_until: Option<Instant>,
+    /// Prolongs the back-off until the registry has delivered the schemas that the batch needs.
     schema_wait: Option<SchemaWait>,
-    /// When the current series of database failures began, and the kinds that have been logged.
-    database_failures: Option<(Instant, Vec<FailureKind>)>,
-    /// The number of commits that have had a conflict since the last one that succeeded.
+
+    database_outage: Option<DatabaseOutage>,
+    /// The number of conflicts with other transactions since the last commit.
     conflicts: u32,
     /// The message of the last failure that concerned a single table or other object.
     last_object_error: String,
@@ -184,37 +224,45 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     last_object_sql_state: Option<String>,
     /// The codes of the unexplained errors that have been logged.
     logged_errors: HashSet<String>,
-    /// Whether the log says that the size of transactions is limited.
-    is_limited: bool,
+    /// Whether the log currently says that the size of transactions is limited.
+    has_logged_size_limit: bool,
+
     /// The most bytes that were waiting to be written since the memory share was last read.
     peak_buffered_bytes: usize,
-    share_due: Instant,
+    /// When the memory share is to be read again.
+    next_share_update: Instant,
+    /// Counts the records that are read but not committed, for the supervisor.
     buffered_counts: BufferedCounts,
-    last_empty: SharedInstant,
-    meters: HashMap<Arc<str>, TopicMetricHandles>,
+    /// When the Kafka queue was last found empty. It shows the supervisor whether this writer keeps up.
+    queue_last_empty: SharedInstant,
+    topic_metrics: HashMap<Arc<str>, TopicMetricHandles>,
 }
 
 /// The event that woke the writer's loop.
 enum WriterWakeup<S: Store, K: Sink<S>> {
+    /// Holds `None` if the supervisor has closed the channel.
     Instruction(Option<WriterInstruction>),
-    Ended(Box<Result<EndedAttempt<S, K>, tokio::task::JoinError>>),
-    Examined(Box<Result<ExaminationResult<S, K>, tokio::task::JoinError>>),
-    Settled(Result<Result<Vec<Settled>, Failure>, tokio::task::JoinError>),
-    Queue,
-    Due,
+    AttemptEnded(Box<Result<EndedAttempt<S, K>, JoinError>>),
+    ExaminationEnded(Box<Result<ExaminationResult<S, K>, JoinError>>),
+    SettleEnded(Result<Result<Vec<Settled>, Failure>, JoinError>),
+    QueueReadable,
+    /// A deadline has passed, or the loop has only yielded between two drains.
+    Tick,
 }
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+    /// Runs the loop until the supervisor ends the writer. `heartbeat` shows it that the loop is not stuck.
     async fn run(
         mut self,
         mut queue: WriterQueueReader,
         mut instructions: UnboundedReceiver<WriterInstruction>,
         heartbeat: SharedInstant,
     ) {
-        let fd = match queue.readiness() {
-            Ok(fd) => fd,
+        let queue_fd = match queue.readiness() {
+            Ok(queue_fd) => queue_fd,
             Err(error) => {
-                return self.fatal(Failure::fatal(format!("a writer cannot wait for records: {error}")));
+                return self
+                    .report_fatal(Failure::fatal(format!("a writer cannot wait for records: {error}")));
             }
         };
 
@@ -222,87 +270,98 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         loop {
             heartbeat.tick();
             self.settings.bad_record_log.flush_if_ended(Instant::now());
-            let draining = may_have_records && self.may_drain();
-            match self.wait(&mut instructions, &fd, draining).await {
+
+            let is_draining = may_have_records && self.may_drain();
+            match self.next_wakeup(&mut instructions, &queue_fd, is_draining).await {
                 WriterWakeup::Instruction(Some(WriterInstruction::End) | None) => return,
-                WriterWakeup::Instruction(Some(instruction)) => self.instruct(instruction),
-                WriterWakeup::Ended(ended) => {
-                    self.inform_pacer((*ended).as_ref().ok());
-                    self.on_attempt_ended(*ended);
+                WriterWakeup::Instruction(Some(instruction)) => self.on_instruction(instruction),
+                WriterWakeup::AttemptEnded(result) => {
+                    self.inform_pacer(&result);
+                    self.on_attempt_ended(*result);
                 }
-                WriterWakeup::Examined(examined) => self.examined(*examined),
-                WriterWakeup::Settled(answer) => self.settled(answer),
-                WriterWakeup::Queue => {
+                WriterWakeup::ExaminationEnded(result) => self.on_examination_ended(*result),
+                WriterWakeup::SettleEnded(result) => self.on_settle_ended(result),
+                WriterWakeup::QueueReadable => {
                     queue.clear_wake();
                     may_have_records = true;
                 }
-                WriterWakeup::Due => {
+                WriterWakeup::Tick => {
                     // Poll the queue on every tick, in case a wake-up was lost.
                     may_have_records = true;
-                    self.due();
+                    self.end_back_off_if_due();
                 }
             }
 
             if may_have_records && self.may_drain() {
                 may_have_records = self.drain(&mut queue);
             }
-            self.follow_memory_share(&mut queue);
+            self.apply_memory_share(&mut queue);
             self.log_size_limit();
-            self.begin_next();
-            self.publish();
+            self.start_or_close_batch();
+            self.publish_buffered_counts();
         }
     }
 
     /// Waits for the next event. While there are records to drain it only yields, because even the shortest
     /// timer would sleep for a millisecond.
-    async fn wait(
+    async fn next_wakeup(
         &mut self,
         instructions: &mut UnboundedReceiver<WriterInstruction>,
-        fd: &AsyncFd<std::os::fd::OwnedFd>,
-        draining: bool,
+        queue_fd: &AsyncFd<std::os::fd::OwnedFd>,
+        is_draining: bool,
     ) -> WriterWakeup<S, K> {
-        let until = self.next_due();
+        let deadline = self.next_deadline();
         let may_drain = self.may_drain();
-        let Self { attempt, examination, settle, .. } = self;
 
         tokio::select! {
             biased;
             instruction = instructions.recv() => WriterWakeup::Instruction(instruction),
-            ended = join(attempt), if attempt.is_some() => WriterWakeup::Ended(Box::new(ended)),
-            examined = join(examination), if examination.is_some() => WriterWakeup::Examined(Box::new(examined)),
-            answer = join(settle), if settle.is_some() => WriterWakeup::Settled(answer),
-            ready = fd.readable(), if may_drain => {
+            result = join(&mut self.attempt_task), if self.attempt_task.is_some() => {
+                WriterWakeup::AttemptEnded(Box::new(result))
+            }
+            result = join(&mut self.examination_task), if self.examination_task.is_some() => {
+                WriterWakeup::ExaminationEnded(Box::new(result))
+            }
+            result = join(&mut self.settle_task), if self.settle_task.is_some() => {
+                WriterWakeup::SettleEnded(result)
+            }
+            ready = queue_fd.readable(), if may_drain => {
                 if let Ok(mut ready) = ready {
                     ready.clear_ready();
                 }
-                WriterWakeup::Queue
+                WriterWakeup::QueueReadable
             }
-            () = tokio::task::yield_now(), if draining => WriterWakeup::Due,
-            () = tokio::time::sleep_until(until.into()), if !draining => WriterWakeup::Due,
+            () = tokio::task::yield_now(), if is_draining => WriterWakeup::Tick,
+            () = tokio::time::sleep_until(deadline.into()), if !is_draining => WriterWakeup::Tick,
         }
     }
 
-    /// Tells the pacer how long the offsets took to advance, or that the attempt has lost its connection.
-    fn inform_pacer(&mut self, ended: Option<&EndedAttempt<S, K>>) {
+    /// Tells the pacer, which spaces out small transactions, how long the offsets took to advance, or that
+    /// the attempt has lost its connection.
+    fn inform_pacer(&mut self, result: &Result<EndedAttempt<S, K>, JoinError>) {
         let pacer = &mut self.batch_builder.pacer;
-        match ended {
-            Some((attempt, _, TransactionOutcome::Committed(_))) => pacer.advanced(attempt.took.advance),
-            Some((_, Some(_), _)) => {}
-            _ => pacer.disconnected(),
+        let Ok(ended) = result else { return pacer.disconnected() };
+
+        if matches!(ended.outcome, TransactionOutcome::Committed(_)) {
+            pacer.advanced(ended.attempt.took.advance);
+        } else if ended.connection.is_none() {
+            pacer.disconnected();
         }
     }
 
-    fn next_due(&self) -> Instant {
+    /// Returns the earliest of the next tick, the end of the back-off, and the time to write the batch.
+    fn next_deadline(&self) -> Instant {
         let tick = Instant::now() + TICK;
-        let batch = if self.state.is_idle() { self.batch_builder.due() } else { None };
-        [self.wake_at, batch].into_iter().flatten().fold(tick, Instant::min)
+        let batch_due_at = if self.state.is_idle() { self.batch_builder.due_at() } else { None };
+        [self.back_off_until, batch_due_at].into_iter().flatten().fold(tick, Instant::min)
     }
 
+    /// Returns whether there is room for more records.
     fn may_drain(&self) -> bool {
         self.backlog.may_drain() && !self.batch_builder.is_full()
     }
 
-    fn instruct(&mut self, instruction: WriterInstruction) {
+    fn on_instruction(&mut self, instruction: WriterInstruction) {
         match instruction {
             WriterInstruction::HandOver {
                 place,
@@ -314,7 +373,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 dead_letter_until,
             } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
-                self.meter(&place.topic);
+                self.metrics_for(&place.topic);
+
                 let partition = place.clone();
                 self.step(WriterEvent::HandedOver {
                     place,
@@ -322,7 +382,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     fence,
                     start,
                     is_isolated,
-                    waited,
+                    foreign_key_waited_until: waited,
                     dead_letter_until,
                 });
                 self.buffered_counts.hand_over(&partition);
@@ -330,69 +390,83 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             WriterInstruction::Release { place, claim, finish } => {
                 self.step(WriterEvent::Released { place, claim, finish })
             }
+            // `run` has already returned in this case.
             WriterInstruction::End => {}
         }
     }
 
     /// Ends a back-off whose time is up, unless the writer still waits for schemas.
-    fn due(&mut self) {
-        if self.wake_at.is_some_and(|at| at <= Instant::now()) {
-            self.wake_at = None;
-            if self.waits_for_schemas() {
-                self.wake_at = Some(Instant::now() + POLL_EVERY);
-            } else {
-                self.step(WriterEvent::BackedOff);
-            }
+    fn end_back_off_if_due(&mut self) {
+        let is_due = self.back_off_until.is_some_and(|until| until <= Instant::now());
+        if !is_due {
+            return;
+        }
+
+        self.poll_schema_wait();
+        if self.schema_wait.is_some() {
+            self.back_off_until = Some(Instant::now() + POLL_EVERY);
+        } else {
+            self.back_off_until = None;
+            self.step(WriterEvent::BackedOff);
         }
     }
 
-    fn waits_for_schemas(&mut self) -> bool {
-        let Some(wait) = &mut self.schema_wait else { return false };
+    /// Ends the wait for schemas if they have arrived, and keeps the supervisor informed about it.
+    fn poll_schema_wait(&mut self) {
+        let Some(wait) = &mut self.schema_wait else { return };
         match wait.poll(&self.settings.schemas) {
-            SchemaWaitStatus::Continues(None) => {}
-            SchemaWaitStatus::Continues(reason) => self.send_message(WriterMessage::Registry(reason)),
+            SchemaWaitStatus::Continues => {}
+            SchemaWaitStatus::ContinuesBecause(reason) => {
+                self.send_message(WriterMessage::Registry(Some(reason)))
+            }
             SchemaWaitStatus::Over => {
                 self.schema_wait = None;
                 self.send_message(WriterMessage::Registry(None));
             }
         }
-        self.schema_wait.is_some()
     }
 
     /// Closes the batch that was being built, and returns its parts.
-    fn take_parts(&mut self, now: Instant) -> Vec<Part> {
+    fn close_batch(&mut self, now: Instant) -> Vec<Part> {
         let parts = self.batch_builder.take_parts(now);
+        // Attach the schema cache to the parts, so that the sink can look up the schemas of their records.
         self.settings.schemas.serve(&parts);
         parts
     }
 
     /// Starts the next transaction if the writer is idle. Otherwise closes the current batch if it is full.
-    fn begin_next(&mut self) {
-        if !self.state.is_idle() {
-            if self.batch_builder.is_full() && self.backlog.may_drain() {
-                self.prepare();
-            }
-            return;
+    fn start_or_close_batch(&mut self) {
+        if self.state.is_idle() {
+            self.start_next_batch();
+        } else if self.batch_builder.is_full() && self.backlog.may_drain() {
+            self.close_batch_into_backlog();
         }
+    }
+
+    /// Starts writing the oldest batch of the backlog, or else the current batch if it is due.
+    fn start_next_batch(&mut self) {
         let now = Instant::now();
-        self.next = self.backlog.pop();
-        let parts = match &self.next {
+        self.starting_batch = self.backlog.pop();
+        let parts = match &self.starting_batch {
             Some(batch) => batch.parts().to_vec(),
-            None if self.batch_builder.due().is_some_and(|due| due <= now) => self.take_parts(now),
+            None if self.batch_builder.due_at().is_some_and(|due_at| due_at <= now) => self.close_batch(now),
             None => return,
         };
+
+        // Old measurements must not limit the size of this transaction.
         self.state.size.expire(now);
         self.buffered_counts.begin(&parts);
-        self.step(WriterEvent::Gathered { parts });
-        // If the prepared batch was not used, it belonged to partitions that have left this writer.
-        self.next = None;
+        self.step(WriterEvent::BatchClosed { parts });
+
+        // If no attempt has taken the batch, its parts were split or dropped, and its encoding is useless.
+        self.starting_batch = None;
         self.encode_ahead();
     }
 
     /// Closes the current batch and adds it to the backlog while earlier batches are being written.
-    fn prepare(&mut self) {
+    fn close_batch_into_backlog(&mut self) {
         let was_empty = self.backlog.front_mut().is_none();
-        let parts = self.take_parts(Instant::now());
+        let parts = self.close_batch(Instant::now());
         self.backlog.push(Batch::new(parts));
         if was_empty {
             self.encode_ahead();
@@ -407,15 +481,19 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    fn publish(&mut self) {
+    fn publish_buffered_counts(&mut self) {
         self.buffered_counts.publish(&self.batch_builder, self.backlog.parts());
     }
 
-    fn meter(&mut self, topic: &Arc<str>) -> &TopicMetricHandles {
+    /// Returns the metrics of a topic, and creates them on first use.
+    fn metrics_for(&mut self, topic: &Arc<str>) -> &TopicMetricHandles {
         let WriterSettings { group, policy, .. } = &self.settings;
-        self.meters.entry(Arc::clone(topic)).or_insert_with(|| TopicMetricHandles::new(group, topic, *policy))
+        self.topic_metrics
+            .entry(Arc::clone(topic))
+            .or_insert_with(|| TopicMetricHandles::new(group, topic, *policy))
     }
 
+    /// Passes an event to the state machine, and carries out its decisions.
     fn step(&mut self, event: WriterEvent) {
         for effect in self.state.step(event) {
             self.carry_out(effect);
@@ -431,15 +509,23 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.send_message(WriterMessage::Released { place, claim })
             }
             WriterEffect::Discard { place } => self.discard(&place),
-            WriterEffect::Run { parts, steps, suspected } => self.start_attempt(parts, steps, suspected),
+            WriterEffect::Run { parts, steps, has_reopened_sink } => {
+                self.start_attempt(parts, steps, has_reopened_sink)
+            }
             WriterEffect::Examine { parts, steps, queued } => self.start_examination(parts, steps, queued),
-            WriterEffect::Reopen => (self.connection, self.sink) = (None, None),
-            WriterEffect::Reread => (self.sink, self.reread) = (None, true),
+            WriterEffect::Reconnect => {
+                self.connection = None;
+                self.sink = None;
+            }
+            WriterEffect::ReopenSink => {
+                self.sink = None;
+                self.must_reopen_sink = true;
+            }
             WriterEffect::Withdraw => self.gate.withdraw(),
             WriterEffect::BackOff { attempts } => {
-                self.wake_at = Some(Instant::now() + back_off(AGAIN_AFTER, attempts))
+                self.back_off_until = Some(Instant::now() + back_off(FIRST_BACK_OFF, attempts))
             }
-            WriterEffect::Settle { steps } => self.settle(steps),
+            WriterEffect::Settle { steps } => self.start_settling(steps),
             WriterEffect::Verdict(verdict) => self.count_settled(verdict),
             WriterEffect::Report(report) => self.report(report),
         }
@@ -450,10 +536,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let _ = self.to_supervisor.send((self.index, message));
     }
 
-    fn fatal(&self, failure: Failure) {
+    fn report_fatal(&self, failure: Failure) {
         self.send_message(WriterMessage::Fatal(failure));
     }
 
+    /// Forwards a report of the state machine to the supervisor. The state machine does not know the text of
+    /// errors, so the reason for a failed table is sent first.
     fn report(&mut self, report: WriterReport) {
         match &report {
             WriterReport::Stored { place, offset, records, .. } => {
@@ -466,19 +554,23 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             _ => {}
         }
+
         self.send_message(WriterMessage::Report(report));
     }
 
+    /// Drops all records of a partition that wait to be written.
     fn discard(&mut self, place: &TopicPartition) {
         self.batch_builder.discard(place);
         self.backlog.discard(place);
         self.buffered_counts.discard(place);
-        self.schema_wait.iter_mut().for_each(|wait| wait.discard(place));
+        if let Some(wait) = &mut self.schema_wait {
+            wait.discard(place);
+        }
     }
 }
 
 /// Waits for a task to end. Without a task, it never returns.
-async fn join<T>(handle: &mut Option<JoinHandle<T>>) -> Result<T, tokio::task::JoinError> {
+async fn join<T>(handle: &mut Option<JoinHandle<T>>) -> Result<T, JoinError> {
     match handle {
         Some(handle) => handle.await,
         None => std::future::pending().await,

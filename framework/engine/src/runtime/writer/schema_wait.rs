@@ -22,9 +22,10 @@ pub(super) struct SchemaWait {
 
 pub(super) enum SchemaWaitStatus {
     Over,
-    /// The wait continues. The reason is included periodically, because partitions that were assigned or
-    /// received records in the meantime are blocked too.
-    Continues(Option<String>),
+    Continues,
+    /// The wait continues, and its reason must be reported. This recurs periodically, because partitions that
+    /// were assigned or received records in the meantime are blocked too.
+    ContinuesBecause(String),
 }
 
 impl SchemaWait {
@@ -48,13 +49,13 @@ impl SchemaWait {
                 return SchemaWaitStatus::Over;
             }
             FetchProgress::Pending(_) if self.since.elapsed() < USUAL => {
-                return SchemaWaitStatus::Continues(None);
+                return SchemaWaitStatus::Continues;
             }
             FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
         };
 
         if self.reported_at.is_some_and(|reported_at| reported_at.elapsed() < USUAL) {
-            return SchemaWaitStatus::Continues(None);
+            return SchemaWaitStatus::Continues;
         }
 
         if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
@@ -62,6 +63,6 @@ impl SchemaWait {
             self.logged.push(why.clone());
         }
         self.reported_at = Some(Instant::now());
-        SchemaWaitStatus::Continues(Some(why))
+        SchemaWaitStatus::ContinuesBecause(why)
     }
 }

@@ -2,10 +2,18 @@
 //! each outcome means.
 //!
 //! A *part* is a range of records from one partition, and a transaction writes one part for each of its
-//! partitions. Transactions wait in a queue, and only the first of them runs. One that fails is retried, split,
-//! or given up together with its partitions.
+//! partitions. Transactions wait in a queue, and only the first of them runs. One that fails is retried,
+//! split, or given up together with its partitions.
 //!
-//! The machine uses no clock, I/O or randomness. Time, tokens and everything else arrive as events. Its
+//! The supervisor *claims* a partition in the database and then *hands it over* to a writer. Each claim has a
+//! number, and writes a *fence* into the partition's offset row: a value that the row must still have when
+//! the offset is advanced. The partition leaves the writer when the supervisor *releases* it, or when the
+//! writer *gives it up* after a failure and reports it as [`WriterReport::Gone`].
+//!
+//! A commit is *in doubt* if COMMIT was sent and no answer arrived. To *settle* it is to resolve the doubt by
+//! reading the stored offsets.
+//!
+//! The machine uses no clock, I/O or randomness. Everything that it needs to know arrives as an event. Its
 //! invariants are:
 //! - A record is accepted only for a partition that was handed over and not released since, and only at or
 //!   above the partition's next offset.
@@ -48,7 +56,7 @@ use crate::model::store::{Fence, Settled, Step};
 
 /// After this many timeouts a transaction is considered too large and is halved. Its halves are split again
 /// at their first timeout.
-const OVERDUE_MAX: u32 = 2;
+const TIMEOUTS_BEFORE_SPLIT: u32 = 2;
 
 /// The writer's state for one partition that was handed over to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -66,12 +74,12 @@ struct WriterPartition {
     /// Whether records are accepted. A read error closes the partition until it is handed over again.
     is_open: bool,
     /// Why the partition was closed. This is reported once all records accepted before are committed.
-    broken: Option<ReadInterruption>,
+    interruption: Option<ReadInterruption>,
     /// Whether the partition gets its own transactions until it has committed once, because it failed before.
     is_isolated: bool,
 
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
-    waited: i64,
+    foreign_key_waited_until: i64,
     /// Bad records before this offset are saved as dead letters, whatever the policy is.
     dead_letter_until: i64,
     /// The series of bad records at the end of what has been committed.
@@ -91,13 +99,16 @@ pub(crate) struct WriterState {
     /// What the first of them is doing.
     phase: WriterPhase,
     /// The releases to acknowledge when the running transaction has ended.
-    leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
+    pending_releases: BTreeSet<(TopicPartition, ClaimNumber)>,
+    /// Limits the number of records in a transaction.
     pub(super) size: TransactionSize,
-    /// The bad records of the current batch that the database rejected after earlier, uncommitted records. If
-    /// those are dropped, these records are tried again.
-    provisional: BTreeSet<RecordPosition>,
-    /// The first partition whose uncommitted records were dropped since the last transaction began.
-    dropped: Option<TopicPartition>,
+    /// The records of the current batch that the database rejected after earlier, uncommitted records. An
+    /// earlier record may be the cause, for example by having the same key. If it is dropped, these records
+    /// are therefore tried again.
+    provisional_rejections: BTreeSet<RecordPosition>,
+    /// The lowest partition whose uncommitted records were dropped since the last transaction began. The
+    /// provisional rejections in the partitions that sort after it must be tried again.
+    first_dropped_partition: Option<TopicPartition>,
 }
 
 impl WriterState {
@@ -107,7 +118,7 @@ impl WriterState {
     }
 
     /// Sets the number of bad records at which a partition stops.
-    pub(crate) fn stopping_at(self, bad_records_max: Option<BadRecordsMax>) -> Self {
+    pub(crate) fn with_bad_records_max(self, bad_records_max: Option<BadRecordsMax>) -> Self {
         Self { bad_records_max, ..self }
     }
 
@@ -122,7 +133,7 @@ impl WriterState {
     }
 
     /// During a back-off, returns the parts that will be retried after it.
-    pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
+    pub(crate) fn parts_awaiting_retry(&self) -> Option<Vec<Part>> {
         if self.phase != WriterPhase::BackingOff {
             return None;
         }
@@ -134,7 +145,7 @@ impl WriterState {
 
     /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a part
     /// that begins with this record starts. Offsets can have gaps, so that may be lower than `offset`.
-    pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> RecordAcceptance {
+    pub(crate) fn accept_record(&mut self, place: &TopicPartition, offset: i64) -> RecordAcceptance {
         match self.partitions.get_mut(place) {
             Some(partition) if partition.is_open && offset >= partition.next_offset => {
                 let from = partition.next_offset;
@@ -146,9 +157,9 @@ impl WriterState {
         }
     }
 
-    /// Advances to `end`, the end of the partition, without a record. The result is as for
-    /// [`WriterState::take`].
-    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> RecordAcceptance {
+    /// Advances to `end`, the end of the partition, past offsets that have no record, such as transaction
+    /// markers. The result is as for [`WriterState::accept_record`].
+    pub(crate) fn advance_to_end(&mut self, place: &TopicPartition, end: i64) -> RecordAcceptance {
         match self.partitions.get_mut(place) {
             Some(partition) if partition.is_open && end > partition.next_offset => {
                 let from = partition.next_offset;
@@ -183,9 +194,10 @@ impl WriterState {
                 fence,
                 start,
                 is_isolated,
-                waited,
+                foreign_key_waited_until,
                 dead_letter_until,
             } => {
+                // The loop may still hold records that it collected under an earlier claim.
                 effects.push(WriterEffect::Discard { place: place.clone() });
                 effects.push(WriterEffect::AcknowledgeHandOver { place: place.clone(), claim });
 
@@ -196,9 +208,9 @@ impl WriterState {
                     queued_until: start,
                     next_offset: start,
                     is_open: true,
-                    broken: None,
+                    interruption: None,
                     is_isolated,
-                    waited,
+                    foreign_key_waited_until,
                     dead_letter_until,
                     streak: BadRecordStreak::default(),
                 };
@@ -208,7 +220,7 @@ impl WriterState {
                 self.release(&place, claim, finish, &mut effects)
             }
             WriterEvent::Broken { place, reason } => self.close_partition(place, reason, &mut effects),
-            WriterEvent::Gathered { parts } => self.queue_batch(parts, &mut effects),
+            WriterEvent::BatchClosed { parts } => self.queue_batch(parts, &mut effects),
 
             WriterEvent::BackedOff => {
                 // In any other phase, the back-off is obsolete.
@@ -216,16 +228,18 @@ impl WriterState {
                     self.start_next(&mut effects);
                 }
             }
-            WriterEvent::Settled { verdicts } => self.settled(&verdicts, &mut effects),
-            WriterEvent::SettleFailed => self.settle_failed(&mut effects),
-            outcome => self.outcome(outcome, &mut effects),
+            WriterEvent::Settled { verdicts } => self.on_settled(&verdicts, &mut effects),
+            WriterEvent::SettleFailed => self.on_settle_failed(&mut effects),
+
+            // Every other event says how the running transaction has ended.
+            outcome => self.on_outcome(outcome, &mut effects),
         }
 
         effects
     }
 
     /// Gives a partition back to the supervisor. If the running transaction writes it, the acknowledgement
-    /// waits for the end of that transaction, which is withdrawn unless it may `finish`.
+    /// waits for the end of that transaction, which is withdrawn (rolled back) unless it may `finish`.
     fn release(
         &mut self,
         place: &TopicPartition,
@@ -237,7 +251,7 @@ impl WriterState {
             self.partitions.remove(place);
             effects.push(WriterEffect::Discard { place: place.clone() });
         }
-        self.note_dropped(place);
+        self.note_dropped_records(place);
 
         let is_being_written = self.release_parts(place, claim);
         if !is_being_written {
@@ -246,7 +260,7 @@ impl WriterState {
             return;
         }
 
-        self.leaving.insert((place.clone(), claim));
+        self.pending_releases.insert((place.clone(), claim));
         if !finish {
             effects.push(WriterEffect::Withdraw);
         }
@@ -275,9 +289,9 @@ impl WriterState {
         is_being_written
     }
 
-    /// Stops accepting records of a partition. The records before a damaged batch are good and are committed
-    /// first, because they would otherwise be read and dropped forever. If the log itself has changed, the
-    /// records already read are dropped.
+    /// Stops accepting records of a partition. After a fetch error, such as a damaged Kafka batch, the
+    /// records already read are good. They are committed before the partition is given up, because they would
+    /// otherwise be read and dropped forever. For any other reason, the partition is given up at once.
     fn close_partition(
         &mut self,
         place: TopicPartition,
@@ -291,7 +305,7 @@ impl WriterState {
         partition.is_open = false;
 
         if reason == ReadInterruption::Error && partition.stored < partition.next_offset {
-            partition.broken = Some(reason);
+            partition.interruption = Some(reason);
             return;
         }
 
@@ -300,26 +314,35 @@ impl WriterState {
         effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
     }
 
-    /// Queues the parts of a new batch. They share one transaction, which runs first. Each isolated partition
-    /// gets a transaction of its own.
+    /// Queues the parts of a new batch. Each isolated partition gets a transaction of its own. The other
+    /// parts share one transaction, which runs first.
     fn queue_batch(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
         self.size.ceiling.begin_batch();
-        self.provisional.clear();
+        self.provisional_rejections.clear();
 
         let mut shared = Vec::new();
         let mut isolated = Vec::new();
         for mut part in parts {
             let Some(partition) = self.partitions.get_mut(part.topic_partition()) else { continue };
-            let WriterPartition { claim, fence, is_isolated, waited, queued_until, .. } = *partition;
+            let WriterPartition { claim, fence, is_isolated, foreign_key_waited_until, queued_until, .. } =
+                *partition;
             let Interval { from, to } = part.interval();
             partition.queued_until = to;
 
-            // A part beyond the dead-letter range is left unchanged, so that its earlier encoding stays valid.
+            // Only a part that begins below this offset is told about it, because a changed part has to be
+            // encoded again.
             if from < partition.dead_letter_until {
                 part.dead_letter_until(partition.dead_letter_until);
             }
 
-            let claimed = ClaimedPart { part, claim, fence, leave_reason: None, waited, released: false };
+            let claimed = ClaimedPart {
+                part,
+                claim,
+                fence,
+                leave_reason: None,
+                foreign_key_waited_until,
+                released: false,
+            };
             if from != queued_until {
                 let gap = ReadInterruption::Missing { from: queued_until, to: from };
                 self.give_up(claimed, GiveUpReason::Broken(gap), effects);
@@ -333,6 +356,7 @@ impl WriterState {
             }
         }
 
+        // The partition that was claimed first has waited longest.
         isolated.sort_by_key(|claimed| claimed.claim);
         self.queue.extend(isolated.into_iter().map(|claimed| PendingTransaction::new(vec![claimed])));
         if !shared.is_empty() {
@@ -346,14 +370,14 @@ impl WriterState {
     /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
     fn start_next(&mut self, effects: &mut Vec<WriterEffect>) {
         while self.queue.front().is_some_and(|transaction| transaction.parts.is_empty()) {
-            // All partitions of the waiting or doubtful transaction have left, so the next one starts from
-            // scratch.
+            // All partitions of this transaction have left, so there is nothing to retry or to settle.
             self.queue.pop_front();
             self.phase = WriterPhase::Idle;
         }
 
+        // A transaction in doubt must stay exactly as it was sent.
         if self.phase != WriterPhase::SettleBackingOff {
-            self.retract_after_dropped();
+            self.retry_provisional_rejections();
             self.apply_size_limit();
         }
 
@@ -369,19 +393,25 @@ impl WriterState {
         } else {
             self.phase = WriterPhase::Running;
             let parts = transaction.parts.iter().map(|claimed| claimed.part.clone()).collect();
-            effects.push(WriterEffect::Run { parts, steps, suspected: transaction.reopened });
+            effects.push(WriterEffect::Run {
+                parts,
+                steps,
+                has_reopened_sink: transaction.has_reopened_sink,
+            });
         }
     }
 
-    /// Cuts the next transaction down to the size limit.
+    /// Cuts the next transaction down to the number of records that `self.size` allows, and queues the rest.
     fn apply_size_limit(&mut self) {
         let Some(mut transaction) = self.queue.pop_front() else { return };
         let limit = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));
         let rest = transaction.split_off(limit);
-        if rest.is_some() && self.size.ceiling.records().is_some() {
+
+        if rest.is_some() && self.size_limit().is_some() {
             // Larger transactions have failed before, so one timeout is enough to halve this one.
-            transaction.overdue = transaction.overdue.max(OVERDUE_MAX - 1);
+            transaction.timeouts = transaction.timeouts.max(TIMEOUTS_BEFORE_SPLIT - 1);
         }
+
         self.requeue(transaction, rest);
     }
 

@@ -8,16 +8,17 @@ use crate::{Class, Sink, SinkError};
 
 impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Returns the connection once the sink's tables exist and have all columns that the batch needs.
-    pub(super) async fn with_tables(
+    pub(super) async fn create_or_alter_tables(
         &mut self,
         mut connection: SinkConnection<S, K>,
     ) -> Result<SinkConnection<S, K>, TransactionOutcome> {
         let mut rounds = TablePreparation::default();
         while !self.is_ready(&connection.sink, &mut rounds).await? {
             // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
-            (self.reread, self.batch.encoded_by) = (true, None);
+            self.batch.last_encoding = None;
+            self.must_reopen_sink = true;
             connection = self
-                .call("connect", self.connected(Some(connection)))
+                .call("connect", self.ensure_connected(Some(connection)))
                 .await?
                 .map_err(TransactionOutcome::RolledBack)?;
         }
@@ -35,7 +36,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             return Ok(true);
         }
 
-        let (is_new, topics) = (sink.number == self.next_number, self.topics());
+        let (is_new, topics) = (sink.number == self.next_sink_number, self.topics());
         // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
 

@@ -1,6 +1,10 @@
 //! Runs one transaction. It begins, advances the offsets, stores the event ids, writes the rows and the dead
 //! letters, lets the store check the transaction, and commits.
 //!
+//! The store's check is called the *guard*. It finds out whether the connector has ended the transaction or
+//! ignored an error. The writer can *withdraw* a transaction through its `CommitGate` until COMMIT is sent. A
+//! *session* is a database connection, and *event ids* are stored only by a sink that removes duplicates.
+//!
 //! Invariants: the offsets are advanced first, so that a stale owner stops before it writes and a new claim
 //! waits for the outcome. COMMIT is sent at most once. A transaction that does not commit is rolled back, or
 //! its connection is closed. Cancelling a statement ends its session.
@@ -21,6 +25,8 @@ use crate::runtime::writer::attempt::WriteAttempt;
 
 /// How long a rollback may take before its connection is closed instead.
 const ROLLBACK_MAX: Duration = Duration::from_secs(1);
+/// How long it may take to end an abandoned session from another connection.
+const END_SESSION_MAX: Duration = Duration::from_secs(10);
 
 /// How a transaction ended.
 #[derive(Debug)]
@@ -56,6 +62,29 @@ impl TransactionOutcome {
     }
 }
 
+/// The outcome of a transaction, and its session if the next transaction can use it.
+pub(super) struct TransactionEnd<Session> {
+    pub(super) outcome: TransactionOutcome,
+    pub(super) reusable_session: Option<Session>,
+}
+
+impl<Session> TransactionEnd<Session> {
+    pub(super) fn with_session(outcome: TransactionOutcome, session: Session) -> Self {
+        Self { outcome, reusable_session: Some(session) }
+    }
+
+    pub(super) fn without_session(outcome: TransactionOutcome) -> Self {
+        Self { outcome, reusable_session: None }
+    }
+}
+
+/// The result of [`run_trial`].
+pub(super) struct TrialEnd<Session> {
+    /// The record counts that would have been committed, or the outcome of a trial that has failed.
+    pub(super) result: Result<Vec<TopicCounts>, TransactionOutcome>,
+    pub(super) reusable_session: Option<Session>,
+}
+
 /// The duration of each phase of a transaction, for the metrics.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PhaseDurations {
@@ -76,227 +105,338 @@ impl PhaseDurations {
     }
 }
 
-/// Why a transaction ended before COMMIT, which decides whether its session can be reused.
-enum TransactionAbortReason {
-    /// A call failed, and the transaction can be rolled back.
-    Outcome(TransactionOutcome),
-    /// A call was cancelled while it was running, so the session is unusable.
-    Dropped(TransactionOutcome),
-    /// The failure came during or after the connector's write. The transaction is rolled back and the session
-    /// is closed, because it may hold a half-read response. The session is kept only if data was rejected
-    /// cleanly and the session still responds after the rollback.
-    Write(TransactionOutcome),
+/// How to end a transaction that cannot reach COMMIT. Each variant holds the outcome to report.
+enum Abort {
+    /// Roll back, and keep the session unless its server no longer accepts writes.
+    RollBack(TransactionOutcome),
+    /// Roll back and close the session, because a failed write may have left a half-read response in it. The
+    /// session is kept only after a [clean rejection](is_clean_rejection).
+    RollBackAndClose(TransactionOutcome),
+    /// Drop the session without a rollback, because a call was cancelled while it was running.
+    AbandonSession(TransactionOutcome),
 }
 
-/// Runs one transaction. Returns its outcome, and the session if that can be reused.
-pub(crate) async fn transaction<S: Store, K: Sink<S>>(
+/// Runs one transaction, and records the duration of its phases in `took`.
+pub(super) async fn run_transaction<S: Store, K: Sink<S>>(
     attempt: &WriteAttempt<S, K>,
     sink: &K,
     session: S::Session,
-    ids: &[EventIdEntry],
+    event_ids: &[EventIdEntry],
     took: &mut PhaseDurations,
-) -> (TransactionOutcome, Option<S::Session>) {
+) -> TransactionEnd<S::Session> {
     let store = &attempt.store;
-    let id = S::session_id(&session);
-    let mut tx = match attempt.call("BEGIN", begin_for(&**store, sink, session)).await {
-        Ok(Ok(tx)) => tx,
-        Ok(Err(failure)) => return (TransactionOutcome::RolledBack(failure.context("BEGIN")), None),
-        Err(outcome) => return (outcome, abandon(store, id)),
+    let session_id = S::session_id(&session);
+    let mut tx = match attempt.begin(sink, session, &session_id).await {
+        Ok(tx) => tx,
+        Err(outcome) => return TransactionEnd::without_session(outcome),
     };
 
-    let topic_counts = match attempt.body(sink, &mut tx, ids, took).await {
+    let topic_counts = match attempt.run_statements(sink, &mut tx, event_ids, took).await {
         Ok(topic_counts) => topic_counts,
-        Err(stop) => return end_early(store, tx, id, stop).await,
+        Err(abort) => return end_early(store, tx, session_id, abort).await,
     };
-    if !attempt.gate.pass() {
-        return (TransactionOutcome::Withdrawn, roll_back(store, tx).await);
+
+    let may_commit = attempt.gate.pass();
+    if !may_commit {
+        let reusable_session = roll_back(store, tx).await;
+        return TransactionEnd { outcome: TransactionOutcome::Withdrawn, reusable_session };
     }
 
-    let began = Instant::now();
-    let answer = tokio::time::timeout(attempt.call_max, store.commit(tx)).await;
-    took.commit = began.elapsed();
-    match answer {
-        Ok(Ok(session)) => (TransactionOutcome::Committed(topic_counts), Some(session)),
-        Ok(Err(CommitFailure::RolledBack(failure))) => (attempt.refused_commit(failure), None),
-        Ok(Err(CommitFailure::InDoubt(failure))) => {
-            (TransactionOutcome::InDoubt(failure.context("COMMIT"), Some(topic_counts.into())), None)
-        }
-        Err(_) => (
-            TransactionOutcome::InDoubt(no_answer("COMMIT", attempt.call_max), Some(topic_counts.into())),
-            None,
-        ),
-    }
+    attempt.commit(tx, topic_counts, took).await
 }
 
-/// Runs a transaction up to its COMMIT and rolls it back. Returns what it would have committed.
-pub(super) async fn trial<S: Store, K: Sink<S>>(
+/// Runs a transaction up to its COMMIT and rolls it back, to find out whether its records can be written.
+pub(super) async fn run_trial<S: Store, K: Sink<S>>(
     attempt: &WriteAttempt<S, K>,
     sink: &K,
     session: S::Session,
-) -> (Result<Vec<TopicCounts>, TransactionOutcome>, Option<S::Session>) {
+) -> TrialEnd<S::Session> {
     let store = &attempt.store;
-    let id = S::session_id(&session);
-    let mut tx = match attempt.call("BEGIN", begin_for(&**store, sink, session)).await {
-        Ok(Ok(tx)) => tx,
-        Ok(Err(failure)) => return (Err(TransactionOutcome::RolledBack(failure.context("BEGIN"))), None),
-        Err(outcome) => return (Err(outcome), abandon(store, id)),
+    let session_id = S::session_id(&session);
+    let mut tx = match attempt.begin(sink, session, &session_id).await {
+        Ok(tx) => tx,
+        Err(outcome) => return TrialEnd { result: Err(outcome), reusable_session: None },
     };
-    let mut took = PhaseDurations::default();
-    match attempt.body(sink, &mut tx, &[], &mut took).await {
-        Ok(topics) => (Ok(topics), roll_back(store, tx).await),
-        Err(stop) => {
-            let (outcome, session) = end_early(store, tx, id, stop).await;
+
+    let no_event_ids = &[];
+    match attempt.run_statements(sink, &mut tx, no_event_ids, &mut PhaseDurations::default()).await {
+        Ok(topic_counts) => {
+            TrialEnd { result: Ok(topic_counts), reusable_session: roll_back(store, tx).await }
+        }
+        Err(abort) => {
+            let TransactionEnd { outcome, reusable_session } = end_early(store, tx, session_id, abort).await;
             if outcome.is_stray_commit() {
-                return (Err(attempt.stop_partitions(outcome).await), None);
+                let outcome = attempt.stop_partitions(outcome).await;
+                return TrialEnd { result: Err(outcome), reusable_session: None };
             }
-            (Err(outcome), session)
+            TrialEnd { result: Err(outcome), reusable_session }
         }
     }
 }
 
-/// Ends a transaction that stopped before COMMIT. Returns the session if it can be used again.
+/// Ends a transaction before COMMIT, in the way that `abort` prescribes.
 async fn end_early<S: Store>(
     store: &Arc<S>,
     tx: S::Tx,
-    id: S::SessionId,
-    stop: TransactionAbortReason,
-) -> (TransactionOutcome, Option<S::Session>) {
-    match stop {
-        TransactionAbortReason::Outcome(outcome) => {
+    session_id: S::SessionId,
+    abort: Abort,
+) -> TransactionEnd<S::Session> {
+    match abort {
+        Abort::RollBack(outcome) => {
             let session = roll_back(store, tx).await;
-            // Drop the session of a server that no longer accepts writes. The next connection looks for a
-            // writable one.
-            let is_wrong_server = matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer);
-            (outcome, if is_wrong_server { None } else { session })
+            // The next connection looks for a server that accepts writes.
+            let reusable_session = if is_wrong_server(&outcome) { None } else { session };
+            TransactionEnd { outcome, reusable_session }
         }
-        TransactionAbortReason::Write(outcome) => {
-            let keeps_session = is_clean_rejection(&outcome);
+        Abort::RollBackAndClose(outcome) => {
             let session = roll_back(store, tx).await;
-            (outcome, if keeps_session { session } else { None })
+            let reusable_session = if is_clean_rejection(&outcome) { session } else { None };
+            TransactionEnd { outcome, reusable_session }
         }
-        TransactionAbortReason::Dropped(outcome) => {
+        Abort::AbandonSession(outcome) => {
             drop(tx);
-            (outcome, abandon(store, id))
+            abandon_session(store, session_id);
+            TransactionEnd::without_session(outcome)
         }
     }
 }
 
 impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+    /// Begins a transaction. If that fails, the session is lost.
+    async fn begin(
+        &self,
+        sink: &K,
+        session: S::Session,
+        session_id: &S::SessionId,
+    ) -> Result<S::Tx, TransactionOutcome> {
+        match self.call("BEGIN", begin_for(&*self.store, sink, session)).await {
+            Ok(result) => result.map_err(|failure| TransactionOutcome::RolledBack(failure.context("BEGIN"))),
+            Err(cancelled) => {
+                abandon_session(&self.store, session_id.clone());
+                Err(cancelled)
+            }
+        }
+    }
+
     /// Does everything between BEGIN and COMMIT, and returns the record counts of each topic.
-    async fn body(
+    async fn run_statements(
         &self,
         sink: &K,
         tx: &mut S::Tx,
-        ids: &[EventIdEntry],
+        event_ids: &[EventIdEntry],
         took: &mut PhaseDurations,
-    ) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
-        let began = Instant::now();
-        let matched = self
-            .call("advance", self.store.advance(tx, &self.steps))
-            .await
-            .map_err(TransactionAbortReason::Dropped)?;
-        took.advance = began.elapsed();
-        let matched = match matched {
-            Ok(matched) => matched,
-            Err(failure) if failure.class == Class::SickObject => return Err(self.contended(failure).await),
-            // No record is at fault if the offsets table rejects the update, for example through an added
-            // trigger or check.
-            Err(failure) if failure.class == Class::BadRecord => {
-                let failure = Failure { class: Class::SickObject, ..failure };
-                return Err(TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(
-                    failure.context("advance"),
-                )));
-            }
-            Err(failure) => {
-                return Err(TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(
-                    failure.context("advance"),
-                )));
-            }
-        };
-        if matched.len() != self.steps.len() || matched.contains(&false) {
-            return Err(TransactionAbortReason::Outcome(TransactionOutcome::NotMine(matched)));
-        }
-
-        let began = Instant::now();
-        self.note_ids(tx, ids).await?;
-        let written = self.call("write", sink.write(tx, &self.batch)).await;
-        took.write = began.elapsed();
-        let written = match written.map_err(TransactionAbortReason::Dropped)? {
-            _ if are_unfetched(self.batch.parts()) => {
-                return Err(TransactionAbortReason::Write(TransactionOutcome::SchemasMissing));
-            }
-            Ok(written) => written,
-            Err(SinkError::Bad(records)) => {
-                return Err(TransactionAbortReason::Write(TransactionOutcome::Bad(records)));
-            }
-            Err(SinkError::Failed(failure)) => return Err(self.failed_write(failure)),
-        };
-        self.keep_dead_letters(tx).await?;
-        took.write = began.elapsed();
-
-        let began = Instant::now();
-        let guarded =
-            self.call("guard", self.store.guard(tx)).await.map_err(TransactionAbortReason::Dropped)?;
-        took.guard = began.elapsed();
-        guarded.map_err(|mut failure| {
-            if !K::is_built_in_on(&self.store) {
-                failure = classify_guard_failure(failure, K::kind_on(&self.store));
-            }
-            // The connector may have committed a part of the batch, and would do so again.
-            if failure.class == Class::Fatal && !failure.has_cause(FailureCause::StrayCommit) {
-                failure = failure.with_source(FailureCause::UnsafeToRestart);
-            }
-            TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
-        })?;
+    ) -> Result<Vec<TopicCounts>, Abort> {
+        self.advance_offsets(tx, took).await?;
+        let written = self.write_rows(sink, tx, event_ids, took).await?;
+        self.run_guard(tx, took).await?;
         self.check_counts(&written)
     }
 
-    /// Decides how the transaction ends after the sink has returned a failure.
-    fn failed_write(&self, failure: Failure) -> TransactionAbortReason {
-        let failure = if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
-        let reason = if is_cancelled(&failure) {
-            TransactionAbortReason::Dropped
-        } else if self.batch.has_record_handler() && failure.session_alive && self.store.is_conflict(&failure)
-        {
-            // These conflicts are too frequent to open a new connection for each.
-            TransactionAbortReason::Outcome
-        } else {
-            TransactionAbortReason::Write
+    /// Advances the stored offset of every partition in the batch, which also locks their offset rows.
+    async fn advance_offsets(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
+        let began = Instant::now();
+        let advancing = self.store.advance(tx, &self.steps);
+        let result = self.call("advance", advancing).await.map_err(Abort::AbandonSession)?;
+        took.advance = began.elapsed();
+
+        let matched = match result {
+            Ok(matched) => matched,
+            Err(failure) => return Err(Abort::RollBack(self.outcome_of_failed_advance(failure).await)),
         };
-        reason(TransactionOutcome::RolledBack(self.during("write", failure)))
+        if matched.len() != self.steps.len() || matched.contains(&false) {
+            return Err(Abort::RollBack(TransactionOutcome::NotMine(matched)));
+        }
+        Ok(())
+    }
+
+    async fn outcome_of_failed_advance(&self, failure: Failure) -> TransactionOutcome {
+        match failure.class {
+            // The offsets table is locked, missing or not permitted.
+            Class::SickObject => self.look_for_locked_offsets(failure).await,
+            // No record is at fault if the offsets table rejects the update, for example through an added
+            // trigger or check.
+            Class::BadRecord => {
+                let failure = Failure { class: Class::SickObject, ..failure };
+                TransactionOutcome::RolledBack(failure.context("advance"))
+            }
+            _ => TransactionOutcome::RolledBack(failure.context("advance")),
+        }
+    }
+
+    /// Finds the locked offset rows from outside the transaction, so that the other partitions can continue.
+    /// If no lock has caused the failure, as with a missing privilege, it is reported as a transient one.
+    async fn look_for_locked_offsets(&self, failure: Failure) -> TransactionOutcome {
+        match self.call("looking for locks", self.store.locked(&self.steps)).await {
+            Ok(Ok(locked)) if !locked.is_empty() || self.store.is_conflict(&failure) => {
+                TransactionOutcome::Contended(locked)
+            }
+            Err(TransactionOutcome::Withdrawn) => TransactionOutcome::Withdrawn,
+            _ => TransactionOutcome::RolledBack(Failure {
+                class: Class::Transient,
+                ..failure.context("advance")
+            }),
+        }
+    }
+
+    /// Writes the event ids, the sink's rows and the dead letters. Returns what the sink says it has written.
+    async fn write_rows(
+        &self,
+        sink: &K,
+        tx: &mut S::Tx,
+        event_ids: &[EventIdEntry],
+        took: &mut PhaseDurations,
+    ) -> Result<Written, Abort> {
+        let began = Instant::now();
+        self.store_event_ids(tx, event_ids).await?;
+        let call_result = self.call("write", sink.write(tx, &self.batch)).await;
+        // The duration is also needed if the write has failed or timed out.
+        took.write = began.elapsed();
+        let result = call_result.map_err(Abort::AbandonSession)?;
+
+        // If the sink has looked up a schema that is not fetched yet, even its success cannot be trusted.
+        if are_unfetched(self.batch.parts()) {
+            return Err(Abort::RollBackAndClose(TransactionOutcome::SchemasMissing));
+        }
+        let written = result.map_err(|error| match error {
+            SinkError::Bad(records) => Abort::RollBackAndClose(TransactionOutcome::Bad(records)),
+            SinkError::Failed(failure) => self.abort_for_failed_write(failure),
+        })?;
+
+        self.store_dead_letters(tx).await?;
+        took.write = began.elapsed();
+        Ok(written)
     }
 
     /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a
     /// writer that waits for an id holds no lock on a target row.
-    async fn note_ids(&self, tx: &mut S::Tx, ids: &[EventIdEntry]) -> Result<(), TransactionAbortReason> {
-        if ids.is_empty() {
+    async fn store_event_ids(&self, tx: &mut S::Tx, event_ids: &[EventIdEntry]) -> Result<(), Abort> {
+        if event_ids.is_empty() {
             return Ok(());
         }
-        let noting = async { inbox::of(&*self.store)?.note(tx, ids).await };
-        match self.call("event ids", noting).await.map_err(TransactionAbortReason::Dropped)? {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(TransactionAbortReason::Outcome(TransactionOutcome::DuplicateId)),
-            Err(failure) => Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(
-                inbox::of_the_table(failure),
-            ))),
-        }
+
+        let storing = async { inbox::of(&*self.store)?.note(tx, event_ids).await };
+        let result = self.call("event ids", storing).await.map_err(Abort::AbandonSession)?;
+        let are_all_new = result.map_err(|failure| {
+            Abort::RollBackAndClose(TransactionOutcome::RolledBack(inbox::as_inbox_table_failure(failure)))
+        })?;
+
+        if are_all_new { Ok(()) } else { Err(Abort::RollBack(TransactionOutcome::DuplicateId)) }
     }
 
-    /// Returns the outcome of a COMMIT that the store has refused.
-    fn refused_commit(&self, failure: Failure) -> TransactionOutcome {
+    /// Decides how the transaction ends after the sink has returned a failure.
+    fn abort_for_failed_write(&self, failure: Failure) -> Abort {
+        let failure = if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
+        let rolled_back = |failure| TransactionOutcome::RolledBack(self.with_phase("write", failure));
+
+        if is_cancelled(&failure) {
+            return Abort::AbandonSession(rolled_back(failure));
+        }
+        // Handlers often conflict with their application, too often to open a new connection each time.
+        if self.batch.has_record_handler() && failure.session_alive && self.store.is_conflict(&failure) {
+            return Abort::RollBack(rolled_back(failure));
+        }
+        Abort::RollBackAndClose(rolled_back(failure))
+    }
+
+    /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
+    /// do so is never blamed on a record.
+    async fn store_dead_letters(&self, tx: &mut S::Tx) -> Result<(), Abort> {
+        let letters = self.batch.dead_letters_under(self.policy);
+        if letters.is_empty() {
+            return Ok(());
+        }
+
+        if let Some(size_limit) = self.store.letter_room(tx) {
+            let too_large: Vec<BadRecord> =
+                letters.iter().filter_map(|letter| letter.error_if_exceeds(&size_limit)).collect();
+            if !too_large.is_empty() {
+                return Err(Abort::RollBackAndClose(TransactionOutcome::DeadLetterTooLarge(too_large)));
+            }
+        }
+
+        let storing = self.store.dead_letters(tx, &letters);
+        let result = self.call("dead letters", storing).await.map_err(Abort::AbandonSession)?;
+        result.map_err(|failure| {
+            let class = match failure.class {
+                Class::BadRecord | Class::StaleCatalog => Class::SickObject,
+                class => class,
+            };
+            let failure = Failure { class, ..failure.context("dead letters") };
+            Abort::RollBackAndClose(TransactionOutcome::RolledBack(failure))
+        })
+    }
+
+    /// Lets the store check that the connector has left the transaction intact.
+    async fn run_guard(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
+        let began = Instant::now();
+        let result = self.call("guard", self.store.guard(tx)).await.map_err(Abort::AbandonSession)?;
+        took.guard = began.elapsed();
+        let Err(mut failure) = result else { return Ok(()) };
+
+        if !K::is_built_in_on(&self.store) {
+            failure = classify_guard_failure(failure, K::kind_on(&self.store));
+        }
+        // The connector may have committed a part of the batch, and would do so again after a restart. A
+        // stray commit is exempt, because its partitions are stored as stopped.
+        if failure.class == Class::Fatal && !failure.has_cause(FailureCause::StrayCommit) {
+            failure = failure.with_source(FailureCause::UnsafeToRestart);
+        }
+        Err(Abort::RollBackAndClose(TransactionOutcome::RolledBack(self.with_phase("guard", failure))))
+    }
+
+    /// Checks that every record that was read is accounted for, and returns the counts.
+    fn check_counts(&self, written: &Written) -> Result<Vec<TopicCounts>, Abort> {
+        written.reconcile(&self.batch, self.policy).map_err(|difference| {
+            let message = format!(
+                "the record counts do not add up: the connector {:?} {difference}. Its write method must \
+                 count each record once",
+                K::kind_on(&self.store)
+            );
+            Abort::RollBackAndClose(TransactionOutcome::RolledBack(Failure::fatal(message)))
+        })
+    }
+
+    /// Sends COMMIT. It does not use [`Self::call`], because the transaction can no longer be withdrawn.
+    async fn commit(
+        &self,
+        tx: S::Tx,
+        topic_counts: Vec<TopicCounts>,
+        took: &mut PhaseDurations,
+    ) -> TransactionEnd<S::Session> {
+        let began = Instant::now();
+        let answer = tokio::time::timeout(self.call_max, self.store.commit(tx)).await;
+        took.commit = began.elapsed();
+
+        let outcome = match answer {
+            Ok(Ok(session)) => {
+                return TransactionEnd::with_session(TransactionOutcome::Committed(topic_counts), session);
+            }
+            Ok(Err(CommitFailure::RolledBack(failure))) => self.outcome_of_refused_commit(failure),
+            Ok(Err(CommitFailure::InDoubt(failure))) => {
+                TransactionOutcome::InDoubt(failure.context("COMMIT"), Some(topic_counts.into()))
+            }
+            Err(_timeout) => TransactionOutcome::InDoubt(
+                timeout_failure("COMMIT", self.call_max),
+                Some(topic_counts.into()),
+            ),
+        };
+        TransactionEnd::without_session(outcome)
+    }
+
+    /// Interprets a refused COMMIT. Some stores detect a lost partition or a bad record only at this point.
+    fn outcome_of_refused_commit(&self, failure: Failure) -> TransactionOutcome {
         match failure.commit_refusal() {
             Some(CommitRefusal::Fenced(lost)) if self.steps.iter().any(|step| lost.contains(&step.place)) => {
-                TransactionOutcome::NotMine(
-                    self.steps.iter().map(|step| !lost.contains(&step.place)).collect(),
-                )
+                let matched = self.steps.iter().map(|step| !lost.contains(&step.place)).collect();
+                TransactionOutcome::NotMine(matched)
             }
             Some(CommitRefusal::Bad(records)) => TransactionOutcome::Bad(records.clone()),
-            _ => TransactionOutcome::RolledBack(self.during("COMMIT", failure)),
+            _ => TransactionOutcome::RolledBack(self.with_phase("COMMIT", failure)),
         }
     }
 
-    /// Adds the phase to a failure from writing records. A fatal one also names the connector.
-    fn during(&self, phase: &str, failure: Failure) -> Failure {
+    /// Marks a failure as one from writing records, and adds the phase. A fatal one also names the connector.
+    fn with_phase(&self, phase: &str, failure: Failure) -> Failure {
         let failure = failure.caused_by_writing();
         match failure.class {
             Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::kind_on(&self.store))),
@@ -304,66 +444,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         }
     }
 
-    /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
-    /// do so is never blamed on a record.
-    async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), TransactionAbortReason> {
-        let letters = self.batch.dead_letters_under(self.policy);
-        if letters.is_empty() {
-            return Ok(());
-        }
-
-        if let Some(limit) = self.store.letter_room(tx) {
-            let too_large: Vec<BadRecord> =
-                letters.iter().filter_map(|letter| letter.beyond(&limit)).collect();
-            if !too_large.is_empty() {
-                return Err(TransactionAbortReason::Write(TransactionOutcome::DeadLetterTooLarge(too_large)));
-            }
-        }
-
-        let kept = self.store.dead_letters(tx, &letters);
-        let kept = self.call("dead letters", kept).await.map_err(TransactionAbortReason::Dropped)?;
-        kept.map_err(|failure| {
-            let class = match failure.class {
-                Class::BadRecord | Class::StaleCatalog => Class::SickObject,
-                class => class,
-            };
-            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Failure {
-                class,
-                ..failure.context("dead letters")
-            }))
-        })
-    }
-
-    /// Checks that every record that was read is accounted for, and returns the counts.
-    fn check_counts(&self, written: &Written) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
-        written.reconcile(&self.batch, self.policy).map_err(|difference| {
-            let message = format!(
-                "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
-                K::kind_on(&self.store)
-            );
-            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Failure::fatal(message)))
-        })
-    }
-
-    /// Handles a lock timeout on the offset rows. It finds the locked rows from outside the transaction, so
-    /// that the other partitions can continue. Any other failure, such as a missing privilege, is reported.
-    async fn contended(&self, failure: Failure) -> TransactionAbortReason {
-        match self.call("looking for locks", self.store.locked(&self.steps)).await {
-            Ok(Ok(locked)) if !locked.is_empty() || self.store.is_conflict(&failure) => {
-                TransactionAbortReason::Outcome(TransactionOutcome::Contended(locked))
-            }
-            Err(TransactionOutcome::Withdrawn) => {
-                TransactionAbortReason::Outcome(TransactionOutcome::Withdrawn)
-            }
-            _ => TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(Failure {
-                class: Class::Transient,
-                ..failure.context("advance")
-            })),
-        }
-    }
-
-    /// Runs a call until it completes, times out or is withdrawn. A timeout or withdrawal cancels the call,
-    /// which makes the session unusable.
+    /// Runs a call until it completes, times out or is withdrawn. `Ok` holds the call's own result, even if
+    /// that is an error. `Err` means that the call was cancelled, which makes the session unusable.
     pub(super) async fn call<T>(
         &self,
         name: &'static str,
@@ -372,11 +454,16 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         tokio::select! {
             biased;
             answer = tokio::time::timeout(self.call_max, call) => {
-                answer.map_err(|_| TransactionOutcome::RolledBack(no_answer(name, self.call_max)))
+                answer.map_err(|_| TransactionOutcome::RolledBack(timeout_failure(name, self.call_max)))
             }
             () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
         }
     }
+}
+
+/// Returns whether the server no longer accepts writes, as after a failover.
+fn is_wrong_server(outcome: &TransactionOutcome) -> bool {
+    matches!(outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer)
 }
 
 /// Returns whether the server or connector rejected data and the response was read completely. This happens
@@ -385,32 +472,32 @@ fn is_clean_rejection(outcome: &TransactionOutcome) -> bool {
     match outcome {
         TransactionOutcome::Bad(_) => true,
         TransactionOutcome::RolledBack(failure) => {
-            failure.session_alive && (failure.class == Class::BadRecord || failure.suspicion().is_some())
+            let may_be_about_a_record = failure.class == Class::BadRecord || failure.suspicion().is_some();
+            failure.session_alive && may_be_about_a_record
         }
         _ => false,
     }
 }
 
-fn no_answer(name: &str, after: Duration) -> Failure {
+fn timeout_failure(name: &str, after: Duration) -> Failure {
     Failure::new(Class::Timeout, format!("{name}: no answer within {} s", after.as_secs()))
 }
 
+/// Rolls back, and returns the session if that has succeeded in time.
 async fn roll_back<S: Store>(store: &Arc<S>, tx: S::Tx) -> Option<S::Session> {
     tokio::time::timeout(ROLLBACK_MAX, store.rollback(tx)).await.unwrap_or(None)
 }
 
 /// Ends a session from another connection, in the background. A session that was dropped in the middle of a
-/// statement may otherwise keep running on the server and hold its locks. Always returns `None`, as the session
-/// that is left for the caller.
-pub(super) fn abandon<S: Store>(store: &Arc<S>, id: S::SessionId) -> Option<S::Session> {
+/// statement may otherwise keep running on the server and hold its locks.
+pub(super) fn abandon_session<S: Store>(store: &Arc<S>, session_id: S::SessionId) {
     let store = Arc::clone(store);
     tokio::spawn(async move {
-        let ended = tokio::time::timeout(Duration::from_secs(10), store.end_session(id)).await;
+        let ended = tokio::time::timeout(END_SESSION_MAX, store.end_session(session_id)).await;
         if !matches!(ended, Ok(Ok(_))) {
             tracing::debug!("an abandoned session could not be ended; its own timeouts will");
         }
     });
-    None
 }
 
 #[cfg(test)]

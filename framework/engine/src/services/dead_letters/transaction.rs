@@ -121,8 +121,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let Some(dedupe) = self.dedupe else { return Ok(DedupePlan::default()) };
         let ids = BatchEventIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
         let mut tx = self.begin(Statements::Known).await?;
-        let known =
-            self.timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0)).await.map_err(inbox::of_the_table)?;
+        let known = self
+            .timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0))
+            .await
+            .map_err(inbox::as_inbox_table_failure)?;
         self.roll_back(tx).await?;
         Ok(ids.sift(&known))
     }
@@ -196,7 +198,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         match &written {
             Ok(true) => {
                 self.commit(tx, offsets).await.map_err(|failure| match failure.commit_refusal() {
-                    Some(CommitRefusal::Bad(records)) => SinkError::Bad(dedupe_plan.certain(records.clone())),
+                    Some(CommitRefusal::Bad(records)) => {
+                        SinkError::Bad(dedupe_plan.keep_certainly_bad(records.clone()))
+                    }
                     _ => failure.into(),
                 })?;
                 pass.history.replays += 1;
@@ -275,17 +279,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         batch: &Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<(), SinkError> {
-        if !dedupe_plan.new.is_empty() {
-            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &dedupe_plan.new)).await;
-            if !noted.map_err(inbox::of_the_table)? {
-                return Err(inbox::overtaken().into());
+        if !dedupe_plan.new_ids.is_empty() {
+            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &dedupe_plan.new_ids)).await;
+            if !noted.map_err(inbox::as_inbox_table_failure)? {
+                return Err(inbox::duplicate_id_failure().into());
             }
         }
 
         let calls = CallSupervisor::of_connector(K::KIND, self.settings.timeout);
         let write = calls.write(sink, tx, batch);
         let written = self.timed(write).await.map_err(|error| match error {
-            SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.certain(refused)),
+            SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.keep_certainly_bad(refused)),
             SinkError::Failed(failure) => as_data_error(classify_missing_row(failure)).into(),
         })?;
 

@@ -1,30 +1,50 @@
 //! Starts the tasks that write a batch or settle a commit in doubt.
 
-use super::*;
+use std::sync::Arc;
+
+use tokio::task::JoinError;
+use tracing::Instrument;
+use uuid::Uuid;
+
+use super::{WriterLoop, WriterMessage};
+use crate::model::batch::{Batch, Part};
+use crate::model::error::{Class, Failure};
+use crate::model::sink::Sink;
+use crate::model::store::{Settled, Step, Store};
+use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
+use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::state::WriterEvent;
+use crate::runtime::writer::transaction::PhaseDurations;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
-    pub(super) fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, suspected: bool) {
+    pub(super) fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, has_reopened_sink: bool) {
         self.buffered_counts.run(&parts);
         // Any earlier commit in doubt has been resolved, or is left to the partitions' next owners.
-        (self.settle_token, self.in_doubt_batch) = (None, None);
-        // During a retry, the prepared batch may be a later one. In that case it is kept.
-        let ours = self.next.take_if(|next| next.parts() == parts);
-        let mut batch = ours.unwrap_or_else(|| Batch::new(parts));
-        if suspected {
+        self.settle_token = None;
+        self.in_doubt_batch = None;
+
+        // An earlier encoding is valid only for exactly the same parts.
+        let reused = self.starting_batch.take_if(|batch| batch.parts() == parts);
+        let mut batch = reused.unwrap_or_else(|| Batch::new(parts));
+        if has_reopened_sink {
+            // These records have failed before, so the sink may search them for the cause.
             batch.suspect();
         }
         if let Some(sink) = &self.sink {
             // An error occurs again in the attempt, which handles it in the right order.
             let _ = sink.encode::<S>(&mut batch);
         }
-        let attempt =
-            WriteAttempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
+
+        let attempt = WriteAttempt {
+            must_reopen_sink: std::mem::take(&mut self.must_reopen_sink),
+            ..self.new_attempt(batch, steps)
+        };
         let connection = self.connection.take();
-        self.attempt = Some(self.runtime.spawn(attempt.run(connection).in_current_span()));
+        self.attempt_task = Some(self.runtime.spawn(attempt.run(connection).in_current_span()));
     }
 
     pub(super) fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<S, K> {
-        self.sinks_opened += 1;
+        self.last_sink_number += 1;
         self.gate = Arc::new(CommitGate::default());
         WriteAttempt {
             store: Arc::clone(&self.store),
@@ -34,9 +54,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             gate: Arc::clone(&self.gate),
             policy: self.settings.policy,
             inbox: self.settings.inbox.clone(),
-            reread: false,
+            must_reopen_sink: false,
             call_max: self.settings.call_max,
-            next_number: self.sinks_opened,
+            next_sink_number: self.last_sink_number,
             sink: None,
             took: PhaseDurations::default(),
         }
@@ -50,7 +70,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    pub(super) fn settle(&mut self, steps: Vec<Step>) {
+    pub(super) fn start_settling(&mut self, steps: Vec<Step>) {
         let token = self.settle_token.unwrap_or_else(Uuid::new_v4);
         if self.settle_token.replace(token).is_none() {
             // Announce the token before writing it, or the supervisor would mistake our write for somebody
@@ -60,7 +80,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         // Close the old connection. Resolving the commit fences its session.
         self.connection = None;
         let (store, call_max) = (Arc::clone(&self.store), self.settings.call_max);
-        self.settle = Some(self.runtime.spawn(async move {
+        self.settle_task = Some(self.runtime.spawn(async move {
             match tokio::time::timeout(call_max, store.settle(&steps, token)).await {
                 Ok(answer) => answer,
                 Err(_) => Err(Failure::new(
@@ -71,8 +91,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }));
     }
 
-    pub(super) fn settled(&mut self, answer: Result<Result<Vec<Settled>, Failure>, tokio::task::JoinError>) {
-        self.settle = None;
+    pub(super) fn on_settle_ended(&mut self, answer: Result<Result<Vec<Settled>, Failure>, JoinError>) {
+        self.settle_task = None;
         match answer {
             Ok(Ok(verdicts)) => {
                 self.settle_token = None;

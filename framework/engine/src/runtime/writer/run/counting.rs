@@ -2,10 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Instant;
 
-use super::*;
+use super::{InDoubtBatch, WriterLoop, WriterMessage};
 use crate::Account;
+use crate::clients::schemas::AwaitedSchemas;
+use crate::model::accounting::TopicCounts;
+use crate::model::batch::Batch;
+use crate::model::error::BadRecord;
 use crate::model::record::Record;
+use crate::model::schemas::are_unfetched;
+use crate::model::settings::OnBadRecord;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::runtime::metrics::emit;
+use crate::runtime::writer::state::SettleOutcome;
+use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome};
 
 /// A field that is missing from fewer records than this is not reported.
 const SAMPLE_MIN: usize = 10;
@@ -59,13 +72,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 if !stopping.is_empty() {
                     self.report_unknown_schemas(batch, &stopping);
                     self.buffered_counts.bad(batch.parts(), &stopping);
-                    self.publish();
+                    self.publish_buffered_counts();
                 }
             }
             TransactionOutcome::DeadLetterTooLarge(records) => {
                 emit::transaction(&group, "rolled_back");
                 self.buffered_counts.bad(batch.parts(), records);
-                self.publish();
+                self.publish_buffered_counts();
             }
             _ => emit::transaction(&group, "rolled_back"),
         }
@@ -128,7 +141,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     pub(super) fn count_settled(&mut self, verdict: SettleOutcome) {
         emit::settled(&self.settings.group, verdict.label());
         tracing::info!("settled: {}", verdict.label().replace('_', " "));
-        if let Some((batch, topic_counts)) = self.in_doubt_batch.take()
+        if let Some(InDoubtBatch { batch, topic_counts }) = self.in_doubt_batch.take()
             && verdict == SettleOutcome::Applied
         {
             self.count_written(&batch, &topic_counts);
@@ -138,10 +151,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Adds a committed batch to the metrics of its topics.
     pub(super) fn count_records(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
         for part in batch.parts() {
-            self.meter(&part.topic_partition().topic).latency(part);
+            self.metrics_for(&part.topic_partition().topic).latency(part);
         }
         for of_topic in topic_counts {
-            self.meter(&of_topic.topic).committed(of_topic);
+            self.metrics_for(&of_topic.topic).committed(of_topic);
         }
     }
 }

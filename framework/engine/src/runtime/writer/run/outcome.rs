@@ -1,19 +1,36 @@
 //! Turns the outcome of a write attempt into an event for the state machine, and logs its failure.
+//!
+//! A *bad* record is one that is known to be unwritable. A *suspect* error is one that a record may have
+//! caused, although the error does not say so, and the state machine then searches for that record. A
+//! *conflict* is a failure that a concurrent transaction has caused, such as a deadlock.
 
-use super::*;
+use std::time::Instant;
+
+use tokio::task::JoinError;
+
+use super::{DatabaseOutage, FailureKind, InDoubtBatch, WriterLoop, WriterMessage};
+use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
-use crate::model::error::FailureCause;
+use crate::model::error::{BadRecord, Class, DataError, Failure, FailureCause, Reason};
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::{inbox, position};
+use crate::runtime::metrics::emit;
+use crate::runtime::writer::attempt::EndedAttempt;
+use crate::runtime::writer::schema_wait::SchemaWait;
+use crate::runtime::writer::state::{DataErrorDescription, WriterEvent};
+use crate::runtime::writer::transaction::TransactionOutcome;
 
-/// A commit conflict is normal, so only a longer series of them is reported as a failure of the database.
-const UNREPORTED_CONFLICTS: u32 = 5;
-/// The same for serializable transactions, which are halved after each conflict.
-const UNREPORTED_SERIALIZATION_FAILURES: u32 = 10;
+/// A store may refuse a COMMIT because of a conflict. That is normal, so this many in a row are not reported.
+const UNREPORTED_COMMIT_CONFLICTS: u32 = 5;
+/// The same for transactions that expect conflicts, such as serializable ones. They are halved after each.
+const UNREPORTED_EXPECTED_CONFLICTS: u32 = 10;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Handles the result of the task that ran a write attempt.
-    pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
-        self.attempt = None;
-        let (attempt, connection, mut outcome) = match result {
+    pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt<S, K>, JoinError>) {
+        self.attempt_task = None;
+        let EndedAttempt { attempt, connection, mut outcome } = match result {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
                 tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
@@ -28,7 +45,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
 
         let batch = attempt.batch;
-        if let Some(bad) = self.retried_too_long(&outcome, &batch) {
+        if let Some(bad) = self.reject_if_retried_too_long(&outcome, &batch) {
             outcome = TransactionOutcome::Bad(vec![bad]);
         }
 
@@ -41,56 +58,66 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Passes an outcome to the state machine.
     fn pass_outcome_on(&mut self, outcome: TransactionOutcome, batch: Batch) {
         let event = match outcome {
+            TransactionOutcome::Committed(_) => WriterEvent::Committed,
+            TransactionOutcome::NotMine(matched) => WriterEvent::NotMine { matched },
+            TransactionOutcome::Contended(locked) => WriterEvent::Contended { locked },
+            TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
+            TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
+            TransactionOutcome::DuplicateId => self.event_for_rollback(inbox::duplicate_id_failure()),
+            TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure),
+            TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
             TransactionOutcome::InDoubt(failure, topic_counts) => {
                 tracing::warn!(
                     "commit in doubt: {failure}; reading the stored offset to find out whether it was applied"
                 );
-                self.in_doubt_batch = topic_counts.map(|topic_counts| (batch, topic_counts));
+                self.in_doubt_batch = topic_counts.map(|topic_counts| InDoubtBatch { batch, topic_counts });
                 WriterEvent::InDoubt
             }
             TransactionOutcome::Bad(records) => {
                 let event = self.event_for_bad_records(records, &batch);
-
-                // If the same parts are tried again, only their bad records have to be confirmed.
-                let has_failed_encoding = matches!(batch.encoded_by, Some((_, Err(_))));
-                self.next = has_failed_encoding.then_some(batch);
+                // The batch remembers which records could not be encoded, so a retry need only confirm those.
+                self.starting_batch = batch.encoding_failed().then_some(batch);
                 event
             }
-            TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
-            outcome => self.event_of(outcome),
         };
 
+        // `step` may start the retry, which takes `starting_batch`. Otherwise that batch is no longer needed.
         self.step(event);
-        self.next = None;
+        self.starting_batch = None;
     }
 
-    /// Returns the record for which a handler has asked for a retry, if the limit of that retry is reached.
-    fn retried_too_long(&self, outcome: &TransactionOutcome, batch: &Batch) -> Option<BadRecord> {
+    /// If a handler has asked to retry a record for a limited time, notes this attempt. Returns the record as
+    /// a bad one once that time is up.
+    fn reject_if_retried_too_long(&self, outcome: &TransactionOutcome, batch: &Batch) -> Option<BadRecord> {
         let TransactionOutcome::RolledBack(failure) = outcome else { return None };
-        let (limit, code) = failure.retry_limit()?;
+        let limit = failure.retry_limit()?;
         let (place, offset) = failure.named_record()?;
-        let record = batch.records().find(|it| it.offset() == offset && *it.topic_partition() == place)?;
+        let record =
+            batch.records().find(|record| record.offset() == offset && *record.topic_partition() == place)?;
 
-        let read = self.state.read_until(&place).unwrap_or(crate::model::position::after(offset));
-        let is_over = self.settings.retry_waits.is_over(&place, offset..read, (limit, code), Instant::now());
-        is_over.then(|| record.bad_record(Reason::Rejected, code))
+        // The later records that have been read wait along with this one, and need not wait again after it.
+        let read_until = self.state.read_until(&place).unwrap_or(position::after(offset));
+        let has_reached_limit =
+            self.settings.retry_waits.note_attempt(&place, offset..read_until, limit, Instant::now());
+        has_reached_limit.then(|| record.bad_record(Reason::Rejected, limit.code))
     }
 
     /// Ends the sink because the task that ran the connector has failed.
-    pub(super) fn on_connector_panic(&mut self, error: &tokio::task::JoinError) {
-        self.fatal(Failure::fatal(format!(
+    pub(super) fn on_connector_panic(&mut self, error: &JoinError) {
+        self.report_fatal(Failure::fatal(format!(
             "the connector {:?} panicked or was cancelled: {error}",
             K::kind_on(&self.store)
         )));
         self.step(WriterEvent::RolledBack { class: Class::Fatal });
     }
 
-    /// Starts waiting for the schemas of the parts that are still to be written.
+    /// Makes the state machine back off, and prolongs that back-off until the missing schemas have arrived.
     fn wait_for_schemas(&mut self) {
         self.step(WriterEvent::RolledBack { class: Class::Transient });
-        if let Some(parts) = self.state.backing_off() {
+        if let Some(parts) = self.state.parts_awaiting_retry() {
             self.schema_wait = Some(SchemaWait::new(parts));
-            self.wake_at = Some(Instant::now());
+            // Ask the registry at once.
+            self.back_off_until = Some(Instant::now());
         }
     }
 
@@ -102,7 +129,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         };
         if !records.iter().any(is_in_batch) {
             let first = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
-            self.fatal(Failure::fatal(format!(
+            self.report_fatal(Failure::fatal(format!(
                 "the connector {:?} reported bad records that are not in its batch: {first}",
                 K::kind_on(&self.store)
             )));
@@ -110,30 +137,14 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
 
         // A record that cannot be encoded, or has no event id, is bad whatever records precede it.
-        let is_encoded = matches!(batch.encoded_by, Some((_, Ok(()))));
-        if !is_encoded || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
+        if !batch.is_encoded() || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
             return WriterEvent::Bad { records };
         }
 
-        // A custom sink that names one record may not have looked at the later ones.
+        // These records were rejected while they were written, so an earlier record may be the cause. A
+        // custom sink that names only one record may not have looked at the later ones.
         let is_partial = !K::is_built_in_on(&self.store) && records.len() == 1;
         WriterEvent::Rejected { records, is_partial }
-    }
-
-    pub(super) fn event_of(&mut self, outcome: TransactionOutcome) -> WriterEvent {
-        match outcome {
-            TransactionOutcome::Committed(_) => WriterEvent::Committed,
-            TransactionOutcome::NotMine(matched) => WriterEvent::NotMine { matched },
-            TransactionOutcome::Contended(locked) => WriterEvent::Contended { locked },
-            TransactionOutcome::Bad(records) => WriterEvent::Bad { records },
-            TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
-            TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
-            TransactionOutcome::DuplicateId => self.event_for_rollback(crate::model::inbox::overtaken()),
-            // The caller handles this outcome, because it needs the batch.
-            TransactionOutcome::InDoubt(..) => WriterEvent::InDoubt,
-            TransactionOutcome::SchemasMissing => WriterEvent::RolledBack { class: Class::Transient },
-            TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure),
-        }
     }
 
     /// Counts and logs a failure that has rolled a transaction back, and returns its event.
@@ -141,47 +152,30 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let class = failure.class;
         if class != Class::Fatal {
             emit::retry(&self.settings.group, class);
-            if let Some((suspicion, code)) = failure.suspicion() {
-                let code = code.to_owned();
-                return self.suspect(failure, suspicion, code);
+            if let Some((suspected_cause, error_code)) = failure.suspicion() {
+                let error_code = error_code.to_owned();
+                return self.event_for_suspect_error(failure, suspected_cause, error_code);
             }
         }
 
-        if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
-            self.conflicts = self.conflicts.saturating_add(1);
-            if self.conflicts <= UNREPORTED_CONFLICTS {
-                return WriterEvent::RolledBack { class };
-            }
-        }
-        if self.is_conflict(&failure) {
-            self.conflicts = self.conflicts.saturating_add(1);
-            if self.conflicts <= UNREPORTED_SERIALIZATION_FAILURES {
-                return WriterEvent::RolledBack { class: Class::Transient };
-            }
+        if let Some(event) = self.event_for_routine_conflict(&failure) {
+            return event;
         }
 
         match class {
-            Class::BadRecord => WriterEvent::UnidentifiedBadRecord { description: describe(failure) },
+            Class::BadRecord => {
+                WriterEvent::UnidentifiedBadRecord { description: describe_data_error(failure) }
+            }
+            // Custom code has ended the transaction itself. That stops its partitions, but not the sink.
             Class::Fatal if failure.has_cause(FailureCause::StrayCommit) => {
                 tracing::error!("group {}: {failure}", self.settings.group);
                 WriterEvent::StrayCommit
             }
             Class::Fatal => {
-                self.fatal(failure);
+                self.report_fatal(failure);
                 WriterEvent::RolledBack { class }
             }
-            // The problem is one object and not the server. It is reported for each affected partition once
-            // that partition fails alone.
-            Class::SickObject | Class::StaleCatalog => {
-                tracing::debug!(class = class.label(), "{failure}");
-                self.last_object_error = failure.to_string();
-                self.last_object_sql_state.clone_from(&failure.sql_state);
-                if self.store.is_conflict(&failure) {
-                    WriterEvent::LockTimeout
-                } else {
-                    WriterEvent::RolledBack { class }
-                }
-            }
+            Class::SickObject | Class::StaleCatalog => self.event_for_object_failure(&failure),
             Class::Transient | Class::WrongServer | Class::Timeout => {
                 self.report_database_down(&failure);
                 WriterEvent::RolledBack { class }
@@ -189,27 +183,68 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Counts a conflict, and returns the event for a silent retry. Returns `None` for any other failure, and
+    /// once there have been too many conflicts in a row.
+    fn event_for_routine_conflict(&mut self, failure: &Failure) -> Option<WriterEvent> {
+        if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
+            self.conflicts = self.conflicts.saturating_add(1);
+            if self.conflicts <= UNREPORTED_COMMIT_CONFLICTS {
+                return Some(WriterEvent::RolledBack { class: failure.class });
+            }
+        }
+
+        if self.is_expected_conflict(failure) {
+            self.conflicts = self.conflicts.saturating_add(1);
+            if self.conflicts <= UNREPORTED_EXPECTED_CONFLICTS {
+                return Some(WriterEvent::RolledBack { class: Class::Transient });
+            }
+        }
+
+        None
+    }
+
+    /// Handles a failure that concerns one table or other object, and not the whole server. Its text is kept,
+    /// and is reported for each affected partition once that partition fails alone.
+    fn event_for_object_failure(&mut self, failure: &Failure) -> WriterEvent {
+        let class = failure.class;
+        tracing::debug!(class = class.label(), "{failure}");
+        self.last_object_error = failure.to_string();
+        self.last_object_sql_state.clone_from(&failure.sql_state);
+
+        // A conflict over a single object means that another transaction holds a lock on it.
+        let is_locked = self.store.is_conflict(failure);
+        if is_locked { WriterEvent::LockTimeout } else { WriterEvent::RolledBack { class } }
+    }
+
     /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
     /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
     pub(super) fn report_database_down(&mut self, failure: &Failure) {
+        // An outage must not use up the retry time of a handler's record. A conflict is no outage.
         if !self.store.is_conflict(failure) {
             self.settings.retry_waits.forget_all();
         }
 
-        let kind = (failure.class, failure.refused, failure.sql_state.clone());
-        let (_, logged_kinds) = self.database_failures.get_or_insert_with(|| (Instant::now(), Vec::new()));
-        if !logged_kinds.contains(&kind) {
+        let kind = FailureKind {
+            class: failure.class,
+            is_denied: failure.refused,
+            sql_state: failure.sql_state.clone(),
+        };
+        let outage = self
+            .database_outage
+            .get_or_insert_with(|| DatabaseOutage { since: Instant::now(), logged_kinds: Vec::new() });
+        if !outage.logged_kinds.contains(&kind) {
             tracing::warn!(class = failure.class.label(), "{failure}; rolled back, trying again");
-            logged_kinds.push(kind);
+            outage.logged_kinds.push(kind);
             self.send_message(WriterMessage::DatabaseDown(failure.to_string()));
         }
     }
 
+    /// Logs and reports the end of an outage, if there was one.
     pub(super) fn report_database_up(&mut self) {
-        if let Some((since, logged_kinds)) = self.database_failures.take() {
+        if let Some(DatabaseOutage { since, logged_kinds }) = self.database_outage.take() {
             self.send_message(WriterMessage::DatabaseUp);
             tracing::info!(
-                class = logged_kinds.last().map(|(class, ..)| class.label()),
+                class = logged_kinds.last().map(|kind| kind.class.label()),
                 "committing again after {:.1} s",
                 since.elapsed().as_secs_f64()
             );
@@ -218,7 +253,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 }
 
 /// Converts a server's data error into the description of a bad record that has yet to be identified.
-pub(super) fn describe(failure: Failure) -> DataErrorDescription {
+pub(super) fn describe_data_error(failure: Failure) -> DataErrorDescription {
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };
     let DataError { reason, table, column } = data.map_or_else(unknown, |data| *data);

@@ -1,6 +1,15 @@
 //! Drains the writer's Kafka queue into the next batch.
 
-use super::*;
+use std::time::Instant;
+
+use super::{DRAIN_MAX, WriterLoop, WriterMessage};
+use crate::clients::kafka::{QueueItem, RawRecord, WriterQueueReader};
+use crate::model::record::TopicPartition;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::runtime::metrics::emit::OffsetGapCause;
+use crate::runtime::writer::batch_builder::Gap;
+use crate::runtime::writer::state::{ReadInterruption, RecordAcceptance, WriterEvent};
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
@@ -16,24 +25,25 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             match queue.poll() {
                 None => {
                     if !queue.was_full(now) {
-                        self.last_empty.tick();
+                        self.queue_last_empty.tick();
                     }
                     return false;
                 }
                 Some(QueueItem::Record(record)) => {
                     let place = match &last_place {
                         Some(place) if record.is_from(place) => place,
-                        _ => {
-                            &*last_place.insert(self.batch_builder.place(record.topic(), record.partition()))
-                        }
+                        _ => &*last_place
+                            .insert(self.batch_builder.topic_partition(record.topic(), record.partition())),
                     };
-                    self.record(place, &record, now);
+                    self.on_record(place, &record, now);
                 }
-                Some(QueueItem::End { topic, partition, offset }) => self.end(&topic, partition, offset),
+                Some(QueueItem::End { topic, partition, offset }) => {
+                    self.on_end_of_partition(&topic, partition, offset)
+                }
                 Some(QueueItem::Broken {
                     topic, partition, out_of_range, truncated, intact, reason, ..
                 }) => {
-                    let place = self.batch_builder.place(&topic, partition);
+                    let place = self.batch_builder.topic_partition(&topic, partition);
                     let interruption = match (truncated, out_of_range) {
                         (true, _) => ReadInterruption::Truncated { intact },
                         (false, true) => ReadInterruption::OutOfRange,
@@ -48,12 +58,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         true
     }
 
-    fn record(&mut self, place: &TopicPartition, record: &RawRecord<'_>, now: Instant) {
-        match self.state.take(place, record.offset()) {
+    fn on_record(&mut self, place: &TopicPartition, record: &RawRecord<'_>, now: Instant) {
+        match self.state.accept_record(place, record.offset()) {
             RecordAcceptance::From(from) => {
-                let builder = match self.batch_builder.follow(place, from) {
+                let builder = match self.batch_builder.builder_continuing_at(place, from) {
                     Ok(builder) => builder,
-                    Err(at) => return self.missing(place.clone(), at, from),
+                    Err(gap) => return self.report_gap(place.clone(), gap),
                 };
 
                 let before = builder.buffered_bytes();
@@ -67,36 +77,36 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 );
 
                 let bytes = builder.buffered_bytes() - before;
-                self.batch_builder.pushed(bytes, now);
+                self.batch_builder.count_record(bytes, now);
                 self.buffered_counts.touch();
                 if from < record.offset() {
-                    self.meter(&place.topic).gap(OffsetGapCause::Missing);
+                    self.metrics_for(&place.topic).gap(OffsetGapCause::Missing);
                 }
             }
-            RecordAcceptance::Below => self.meter(&place.topic).gap(OffsetGapCause::Below),
-            RecordAcceptance::Unwanted => self.meter(&place.topic).gap(OffsetGapCause::Unwanted),
+            RecordAcceptance::Below => self.metrics_for(&place.topic).gap(OffsetGapCause::Below),
+            RecordAcceptance::Unwanted => self.metrics_for(&place.topic).gap(OffsetGapCause::Unwanted),
         }
     }
 
-    fn end(&mut self, topic: &str, partition: i32, offset: i64) {
-        let place = self.batch_builder.place(topic, partition);
+    fn on_end_of_partition(&mut self, topic: &str, partition: i32, offset: i64) {
+        let place = self.batch_builder.topic_partition(topic, partition);
         if self.settings.reports_ends
             && let Some(claim) = self.state.claim(&place)
         {
             self.send_message(WriterMessage::AtEnd { place: place.clone(), claim });
         }
-        if let RecordAcceptance::From(from) = self.state.pass(&place, offset) {
-            match self.batch_builder.follow(&place, from) {
+        if let RecordAcceptance::From(from) = self.state.advance_to_end(&place, offset) {
+            match self.batch_builder.builder_continuing_at(&place, from) {
                 Ok(builder) => builder.pass_to(offset),
-                Err(at) => return self.missing(place, at, from),
+                Err(gap) => return self.report_gap(place, gap),
             }
-            self.meter(&place.topic).gap(OffsetGapCause::Missing);
+            self.metrics_for(&place.topic).gap(OffsetGapCause::Missing);
         }
     }
 
     /// Reports that records were lost between the queue and the batch. The records before the gap are
     /// complete, and no later record is accepted.
-    fn missing(&mut self, place: TopicPartition, from: i64, to: i64) {
+    fn report_gap(&mut self, place: TopicPartition, Gap { from, to }: Gap) {
         self.step(WriterEvent::Broken { place, reason: ReadInterruption::Missing { from, to } });
     }
 }

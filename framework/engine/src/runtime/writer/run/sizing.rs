@@ -1,9 +1,17 @@
 //! Adapts the size of transactions to their duration and conflicts, and that of batches to the free memory.
 
-use super::*;
+use std::time::{Duration, Instant};
+
+use super::WriterLoop;
+use crate::clients::kafka::WriterQueueReader;
+use crate::model::batch::Batch;
 use crate::model::custom_sink::{IDLE_MAX, is_cancelled, not_ready};
-use crate::model::sink::Isolation;
+use crate::model::error::{Class, Failure};
+use crate::model::sink::{Isolation, Sink};
+use crate::model::store::Store;
+use crate::runtime::writer::attempt::OpenedSink;
 use crate::runtime::writer::state::{TransactionSize, WriteTiming};
+use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome};
 
 /// The time that the records of a transaction should take to write.
 const TARGET: Duration = Duration::from_secs(1);
@@ -23,16 +31,16 @@ pub(super) fn initial_size(is_built_in: bool) -> TransactionSize {
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Reports what the writer holds, and limits its batches and fetches to the sink's current share.
-    pub(super) fn follow_memory_share(&mut self, queue: &mut WriterQueueReader) {
+    pub(super) fn apply_memory_share(&mut self, queue: &mut WriterQueueReader) {
         let Some(share) = &self.settings.share else { return };
         self.peak_buffered_bytes =
             self.peak_buffered_bytes.max(self.batch_builder.memory() + self.backlog.memory());
 
         let now = Instant::now();
-        if now < self.share_due {
+        if now < self.next_share_update {
             return;
         }
-        self.share_due = now + SHARE_EVERY;
+        self.next_share_update = now + SHARE_EVERY;
 
         let limits = share.update(std::mem::take(&mut self.peak_buffered_bytes), now);
         self.batch_builder.set_bytes_max(limits.batch_bytes);
@@ -57,7 +65,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
         match outcome {
             TransactionOutcome::Committed(_) => self.state.size.committed(&timing),
-            TransactionOutcome::RolledBack(failure) if self.is_conflict(failure) => {
+            TransactionOutcome::RolledBack(failure) if self.is_expected_conflict(failure) => {
                 self.state.size.conflicted(batch.len());
             }
             // One call of a record handler says nothing about the right number of calls.
@@ -95,8 +103,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Returns whether the last transaction has had a routine conflict with a concurrent one.
-    pub(super) fn is_conflict(&self, failure: &Failure) -> bool {
+    /// Returns whether the last transaction has failed with a conflict that is normal for its kind.
+    pub(super) fn is_expected_conflict(&self, failure: &Failure) -> bool {
         self.expects_conflicts && self.store.is_conflict(failure)
     }
 }

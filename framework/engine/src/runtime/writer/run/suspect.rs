@@ -1,13 +1,21 @@
 //! The writer loop's side of the rule for suspicious errors: it starts examinations and logs the size limit.
 
-use super::*;
+use tokio::task::JoinError;
+use tracing::Instrument;
+
+use super::WriterLoop;
+use super::outcome::describe_data_error;
+use crate::model::batch::{Batch, Part};
+use crate::model::error::Failure;
+use crate::model::sink::Sink;
+use crate::model::store::{Step, Store};
 use crate::model::suspicion::SuspectedCause;
-use crate::runtime::writer::examination::examine;
-use crate::runtime::writer::state::SuspectError;
+use crate::runtime::writer::examination::{ExaminationResult, examine};
+use crate::runtime::writer::state::{DataErrorDescription, SuspectError, WriterEvent};
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs an error that a record may have caused, and turns it into an event.
-    pub(super) fn suspect(
+    pub(super) fn event_for_suspect_error(
         &mut self,
         failure: Failure,
         suspicion: SuspectedCause,
@@ -23,23 +31,23 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         let record = failure.named_record();
         let description =
-            DataErrorDescription { message: self.last_object_error.clone(), ..outcome::describe(failure) };
+            DataErrorDescription { message: self.last_object_error.clone(), ..describe_data_error(failure) };
         WriterEvent::Suspect(SuspectError { suspicion, code, description, record })
     }
 
     pub(super) fn start_examination(&mut self, parts: Vec<Part>, steps: Vec<Step>, mut others: Vec<Part>) {
         // Every record that has been read can serve as a control.
-        if self.batch_builder.due().is_some() {
-            self.prepare();
+        if self.batch_builder.due_at().is_some() {
+            self.close_batch_into_backlog();
         }
         others.extend(self.backlog.parts().cloned());
         let attempt = self.new_attempt(Batch::new(parts), steps);
-        self.examination =
+        self.examination_task =
             Some(self.runtime.spawn(examine(attempt, self.connection.take(), others).in_current_span()));
     }
 
-    pub(super) fn examined(&mut self, examined: Result<ExaminationResult<S, K>, tokio::task::JoinError>) {
-        self.examination = None;
+    pub(super) fn on_examination_ended(&mut self, examined: Result<ExaminationResult<S, K>, JoinError>) {
+        self.examination_task = None;
         match examined {
             Ok((connection, findings)) => {
                 self.keep_connection(connection);
@@ -52,10 +60,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs when a size limit outlasts its batch, and when it is lifted.
     pub(super) fn log_size_limit(&mut self) {
         let limit = self.state.size_limit();
-        if !self.state.is_idle() || limit.is_some() == self.is_limited {
+        if !self.state.is_idle() || limit.is_some() == self.has_logged_size_limit {
             return;
         }
-        self.is_limited = limit.is_some();
+        self.has_logged_size_limit = limit.is_some();
         match limit {
             Some(records) => tracing::warn!(
                 "larger transactions failed and smaller ones committed, so this writer now commits at most \

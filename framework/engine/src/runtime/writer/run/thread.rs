@@ -1,17 +1,30 @@
 //! Starts a writer's thread, and lets the supervisor observe whether its loop makes progress.
 
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::unbounded_channel;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tracing::Instrument;
 
-use super::*;
-use crate::runtime::writer::buffered::SharedBufferedRecords;
+use super::{WriterInstruction, WriterLoop, WriterMessage, WriterSettings, sizing};
+use crate::clients::kafka::WriterQueueReader;
+use crate::model::error::Failure;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::runtime::writer::attempt::ConfigSource;
+use crate::runtime::writer::backlog::BatchBacklog;
+use crate::runtime::writer::batch_builder::BatchBuilder;
+use crate::runtime::writer::buffered::{BufferedCounts, SharedBufferedRecords};
+use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::state::WriterState;
 
 /// The supervisor's handle to a writer's thread.
 pub(crate) struct WriterHandle {
     pub(crate) instructions: UnboundedSender<WriterInstruction>,
     last_turn: SharedInstant,
-    last_empty: SharedInstant,
+    queue_last_empty: SharedInstant,
     pub(crate) buffered: SharedBufferedRecords,
     thread: Option<std::thread::JoinHandle<()>>,
 }
@@ -24,7 +37,7 @@ impl WriterHandle {
 
     /// Returns the time since the queue was last found empty, when it certainly had room for more records.
     pub(crate) fn full_for(&self) -> Duration {
-        self.last_empty.elapsed()
+        self.queue_last_empty.elapsed()
     }
 
     /// Whether the thread has ended.
@@ -44,51 +57,51 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
 ) -> Result<WriterHandle, Failure> {
     let (instructions, inbox) = unbounded_channel();
     let last_turn = SharedInstant::now();
-    let last_empty = SharedInstant::now();
+    let queue_last_empty = SharedInstant::now();
     let buffered_counts = BufferedCounts::default();
     let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
     let ahead = settings.ahead;
 
-    let mut state = WriterState::new(settings.policy).stopping_at(settings.bad_records_max);
+    let mut state = WriterState::new(settings.policy).with_bad_records_max(settings.bad_records_max);
     state.size = sizing::initial_size(K::is_built_in_on(&store));
     let writer: WriterLoop<S, K> = WriterLoop {
         index,
         store,
         config,
         batch_builder: BatchBuilder::new(settings.batch)
-            .paced(settings.batch_interval)
-            .inflating(settings.schemas.is_glue()),
+            .with_interval(settings.batch_interval)
+            .with_decompressed_sizes(settings.schemas.is_glue()),
         state,
         expects_conflicts: false,
         settings,
         to_supervisor,
         runtime,
         backlog: BatchBacklog::new(ahead),
-        next: None,
-        attempt: None,
-        examination: None,
-        settle: None,
+        starting_batch: None,
+        attempt_task: None,
+        examination_task: None,
+        settle_task: None,
         gate: Arc::new(CommitGate::default()),
         connection: None,
         sink: None,
-        sinks_opened: 0,
-        reread: false,
+        last_sink_number: 0,
+        must_reopen_sink: false,
         settle_token: None,
         in_doubt_batch: None,
-        wake_at: None,
+        back_off_until: None,
         schema_wait: None,
-        database_failures: None,
+        database_outage: None,
         conflicts: 0,
         last_object_error: String::new(),
         last_object_sql_state: None,
         logged_errors: HashSet::new(),
-        is_limited: false,
+        has_logged_size_limit: false,
         peak_buffered_bytes: 0,
-        share_due: Instant::now(),
+        next_share_update: Instant::now(),
         buffered_counts,
-        last_empty: last_empty.clone(),
-        meters: HashMap::new(),
+        queue_last_empty: queue_last_empty.clone(),
+        topic_metrics: HashMap::new(),
     };
 
     let turn = last_turn.clone();
@@ -100,12 +113,12 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
             match runtime {
                 Ok(runtime) => runtime.block_on(writer.run(queue, inbox, turn).instrument(span)),
                 Err(error) => {
-                    writer.fatal(Failure::fatal(format!("cannot start a writer's runtime: {error}")))
+                    writer.report_fatal(Failure::fatal(format!("cannot start a writer's runtime: {error}")))
                 }
             }
         })
         .map_err(|error| Failure::fatal(format!("cannot start a writer's thread: {error}")))?;
-    Ok(WriterHandle { instructions, last_turn, last_empty, buffered, thread: Some(thread) })
+    Ok(WriterHandle { instructions, last_turn, queue_last_empty, buffered, thread: Some(thread) })
 }
 
 /// The time at which something last happened, shared between threads.

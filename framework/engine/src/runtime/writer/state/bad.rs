@@ -20,8 +20,8 @@ impl WriterState {
         records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !transaction.reopened {
-            return self.reopen(transaction, WriterEffect::Reread, effects);
+        if !transaction.has_reopened_sink {
+            return self.reopen(transaction, WriterEffect::ReopenSink, effects);
         }
         self.retract_after_first(&mut transaction, &records);
         self.decide_all(transaction, records, effects);
@@ -86,8 +86,8 @@ impl WriterState {
         description: DataErrorDescription,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !transaction.reopened {
-            return self.reopen(transaction, WriterEffect::Reread, effects);
+        if !transaction.has_reopened_sink {
+            return self.reopen(transaction, WriterEffect::ReopenSink, effects);
         }
         if let Some((left, right)) = split(&transaction) {
             self.queue.push_front(right);
@@ -124,7 +124,7 @@ impl WriterState {
             if !claimed.part.holds(offset) {
                 continue;
             }
-            if bad.reason == Reason::ForeignKey && offset >= claimed.waited {
+            if bad.reason == Reason::ForeignKey && offset >= claimed.foreign_key_waited_until {
                 let read = self.waits_with(&claimed, offset);
                 return self.leave_before(
                     claimed,

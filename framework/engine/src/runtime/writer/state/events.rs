@@ -26,15 +26,15 @@ pub(crate) enum WriterPhase {
 /// An input to the writer's state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum WriterEvent {
-    /// A claimed partition starts at its stored offset. This event is handled between two drains. Records
-    /// below `waited` have already waited for the rows that their foreign keys refer to.
+    /// A claimed partition starts at its stored offset. This event is handled between two drains.
     HandedOver {
         place: TopicPartition,
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
         is_isolated: bool,
-        waited: i64,
+        /// Records below this offset have already waited for the rows that their foreign keys refer to.
+        foreign_key_waited_until: i64,
         /// Bad records before this offset are saved as dead letters, whatever the policy is.
         dead_letter_until: i64,
     },
@@ -44,7 +44,7 @@ pub(crate) enum WriterEvent {
     /// The queue delivered an error for this partition, or records are missing.
     Broken { place: TopicPartition, reason: ReadInterruption },
     /// A batch is ready to become the next transaction. This is sent only while the writer is idle.
-    Gathered { parts: Vec<Part> },
+    BatchClosed { parts: Vec<Part> },
     /// The transaction is committed.
     Committed,
     /// The transaction was rolled back because some offset rows did not match. `matched` has one entry per
@@ -149,16 +149,17 @@ pub(crate) enum WriterEffect {
     AcknowledgeRelease { place: TopicPartition, claim: ClaimNumber },
     /// Drop the collected records of a partition.
     Discard { place: TopicPartition },
-    /// Run a transaction for these parts. `suspected` means that some of their records were rejected before.
-    Run { parts: Vec<Part>, steps: Vec<Step>, suspected: bool },
+    /// Run a transaction for these parts. With `has_reopened_sink`, they have failed before and the sink has
+    /// been opened again since, so one of their records may be the cause.
+    Run { parts: Vec<Part>, steps: Vec<Step>, has_reopened_sink: bool },
     /// Find out which records of these parts fail alone, then [`WriterEvent::Examined`]. Nothing is
     /// committed. The records of the `queued` parts can be used for comparison.
     Examine { parts: Vec<Part>, steps: Vec<Step>, queued: Vec<Part> },
     /// Open the sink again on a new connection before the next transaction.
-    Reopen,
+    Reconnect,
     /// Open the sink again on the current connection before the next transaction, because its table
     /// definitions may be outdated.
-    Reread,
+    ReopenSink,
     /// Abandon the running transaction unless COMMIT has been sent.
     Withdraw,
     /// Wait, then [`WriterEvent::BackedOff`].

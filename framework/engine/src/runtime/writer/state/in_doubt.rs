@@ -17,7 +17,7 @@ impl WriterState {
         self.phase = WriterPhase::Settling;
     }
 
-    pub(super) fn settle_failed(&mut self, effects: &mut Vec<WriterEffect>) {
+    pub(super) fn on_settle_failed(&mut self, effects: &mut Vec<WriterEffect>) {
         if self.phase != WriterPhase::Settling {
             return;
         }
@@ -30,7 +30,7 @@ impl WriterState {
 
     /// Handles the offsets that were read to resolve a commit in doubt. The partitions that this writer still
     /// owns determine the outcome, and they must agree.
-    pub(super) fn settled(&mut self, verdicts: &[Settled], effects: &mut Vec<WriterEffect>) {
+    pub(super) fn on_settled(&mut self, verdicts: &[Settled], effects: &mut Vec<WriterEffect>) {
         if self.phase != WriterPhase::Settling {
             return;
         }

@@ -27,7 +27,7 @@ impl WriterState {
             }
             if error.suspicion == SuspectedCause::SinkUnavailable {
                 // The cause may be a prepared statement that no longer fits its table.
-                effects.push(WriterEffect::Reopen);
+                effects.push(WriterEffect::Reconnect);
             }
             self.queue.push_front(transaction);
             return None;

@@ -19,10 +19,10 @@ impl WriterState {
                 show(CounterOrFenceRef::Fence(claimed.part.topic_partition(), &mut claimed.fence));
             }
         }
-        let leaving = std::mem::take(&mut self.leaving).into_iter().map(|(place, mut claim)| {
+        let leaving = std::mem::take(&mut self.pending_releases).into_iter().map(|(place, mut claim)| {
             show(CounterOrFenceRef::Claim(&mut claim));
             (place, claim)
         });
-        self.leaving = leaving.collect();
+        self.pending_releases = leaving.collect();
     }
 }

@@ -1,15 +1,16 @@
-//! Decides what follows a transaction: its offsets are reported as stored, or it is retried, split or given up.
+//! Decides what follows a transaction: its offsets are reported, or it is retried, split or given up.
 
 use super::*;
 
 impl WriterState {
-    pub(super) fn outcome(&mut self, outcome: WriterEvent, effects: &mut Vec<WriterEffect>) {
+    /// Handles the outcome of the running transaction.
+    pub(super) fn on_outcome(&mut self, outcome: WriterEvent, effects: &mut Vec<WriterEffect>) {
         if self.phase != WriterPhase::Running {
             return;
         }
         let Some(mut transaction) = self.queue.pop_front() else { return };
         let committed = matches!(outcome, WriterEvent::Committed);
-        self.acknowledge_leaving(effects);
+        self.acknowledge_pending_releases(effects);
 
         if committed {
             self.size.ceiling.committed(transaction.size());
@@ -79,11 +80,11 @@ impl WriterState {
                     self.partitions.clear();
                     effects.push(WriterEffect::Report(WriterReport::Fatal));
                 }
-                Class::StaleCatalog if !transaction.reopened => {
-                    self.reopen(transaction, WriterEffect::Reopen, effects)
+                Class::StaleCatalog if !transaction.has_reopened_sink => {
+                    self.reopen(transaction, WriterEffect::Reconnect, effects)
                 }
                 Class::StaleCatalog | Class::SickObject => self.split_by_partition(transaction, effects),
-                Class::Timeout => return self.overdue(transaction, effects),
+                Class::Timeout => return self.on_timeout(transaction, effects),
                 Class::Transient | Class::WrongServer | Class::BadRecord => {
                     return self.back_off(transaction, effects);
                 }
@@ -109,8 +110,8 @@ impl WriterState {
         }
     }
 
-    fn acknowledge_leaving(&mut self, effects: &mut Vec<WriterEffect>) {
-        for (place, claim) in std::mem::take(&mut self.leaving) {
+    fn acknowledge_pending_releases(&mut self, effects: &mut Vec<WriterEffect>) {
+        for (place, claim) in std::mem::take(&mut self.pending_releases) {
             effects.push(WriterEffect::AcknowledgeRelease { place, claim });
         }
     }
@@ -126,7 +127,7 @@ impl WriterState {
             partition.stored = offset;
             partition.streak.pass(&claimed.part, self.bad_records_max);
             if offset == partition.next_offset {
-                broken = partition.broken;
+                broken = partition.interruption;
             }
         }
 
@@ -171,7 +172,7 @@ impl WriterState {
         claim: ClaimNumber,
         effects: &mut Vec<WriterEffect>,
     ) {
-        self.note_dropped(place);
+        self.note_dropped_records(place);
         for transaction in &mut self.queue {
             transaction.parts.retain(|claimed| claimed.claim != claim || claimed.place() != place);
         }
@@ -192,9 +193,13 @@ impl WriterState {
     }
 
     /// Halves a transaction that keeps running out of time, and keeps the smaller size for later ones.
-    pub(super) fn overdue(&mut self, mut transaction: PendingTransaction, effects: &mut Vec<WriterEffect>) {
-        transaction.overdue = transaction.overdue.saturating_add(1);
-        if transaction.overdue >= OVERDUE_MAX {
+    pub(super) fn on_timeout(
+        &mut self,
+        mut transaction: PendingTransaction,
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        transaction.timeouts = transaction.timeouts.saturating_add(1);
+        if transaction.timeouts >= TIMEOUTS_BEFORE_SPLIT {
             match split(&transaction) {
                 Some((left, right)) => {
                     self.size.ceiling.lower(transaction.size(), left.size().max(right.size()));
@@ -213,7 +218,7 @@ impl WriterState {
         how: WriterEffect,
         effects: &mut Vec<WriterEffect>,
     ) {
-        transaction.reopened = true;
+        transaction.has_reopened_sink = true;
         effects.push(how);
         self.queue.push_front(transaction);
     }

@@ -46,13 +46,13 @@ impl WriterState {
         }
 
         // A handler's own verdict does not depend on the table definitions that the sink has read.
-        if !transaction.reopened && !records.iter().all(BadRecord::has_custom_code) {
-            return self.reopen(transaction, WriterEffect::Reread, effects);
+        if !transaction.has_reopened_sink && !records.iter().all(BadRecord::has_custom_code) {
+            return self.reopen(transaction, WriterEffect::ReopenSink, effects);
         }
 
         self.retract_after_first(&mut transaction, &records);
         records.retain(|bad| transaction.part_with(bad).is_some());
-        self.provisional.extend(records.iter().map(position));
+        self.provisional_rejections.extend(records.iter().map(position));
         self.decide_all(transaction, records, effects);
     }
 
@@ -65,7 +65,7 @@ impl WriterState {
     ) {
         let in_transaction = records.iter().filter(|bad| transaction.part_with(bad).is_some());
         let Some(first) = in_transaction.map(position).min() else { return };
-        if let Some(at) = self.provisional.range(&first..).find(|at| **at > first).cloned() {
+        if let Some(at) = self.provisional_rejections.range(&first..).find(|at| **at > first).cloned() {
             self.postpone_from(transaction, &at);
         }
         self.retract_after(&first.0, first.1);
@@ -73,7 +73,7 @@ impl WriterState {
 
     /// Retracts the provisional verdicts of the queued records that follow this position.
     pub(super) fn retract_after(&mut self, place: &TopicPartition, offset: i64) {
-        let retracted = self.provisional.split_off(&(place.clone(), offset));
+        let retracted = self.provisional_rejections.split_off(&(place.clone(), offset));
         for claimed in self.queue.iter_mut().flat_map(|transaction| &mut transaction.parts) {
             let (place, Interval { from, to }) = (claimed.place().clone(), claimed.part.interval());
             for (_, offset) in retracted.range((place.clone(), from)..(place, to)) {
@@ -84,14 +84,17 @@ impl WriterState {
 
     /// Notes that uncommitted records of a partition are dropped. The verdicts that may depend on them are
     /// retracted before the next transaction, when all parts are back in the queue.
-    pub(super) fn note_dropped(&mut self, place: &TopicPartition) {
-        if !self.provisional.is_empty() && self.dropped.as_ref().is_none_or(|first| place < first) {
-            self.dropped = Some(place.clone());
+    pub(super) fn note_dropped_records(&mut self, place: &TopicPartition) {
+        if !self.provisional_rejections.is_empty()
+            && self.first_dropped_partition.as_ref().is_none_or(|first| place < first)
+        {
+            self.first_dropped_partition = Some(place.clone());
         }
     }
 
-    pub(super) fn retract_after_dropped(&mut self) {
-        if let Some(place) = self.dropped.take() {
+    /// Retracts the verdicts that may depend on dropped records, so that their records are written again.
+    pub(super) fn retry_provisional_rejections(&mut self) {
+        if let Some(place) = self.first_dropped_partition.take() {
             self.retract_after(&place, i64::MAX);
         }
     }

@@ -32,8 +32,8 @@ impl WriterState {
 
         if !transaction.errors.contains(&error.code) {
             transaction.errors.push(error.code);
-            transaction.reopened = true;
-            effects.push(WriterEffect::Reopen);
+            transaction.has_reopened_sink = true;
+            effects.push(WriterEffect::Reconnect);
             return self.back_off(transaction, effects);
         }
 

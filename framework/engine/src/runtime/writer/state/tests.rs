@@ -47,11 +47,14 @@ fn writer_with_policy(policy: OnBadRecord, partitions: i32, records: i64) -> Wri
             fence: fence(1),
             start: 0,
             is_isolated: false,
-            waited: 0,
+            foreign_key_waited_until: 0,
             dead_letter_until: 0,
         });
         for offset in 0..records {
-            assert_eq!(writer.take(&topic_partition(partition), offset), RecordAcceptance::From(offset));
+            assert_eq!(
+                writer.accept_record(&topic_partition(partition), offset),
+                RecordAcceptance::From(offset)
+            );
         }
     }
     writer
@@ -69,7 +72,7 @@ fn start_batch_with_policy(
 ) -> (WriterState, Vec<WriterEffect>) {
     let mut writer = writer_with_policy(policy, partitions, records);
     let parts = (0..partitions).map(|partition| part(partition, 0, records)).collect();
-    let effects = writer.step(WriterEvent::Gathered { parts });
+    let effects = writer.step(WriterEvent::BatchClosed { parts });
     (writer, effects)
 }
 
@@ -150,14 +153,14 @@ fn release_is_acknowledged(effects: &[WriterEffect], partition: i32) -> bool {
 #[test]
 fn records_are_accepted_only_in_order_for_held_partitions() {
     let mut writer = writer_with_records(1, 3);
-    assert_eq!(writer.take(&topic_partition(0), 2), RecordAcceptance::Below);
-    assert_eq!(writer.take(&topic_partition(0), 9), RecordAcceptance::From(3));
-    assert_eq!(writer.take(&topic_partition(7), 0), RecordAcceptance::Unwanted);
-    assert_eq!(writer.pass(&topic_partition(0), 10), RecordAcceptance::Below);
-    assert_eq!(writer.pass(&topic_partition(0), 12), RecordAcceptance::From(10));
+    assert_eq!(writer.accept_record(&topic_partition(0), 2), RecordAcceptance::Below);
+    assert_eq!(writer.accept_record(&topic_partition(0), 9), RecordAcceptance::From(3));
+    assert_eq!(writer.accept_record(&topic_partition(7), 0), RecordAcceptance::Unwanted);
+    assert_eq!(writer.advance_to_end(&topic_partition(0), 10), RecordAcceptance::Below);
+    assert_eq!(writer.advance_to_end(&topic_partition(0), 12), RecordAcceptance::From(10));
 
     writer.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
-    assert_eq!(writer.take(&topic_partition(0), 12), RecordAcceptance::Unwanted);
+    assert_eq!(writer.accept_record(&topic_partition(0), 12), RecordAcceptance::Unwanted);
 }
 
 #[test]
@@ -166,20 +169,20 @@ fn end_of_partition_never_skips_unaccepted_records() {
     // partition returns.
     let mut broken = writer_with_records(1, 3);
     broken.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
-    assert_eq!(broken.take(&topic_partition(0), 3), RecordAcceptance::Unwanted);
-    assert_eq!(broken.pass(&topic_partition(0), 10), RecordAcceptance::Unwanted);
+    assert_eq!(broken.accept_record(&topic_partition(0), 3), RecordAcceptance::Unwanted);
+    assert_eq!(broken.advance_to_end(&topic_partition(0), 10), RecordAcceptance::Unwanted);
 
     // The end of the partition extends the slice that holds the accepted records.
     let mut queued = writer_with_records(1, 3);
-    assert_eq!(queued.pass(&topic_partition(0), 10), RecordAcceptance::From(3));
-    assert_eq!(queued.take(&topic_partition(0), 5), RecordAcceptance::Below);
+    assert_eq!(queued.advance_to_end(&topic_partition(0), 10), RecordAcceptance::From(3));
+    assert_eq!(queued.accept_record(&topic_partition(0), 5), RecordAcceptance::Below);
 }
 
 #[test]
 fn records_before_a_read_error_are_stored_first() {
     let (mut writer, _) = start_batch(2, 2);
     assert_eq!(
-        writer.take(&topic_partition(0), 2),
+        writer.accept_record(&topic_partition(0), 2),
         RecordAcceptance::From(2),
         "this record is accepted but is not in a batch yet"
     );
@@ -188,7 +191,7 @@ fn records_before_a_read_error_are_stored_first() {
     assert_eq!(writer.step(broken(ReadInterruption::Error)), []);
     assert_eq!(removed_partitions(&writer.step(WriterEvent::Committed)), []);
 
-    writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 3)] });
+    writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 2, 3)] });
     let effects = writer.step(WriterEvent::Committed);
     assert_eq!(
         (stored_offsets(&effects), removed_partitions(&effects)),
@@ -214,11 +217,11 @@ fn part_that_leaves_a_gap_is_never_written() {
     let (mut writer, _) = start_batch(2, 10);
     writer.step(WriterEvent::Committed);
     for partition in 0..2 {
-        assert_eq!(writer.take(&topic_partition(partition), 29), RecordAcceptance::From(10));
+        assert_eq!(writer.accept_record(&topic_partition(partition), 29), RecordAcceptance::From(10));
     }
 
     // Records 10 to 19 of partition 0 were accepted but are missing from the batch.
-    let effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, 20, 30), part(1, 10, 30)] });
+    let effects = writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 20, 30), part(1, 10, 30)] });
     assert_eq!(
         removed_partitions(&effects),
         [(0, GiveUpReason::Broken(ReadInterruption::Missing { from: 10, to: 20 }))]
@@ -229,10 +232,10 @@ fn part_that_leaves_a_gap_is_never_written() {
         _ => None,
     });
     assert_eq!(run, Some(vec![part(1, 10, 30)]), "the other partition must still be written");
-    assert_eq!(writer.take(&topic_partition(0), 30), RecordAcceptance::Unwanted);
+    assert_eq!(writer.accept_record(&topic_partition(0), 30), RecordAcceptance::Unwanted);
 
     writer.step(WriterEvent::Committed);
-    let effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, 30, 40)] });
+    let effects = writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 30, 40)] });
     assert_eq!(effects, [], "nothing after the gap may be written");
 }
 
@@ -253,7 +256,7 @@ fn fenced_partition_is_removed_and_the_rest_is_retried() {
     let effects = writer.step(WriterEvent::NotMine { matched: vec![true, false, true] });
     assert_eq!(removed_partitions(&effects), [(1, GiveUpReason::NotMine)]);
     assert_eq!(transactions_started(&effects), [[(0, 0, 2), (2, 0, 2)]]);
-    assert_eq!(writer.take(&topic_partition(1), 2), RecordAcceptance::Unwanted);
+    assert_eq!(writer.accept_record(&topic_partition(1), 2), RecordAcceptance::Unwanted);
 }
 
 #[test]
@@ -401,8 +404,8 @@ fn failed_resolution_is_retried_and_its_new_fence_is_used() {
     assert_eq!(steps[0].fence, fence(2));
 
     writer.step(WriterEvent::Committed);
-    writer.take(&topic_partition(0), 2);
-    let effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 3)] });
+    writer.accept_record(&topic_partition(0), 2);
+    let effects = writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 2, 3)] });
     let [WriterEffect::Run { steps, .. }] = effects.as_slice() else { panic!("{effects:?}") };
     assert_eq!(steps[0].fence, fence(2));
 }
@@ -446,7 +449,7 @@ fn bad_record_stops_only_its_own_partition() {
 
     // The catalog is read once more before a record is called bad.
     let effects = writer.step(WriterEvent::Bad { records: vec![bad_record(1, 3)] });
-    assert_eq!(effects.first(), Some(&WriterEffect::Reread));
+    assert_eq!(effects.first(), Some(&WriterEffect::ReopenSink));
 
     let effects = writer.step(WriterEvent::Bad { records: vec![bad_record(1, 4), bad_record(1, 3)] });
     assert_eq!(transactions_started(&effects), [[(0, 0, 5), (1, 0, 3)]]);
@@ -454,7 +457,7 @@ fn bad_record_stops_only_its_own_partition() {
     let effects = writer.step(WriterEvent::Committed);
     assert_eq!(stored_offsets(&effects), [(0, 5), (1, 3)]);
     assert_eq!(removed_partitions(&effects), [(1, stopped_at(1, 3))]);
-    assert_eq!(writer.take(&topic_partition(1), 5), RecordAcceptance::Unwanted);
+    assert_eq!(writer.accept_record(&topic_partition(1), 5), RecordAcceptance::Unwanted);
 }
 
 #[test]
@@ -582,14 +585,14 @@ fn outcome_of_an_earlier_claim_does_not_affect_a_new_claim() {
         fence: fence(5),
         start: 0,
         is_isolated: false,
-        waited: 0,
+        foreign_key_waited_until: 0,
         dead_letter_until: 0,
     });
     let effects = writer.step(WriterEvent::NotMine { matched: vec![false] });
     assert_eq!(removed_partitions(&effects), [], "the outcome belongs to the released claim");
-    assert_eq!(writer.take(&topic_partition(0), 0), RecordAcceptance::From(0));
+    assert_eq!(writer.accept_record(&topic_partition(0), 0), RecordAcceptance::From(0));
 
-    let effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, 0, 1)] });
+    let effects = writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 0, 1)] });
     let [WriterEffect::Run { steps, .. }] = effects.as_slice() else { panic!("{effects:?}") };
     assert_eq!(steps[0].fence, fence(5));
 }

@@ -11,7 +11,7 @@ pub(super) struct ClaimedPart {
     /// Why the partition leaves the writer after this part, if it does.
     pub(super) leave_reason: Option<GiveUpReason>,
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
-    pub(super) waited: i64,
+    pub(super) foreign_key_waited_until: i64,
     /// Whether the partition was released while the transaction was running.
     pub(super) released: bool,
 }
@@ -35,10 +35,13 @@ impl ClaimedPart {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct PendingTransaction {
     pub(super) parts: Vec<ClaimedPart>,
+    /// The number of its back-offs so far, each of which lengthens the next one.
     pub(super) attempts: u32,
+    /// How often its commit was in doubt and turned out not to be applied.
     pub(super) undone: u32,
-    pub(super) overdue: u32,
-    pub(super) reopened: bool,
+    pub(super) timeouts: u32,
+    /// Whether it has failed, and the sink was opened again to rule out outdated table definitions.
+    pub(super) has_reopened_sink: bool,
     /// Whether it was already retried on a new connection because a dead letter was too large.
     pub(super) renewed: bool,
     /// The codes of the suspicious errors that it has failed with.

@@ -96,7 +96,8 @@ impl ScriptedStore {
             .serve(batch.parts());
         let steps: Vec<Step> = batch.parts().iter().map(step).collect();
         let attempt = self.attempt(batch, steps);
-        let (outcome, session) = transaction(&attempt, self, (), &[], &mut PhaseDurations::default()).await;
+        let TransactionEnd { outcome, reusable_session: session } =
+            run_transaction(&attempt, self, (), &[], &mut PhaseDurations::default()).await;
         assert!(
             session.is_none() || !matches!(outcome, TransactionOutcome::InDoubt(..)),
             "a session must not be reused after a commit in doubt"
@@ -113,9 +114,9 @@ impl ScriptedStore {
             gate: Arc::clone(&self.gate),
             policy: self.policy,
             inbox: None,
-            reread: false,
+            must_reopen_sink: false,
             call_max: Duration::from_millis(200),
-            next_number: 1,
+            next_sink_number: 1,
             sink: None,
             took: PhaseDurations::default(),
         }
@@ -460,7 +461,7 @@ async fn closed_idle_session_is_replaced_before_the_transaction() {
             is_built_in: false,
         };
         let attempt = script.attempt(Batch::new(parts), steps);
-        let (_, _, outcome) = attempt.run(Some(SinkConnection { session: (), sink })).await;
+        let outcome = attempt.run(Some(SinkConnection { session: (), sink })).await.outcome;
         if session_is_open {
             assert!(matches!(outcome, TransactionOutcome::Committed(_)), "{outcome:?}");
             assert_eq!(script.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
@@ -488,7 +489,7 @@ async fn session_closed_during_encoding_counts_as_a_timeout() {
             is_built_in: false,
         };
         let mut attempt = script.attempt(Batch::new(parts), steps);
-        match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.0 {
+        match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.outcome {
             TransactionOutcome::Committed(_) => assert!(session_is_open),
             TransactionOutcome::RolledBack(failure) => {
                 assert_eq!((session_is_open, failure.class), (false, Class::Timeout))
@@ -509,8 +510,11 @@ async fn new_topic_extends_the_sink_unless_tables_are_reread() {
             kind: "script",
             is_built_in: false,
         };
-        let attempt = WriteAttempt { reread, ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
-        let connected = attempt.connected(Some(SinkConnection { session: (), sink })).await;
+        let attempt = WriteAttempt {
+            must_reopen_sink: reread,
+            ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new())
+        };
+        let connected = attempt.ensure_connected(Some(SinkConnection { session: (), sink })).await;
         assert_eq!(script.calls.all().contains(&"open more"), !reread);
         let topics = connected.ok().map(|connection| Vec::from_iter(connection.sink.topics.iter().cloned()));
         assert_eq!(topics, (!reread).then(|| vec!["old".to_owned(), "t".to_owned()]));

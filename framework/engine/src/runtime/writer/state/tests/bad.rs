@@ -59,7 +59,7 @@ fn known_bad_records_are_set_aside_in_one_transaction() {
         let (mut writer, _) = start_batch_with_policy(policy, 2, 5);
         let records = vec![bad_record(1, 4), bad_record(1, 0), bad_record(0, 2)];
         let effects = writer.step(WriterEvent::Bad { records: records.clone() });
-        assert_eq!(effects.first(), Some(&WriterEffect::Reread), "the catalog is read once more");
+        assert_eq!(effects.first(), Some(&WriterEffect::ReopenSink), "the catalog is read once more");
         assert_eq!(records_set_aside(&effects), []);
         let effects = writer.step(WriterEvent::Bad { records });
         assert_eq!(transactions_started(&effects), [[(0, 0, 5), (1, 0, 5)]]);
@@ -68,7 +68,7 @@ fn known_bad_records_are_set_aside_in_one_transaction() {
         assert_eq!((stored_offsets(&effects), removed_partitions(&effects)), (vec![(0, 5), (1, 5)], vec![]));
         assert!(writer.is_idle());
         assert_eq!(
-            writer.take(&topic_partition(1), 5),
+            writer.accept_record(&topic_partition(1), 5),
             RecordAcceptance::From(5),
             "the partition must continue"
         );
@@ -101,9 +101,9 @@ fn oversized_dead_letter_stops_its_partition() {
         (stored_offsets(&effects), removed_partitions(&effects)),
         (vec![(0, 5), (1, 3)], vec![(1, stopped_at(1, 3))])
     );
-    assert_eq!(writer.take(&topic_partition(1), 5), RecordAcceptance::Unwanted);
+    assert_eq!(writer.accept_record(&topic_partition(1), 5), RecordAcceptance::Unwanted);
     assert_eq!(
-        writer.take(&topic_partition(0), 5),
+        writer.accept_record(&topic_partition(0), 5),
         RecordAcceptance::From(5),
         "the other partition must continue"
     );
@@ -252,7 +252,7 @@ fn foreign_key_violations_wait_once_and_are_then_set_aside() {
     let both = || WriterEvent::Bad { records: vec![orphan(4), bad_record(0, 1), orphan(2)] };
     let (mut writer, _) = start_batch_with_policy(OnBadRecord::DeadLetter, 1, 5);
     assert_eq!(
-        writer.take(&topic_partition(0), 8),
+        writer.accept_record(&topic_partition(0), 8),
         RecordAcceptance::From(5),
         "this record is accepted but is not in the batch"
     );
@@ -279,13 +279,13 @@ fn foreign_key_violations_wait_once_and_are_then_set_aside() {
         fence,
         start: 2,
         is_isolated: true,
-        waited: 9,
+        foreign_key_waited_until: 9,
         dead_letter_until: 0,
     });
     (2..5).for_each(|offset| {
-        assert_eq!(writer.take(&topic_partition(0), offset), RecordAcceptance::From(offset))
+        assert_eq!(writer.accept_record(&topic_partition(0), offset), RecordAcceptance::From(offset))
     });
-    writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 5)] });
+    writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 2, 5)] });
     writer.step(both());
     let effects = writer.step(both());
     assert_eq!(
@@ -316,13 +316,13 @@ fn foreign_key_violation_waits_once_and_then_stops_the_partition() {
         fence,
         start: 2,
         is_isolated: true,
-        waited: 3,
+        foreign_key_waited_until: 3,
         dead_letter_until: 0,
     });
     (2..5).for_each(|offset| {
-        assert_eq!(writer.take(&topic_partition(0), offset), RecordAcceptance::From(offset))
+        assert_eq!(writer.accept_record(&topic_partition(0), offset), RecordAcceptance::From(offset))
     });
-    writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 5)] });
+    writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 2, 5)] });
     writer.step(event());
     let effects = writer.step(event());
     assert_eq!(
@@ -364,15 +364,15 @@ mod reports {
         size: i64,
         is_bad: impl Fn(i64) -> Option<Reason>,
     ) -> (Vec<i64>, Option<(i64, u64)>) {
-        let mut writer = writer_with_policy(policy, 1, 0).stopping_at(Some(limit));
+        let mut writer = writer_with_policy(policy, 1, 0).with_bad_records_max(Some(limit));
         let mut set_aside = Vec::new();
         for nth in 0..batches {
             let from = nth * size;
             let to = from + size;
             (from..to).for_each(|offset| {
-                assert_eq!(writer.take(&topic_partition(0), offset), RecordAcceptance::From(offset))
+                assert_eq!(writer.accept_record(&topic_partition(0), offset), RecordAcceptance::From(offset))
             });
-            let mut effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, from, to)] });
+            let mut effects = writer.step(WriterEvent::BatchClosed { parts: vec![part(0, from, to)] });
             let records: Vec<BadRecord> = (from..to)
                 .filter_map(|offset| Some(BadRecord { reason: is_bad(offset)?, ..bad_record(0, offset) }))
                 .collect();

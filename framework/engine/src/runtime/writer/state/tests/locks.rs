@@ -15,7 +15,7 @@ fn hand_over(writer: &mut WriterState, partition: i32, claim: ClaimNumber, is_is
         fence: fence(1),
         start: 0,
         is_isolated,
-        waited: 0,
+        foreign_key_waited_until: 0,
         dead_letter_until: 0,
     });
 }
@@ -24,12 +24,12 @@ fn gather(writer: &mut WriterState, partitions: &[i32]) -> Vec<WriterEffect> {
     let mut parts = Vec::new();
 
     for place in partitions.iter().copied().map(place_in_topic) {
-        writer.take(&place, 0);
+        writer.accept_record(&place, 0);
         let mut builder = SliceBuilder::new(place, 0);
         builder.push(0, None, Some(0), None, Some(b"v"), []);
         parts.push(Part::whole(Arc::new(builder.build())));
     }
-    writer.step(WriterEvent::Gathered { parts })
+    writer.step(WriterEvent::BatchClosed { parts })
 }
 
 #[test]

@@ -129,7 +129,7 @@ impl SimulatedWriter {
             fence,
             start,
             is_isolated: self.claims.is_multiple_of(5),
-            waited: self.waited.get(&partition).copied().unwrap_or(0),
+            foreign_key_waited_until: self.waited.get(&partition).copied().unwrap_or(0),
             dead_letter_until: 0,
         });
     }
@@ -149,12 +149,12 @@ impl SimulatedWriter {
             *offset += 1;
             let place = topic_partition(partition);
             if is_control(at) {
-                if let RecordAcceptance::From(from) = self.writer.pass(&place, at + 1) {
+                if let RecordAcceptance::From(from) = self.writer.advance_to_end(&place, at + 1) {
                     let builder =
                         self.batch_builder.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
                     builder.pass_to(at + 1);
                 }
-            } else if let RecordAcceptance::From(from) = self.writer.take(&place, at) {
+            } else if let RecordAcceptance::From(from) = self.writer.accept_record(&place, at) {
                 let builder =
                     self.batch_builder.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
                 builder.push(at, None, None, None, Some(b"v"), []);
@@ -168,7 +168,7 @@ impl SimulatedWriter {
                 .into_values()
                 .map(|builder| Part::whole(Arc::new(builder.build())));
             let parts = parts.collect();
-            self.step(WriterEvent::Gathered { parts });
+            self.step(WriterEvent::BatchClosed { parts });
         }
     }
 

@@ -34,7 +34,7 @@ fn write_batch(
     fails: impl Fn(&[(i32, i64)]) -> bool,
 ) -> SimulationResult {
     let mut result = SimulationResult::default();
-    let mut effects = writer.step(WriterEvent::Gathered { parts });
+    let mut effects = writer.step(WriterEvent::BatchClosed { parts });
     loop {
         result.removed.extend(removed_partitions(&effects));
         let next = effects.into_iter().find_map(|effect| match effect {
@@ -101,7 +101,7 @@ fn single_error_retries_the_transaction_on_a_new_connection() {
     let (mut writer, _) = start_batch(1, 8);
 
     let effects = writer.step(suspect_error(SuspectedCause::Unexplained));
-    assert_eq!(effects, [WriterEffect::Reopen, WriterEffect::BackOff { attempts: 1 }]);
+    assert_eq!(effects, [WriterEffect::Reconnect, WriterEffect::BackOff { attempts: 1 }]);
     assert_eq!(transactions_started(&writer.step(WriterEvent::BackedOff)), [[(0, 0, 8)]]);
     assert_eq!(stored_offsets(&writer.step(WriterEvent::Committed)), [(0, 8)]);
     assert_eq!(writer.size_limit(), None);
@@ -209,7 +209,7 @@ fn a_retried_partition_is_not_searched_again() {
         fence,
         start: 0,
         is_isolated: true,
-        waited: 0,
+        foreign_key_waited_until: 0,
         dead_letter_until: 0,
     });
     let result = write_batch(
