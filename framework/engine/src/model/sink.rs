@@ -1,4 +1,21 @@
 //! The [`Sink`] trait, which a connector implements to write rows into the open transaction.
+//!
+//! A sink needs only `KIND`, `Config`, `open`, `target` and `write`. The other methods are optional, and
+//! serve these purposes:
+//!
+//! | Purpose | Methods |
+//! |---|---|
+//! | Prepare a write | `open_more`, `encode` |
+//! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
+//! | Avoid duplicates at a first start | `holds_rows` |
+//! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
+//! | Show the rows that a record would become | `preview`, `previews`, `sums` |
+//! | Compare the fields of records with the configuration | `outlook`, `account` |
+//! | Replay a dead letter without undoing later records | `touches` |
+//! | Create tables and add columns | `managed`, `foresee`, `alteration_warning` |
+//!
+//! A topic's *target* receives its rows, and is usually a table. A *managed* table is one that the sink may
+//! create or extend. A *dead letter* is a bad record that was saved instead of written.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +77,8 @@ pub enum Isolation {
 /// the record, return a failure of class `BadRecord`, and the framework bisects the batch to find it.
 ///
 /// A fault of `write` affects only the partition of the record that causes it. A panic, an invalid statement
-/// and an ignored SQL error stop that partition. After a timeout or [`Record::retry`], it waits at the record.
+/// and an ignored SQL error stop that partition. After a timeout or [`Record::retry`], it waits at the
+/// record.
 ///
 /// `write` may return at the first record that it rejects. If it reports several records together, it must
 /// have judged each in the order of the batch, without the effects of the rejected records before it.
@@ -78,8 +96,10 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     #[doc(hidden)]
     const IS_BUILT_IN: bool = false;
 
-    /// Whether each call of [`write`](Sink::write) gets a time limit and a check for faults of its code. The
-    /// sink that calls handlers does this itself, for each call of a handler.
+    /// Whether the framework supervises each call of [`write`](Sink::write), which means that it applies a
+    /// time limit and checks for faults such as a panic. This is unrelated to the supervisor of the
+    /// partitions. The sink that calls handlers turns it off, because it supervises each call of a handler
+    /// itself.
     #[doc(hidden)]
     const NEEDS_SUPERVISOR: bool = !Self::IS_BUILT_IN;
 
@@ -88,8 +108,8 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// and `[sinks.<name>.tables."topic"]` declares them as the fields `table` and `tables`.
     type Config: DeserializeOwned + Send;
 
-    /// Returns [`Sink::KIND`]. Only the runtime's own adapter overrides this, because that one type stands
-    /// for every connector.
+    /// Returns [`Sink::KIND`]. The runtime wraps every connector in one type, `ErasedSink`, whose constants
+    /// cannot differ between connectors. Only that type overrides this, to look the value up in its store.
     #[doc(hidden)]
     fn kind_on(_store: &S) -> &'static str {
         Self::KIND
@@ -210,57 +230,60 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Reports which of these top-level fields a topic's mapping uses, and how the topic's records are
-    /// written. Returns `None` if the sink cannot tell. The result is shown to users before they run the
-    /// sink.
+    /// Summarizes a topic's mapping: which of these top-level fields it uses, and how it writes the records.
+    /// Users see this as an outlook on what the sink will do, before they run it. Returns `None` if the sink
+    /// cannot tell.
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
         let _ = (topic, fields);
         None
     }
 
-    /// Compares sample records of a topic with the field paths in the configuration, and reports missing and
-    /// unmapped fields. Returns `None` if the sink has no field paths. This is called before reading begins,
-    /// and periodically while the sink runs.
+    /// Accounts for the fields of sample records: it reports the configured field paths that the records
+    /// lack, and the fields that nothing maps. Returns `None` if the sink has no field paths. This is called
+    /// before reading begins, and periodically while the sink runs.
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let _ = (topic, records);
         None
     }
 
-    /// Returns the rows that a record overwrites or deletes. Before a dead letter is replayed, this is called
-    /// for the dead letter and for the later records of its partition.
+    /// Returns the rows that a record touches, which are those that it overwrites or deletes. Before a dead
+    /// letter is replayed, this is called for it and for the later records of its partition, so that the
+    /// replay does not overwrite newer data.
     fn touches(&self, record: &Record<'_>) -> Touches {
         let _ = record;
         Touches::Unknown
     }
 
-    /// Returns the tables that the sink creates or extends for a topic. If there are any and
-    /// [`encode`](Sink::encode) fails, the framework calls [`foresee`](Sink::foresee), lets the store run the
-    /// resulting statements, and opens the sink again.
+    /// Returns the managed tables of a topic, which are those that the sink creates or extends. If there are
+    /// any and [`encode`](Sink::encode) fails, the framework calls [`foresee`](Sink::foresee), lets the store
+    /// run the resulting statements, and opens the sink again.
     fn managed(&self, topic: &str) -> Vec<Managed> {
         let _ = topic;
         Vec::new()
     }
 
-    /// Returns the changes that the managed tables need before these records can be written, or `None` if
-    /// they need none.
+    /// Plans the changes that the managed tables need before these records can be written, without making
+    /// them. The result includes the sink as it will be afterwards. Returns `None` if no change is needed.
     ///
     /// # Errors
     ///
-    /// Returns `SickObject` if an operator has to make the change.
+    /// Returns the class `SickObject`, for an unusable table, if an operator has to make the change.
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, crate::Failure> {
         let _ = records;
         Ok(None)
     }
 
-    /// Returns what an operator should know after a change. Ask the sink that [`Sink::foresee`] returned.
+    /// Returns a warning to log after a managed table has been changed. Call this on the sink that
+    /// [`Sink::foresee`] returned, because that one knows the changed table.
     #[doc(hidden)]
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
         let _ = alteration;
         None
     }
 
-    /// Returns what can make the tables of a topic differ from the tables that they copy. `written` has all
-    /// tables of the sink, including those of topics that it was not opened for.
+    /// Returns warnings about anything, such as a trigger, that can make a topic's tables differ from the
+    /// source tables that they replicate. `written` has all tables of the sink, including those of topics
+    /// that it was not opened for.
     #[doc(hidden)]
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
         let _ = (topic, written);

@@ -72,7 +72,9 @@ impl ModelProcess {
         let tenure = AssignmentEpoch(self.consumer.tenures);
         self.consumer.given[partition] = Some(tenure);
         let places = vec![place(partition)];
-        self.channels.from_consumer.push_back(partitions::PartitionEvent::Assigned { places, tenure });
+        self.channels
+            .from_consumer
+            .push_back(partitions::PartitionEvent::Assigned { places, assignment_epoch: tenure });
         self.go_on(Vec::new(), loop_bugs)
     }
 

@@ -111,7 +111,7 @@ fn in_instruction(event: &mut writing::WriterEvent, show: &mut dyn FnMut(Counter
 fn in_report(event: &mut partitions::PartitionEvent, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
     use partitions::PartitionEvent::*;
     match event {
-        Assigned { tenure, .. } => show(CounterOrFenceRef::Tenure(tenure)),
+        Assigned { assignment_epoch, .. } => show(CounterOrFenceRef::Tenure(assignment_epoch)),
         HandedOver { claim, .. }
         | Released { claim, .. }
         | Positioned { claim, .. }

@@ -4,9 +4,16 @@
 //! [`ConsumerEvent`]s, and carries out the supervisor's [`ConsumerCommand`]s. It never handles a record,
 //! because librdkafka delivers the records of each partition directly to the queue of its writer.
 //!
+//! A `place` is a topic and a partition number. Two kinds of sink need more from this thread:
+//!
+//! - A store that keeps its offsets in Kafka commits them in the name of this group member. The thread
+//!   publishes the member's id and partitions for it in a *shared membership*.
+//! - With `mirror_offsets`, the thread commits copies of the database's offsets to the consumer group. These
+//!   are the *mirrored* offsets.
+//!
 //! Invariants: only this thread answers rebalance callbacks. It sleeps on one pipe, which both librdkafka and
-//! the senders of commands write to, so it neither spins nor delays a command. None of its calls may block for
-//! more than a few milliseconds.
+//! the senders of commands write to, so it neither spins nor delays a command. None of its calls may block
+//! for more than a few milliseconds.
 //!
 //! Some features of rdkafka are avoided on purpose:
 //!
@@ -68,11 +75,14 @@ impl ClientError {
 #[derive(Debug)]
 pub struct ConsumerHandle {
     commands: mpsc::Sender<ConsumerCommand>,
+    /// The pipe on which the thread sleeps.
     wake: Arc<WakePipe>,
     heartbeat: Arc<LoopHeartbeat>,
     was_member: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
+    /// The state of the tokens with which the client logs in.
     tokens: TokenStatus,
+    /// Detects the partitions that advance without delivering records.
     skips: Arc<SkipDetector>,
     fetch_size: Arc<Mutex<FetchSize>>,
 }
@@ -165,8 +175,9 @@ pub fn start(
     start_seated(settings, writers, events, None)
 }
 
-/// Like [`start`], but also publishes the client's current group membership in `seat`. A store that commits
-/// offsets on behalf of the consumer needs this.
+/// Like [`start`], but also keeps `shared_membership` up to date. That is the client's "seat" in its group,
+/// which a store that keeps its offsets in Kafka returns from
+/// [`Store::seat`](crate::model::store::Store::seat).
 ///
 /// # Errors
 ///
@@ -176,17 +187,18 @@ pub fn start_seated(
     settings: &ConsumerSettings,
     writers: usize,
     events: UnboundedSender<ConsumerEvent>,
-    seat: Option<SharedGroupMembership>,
+    shared_membership: Option<SharedGroupMembership>,
 ) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
-    start_mirrored(settings, writers, events, seat, None)
+    start_with_membership_and_mirror(settings, writers, events, shared_membership, None)
 }
 
-/// Like [`start_seated`], but also commits the offsets in `mirror` to the consumer group.
-pub(crate) fn start_mirrored(
+/// Does the work of [`start`]. If they are given, the thread also keeps `shared_membership` up to date, and
+/// commits the offsets in `mirror` to the consumer group.
+pub(crate) fn start_with_membership_and_mirror(
     settings: &ConsumerSettings,
     writers: usize,
     events: UnboundedSender<ConsumerEvent>,
-    seat: Option<SharedGroupMembership>,
+    shared_membership: Option<SharedGroupMembership>,
     mirror: Option<MirroredOffsets>,
 ) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
     let client = login::create(&settings.client_config(), CallbackContext::default())
@@ -224,7 +236,7 @@ pub(crate) fn start_mirrored(
         heartbeat: Arc::clone(&heartbeat),
         membership: RebalanceState::new(settings.revoke_deadline),
         was_member: Arc::clone(&was_member),
-        shared_membership: seat,
+        shared_membership,
         committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
         commands: command_receiver,
         events,
@@ -235,6 +247,7 @@ pub(crate) fn start_mirrored(
     Ok((handle, readers))
 }
 
+/// Creates one queue of records for each writer.
 fn create_writer_queues(
     client: &SharedClient,
     wake: &Arc<WakePipe>,
@@ -284,6 +297,7 @@ pub(super) struct ConsumerThread {
     pub(super) wake: Arc<WakePipe>,
     fetch_size: Arc<Mutex<FetchSize>>,
     heartbeat: Arc<LoopHeartbeat>,
+    /// The state machine for rebalances.
     membership: RebalanceState,
     was_member: Arc<AtomicBool>,
     /// The membership as the store sees it, if the store keeps its offsets in Kafka.
@@ -336,17 +350,22 @@ impl ConsumerThread {
         }
     }
 
-    /// Handles the events and commands that have arrived, and then does the periodic tasks.
+    /// Handles the events and commands that have arrived, and then does the periodic tasks. Returns `Err` if
+    /// the loop must end.
     fn run_iteration(&mut self) -> Result<(), LoopExit> {
         self.heartbeat.tick();
+        // The partitions of a slow writer take turns at being fetched.
         for queue in &self.writer_queues {
             queue.end_finished_turn(Instant::now());
         }
         self.handle_queued_events()?;
 
         while let Some(command) = self.next_command()? {
-            let input = MembershipInput::from_command(command).map_err(LoopExit::Stop)?;
-            self.update_membership(input);
+            match MembershipInput::from_command(command) {
+                Ok(input) => self.update_membership(input),
+                // The stop command is the only one that is not an input for the state machine.
+                Err(stop_time_limit) => return Err(LoopExit::Stop(stop_time_limit)),
+            }
             // Handle any rebalance that arrived meanwhile, so that the next command does not act on stale
             // state.
             self.handle_queued_events()?;
@@ -377,6 +396,7 @@ impl ConsumerThread {
     /// commit to a group that has members.
     fn finish_mirror(&mut self) {
         let Some(committer) = &mut self.committer else { return };
+        // Do not wait for the usual interval between commits.
         committer.hurry();
 
         let until = Instant::now() + MIRROR_MAX;
@@ -396,9 +416,9 @@ impl ConsumerThread {
     /// Tells the handle and the store whether this client is a member, and which partitions it has. This runs
     /// on every iteration, because the group's generation can change without an event.
     ///
-    /// A partition is never published as ours with a generation in which another member has it. The client
-    /// enters such a generation only after it has queued the revocation or loss of the partition, and nothing
-    /// is published until the queue is empty.
+    /// The store must never see a new generation together with a partition that we have lost in it. The
+    /// client queues the revocation or loss of a partition before it enters the new generation. It is
+    /// therefore enough to read the generation first, and to publish it only if the queue is then empty.
     fn publish_membership(&self) {
         if !self.was_member.load(Ordering::Relaxed) && ffi::member(&self.client).is_some() {
             self.was_member.store(true, Ordering::Relaxed);
@@ -484,7 +504,7 @@ impl ConsumerThread {
             CallbackEvent::Assigned(places) => self.update_membership(MembershipInput::Assigned(places)),
             CallbackEvent::Revoked(places) => self.update_membership(MembershipInput::Revoked(places)),
             CallbackEvent::Lost(places) => self.update_membership(MembershipInput::Lost(places)),
-            CallbackEvent::Error { code, reason } => match OversizedResponse::in_words(&reason) {
+            CallbackEvent::Error { code, reason } => match OversizedResponse::parse(&reason) {
                 Some(response) => self.send(ConsumerEvent::Oversized(response)),
                 None => self.send(ConsumerEvent::Error { code, reason }),
             },

@@ -27,7 +27,7 @@ mod consumer;
 mod context;
 mod membership;
 mod mirror;
-pub(crate) use consumer::start_mirrored;
+pub(crate) use consumer::start_with_membership_and_mirror;
 pub(crate) use mirror::{MIRRORED, MirroredOffsets, TAKEN};
 mod close;
 mod fetch_size;

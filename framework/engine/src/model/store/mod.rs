@@ -1,9 +1,31 @@
 //! The [`Store`] trait, which keeps the offsets: it claims partitions, and provides the transaction that rows
 //! and offsets share.
 //!
+//! Terms:
+//! - A `place` is a topic and a partition number. Its *offset row* holds its stored offset.
+//! - A [`Fence`] is an epoch and a random token in that row. To *claim* a row is to write a new fence into
+//!   it, after which the previous owner can no longer move the offset. The row is *ours* while it has that
+//!   fence.
+//! - A [`Step`] moves one partition's offset, for example from 100 to 150 under our fence.
+//! - To *settle* is to find out whether an unanswered COMMIT succeeded. This writes a new fence too, so that
+//!   the old transaction cannot commit later.
+//! - A *session* is a database connection, and a *dead letter* is a bad record that is saved instead of
+//!   written.
+//!
+//! The methods serve these purposes:
+//!
+//! | Purpose | Methods |
+//! |---|---|
+//! | Start a sink | `verify`, `take_possession`, `may_begin` |
+//! | Manage sessions | `connect`, `set_idle`, `rested`, `end_session` |
+//! | Claim partitions | `recorded`, `register`, `claim`, `claim_waiting`, `forward` |
+//! | Run a transaction, in this order | `begin`, `advance`, `dead_letters`, `guard`, `commit` or `rollback` |
+//! | Recover from a failed transaction | `locked`, `settle`, `is_conflict` |
+//! | Inform operators and readers | `record`, `note_state`, `note_complete`, `let_go` |
+//!
 //! Invariant: a stored offset moves only in [`Store::advance`], in the transaction that holds the rows of
-//! exactly the offsets that it passes. It moves only if the offset row is still at the expected offset and is
-//! *ours*, which means that it has the epoch and token that our last claim or settle wrote.
+//! exactly the offsets that it passes. It moves only if the offset row is ours and is still at the expected
+//! offset.
 
 use std::fmt;
 use std::sync::Arc;
@@ -98,15 +120,16 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Returns the handle through which the consumer shares its group membership, if this store keeps its
-    /// offsets in Kafka.
+    /// Returns `Some` only if this store keeps its offsets in Kafka. Such a store commits them in the name of
+    /// the consumer, and so needs the consumer's seat in its group: the member id, generation and partitions.
+    /// The consumer publishes them through the returned handle.
     fn seat(&self) -> Option<membership::SharedGroupMembership> {
         None
     }
 
-    /// Checks that a topic may be written to this [target](crate::Sink::target) from its beginning. It is for
-    /// stores that can tell this for all their sinks, and is called whenever
-    /// [`holds_rows`](crate::Sink::holds_rows) is.
+    /// Checks that a topic may be written to this [target](crate::Sink::target) from its beginning. It is
+    /// called whenever [`holds_rows`](crate::Sink::holds_rows) is. A store implements it if it can detect
+    /// earlier writes without the help of the sink.
     ///
     /// # Errors
     /// Returns `Fatal`, with the fix, if the records may have been written before.
@@ -127,7 +150,8 @@ pub trait Store: Send + Sync + 'static {
         false
     }
 
-    /// Returns the other consumer groups of a store that has no [`tables`](Store::tables).
+    /// Returns a way to find the other consumer groups that write to this target. Only a store without
+    /// [`tables`](Store::tables) needs it.
     #[doc(hidden)]
     fn other_groups(&self) -> Option<&dyn other_groups::OtherGroups> {
         None
@@ -143,7 +167,7 @@ pub trait Store: Send + Sync + 'static {
     where
         Self: Sized;
 
-    /// Returns the means to find the faults of a custom sink in its transaction.
+    /// Returns a probe that examines this transaction for faults of a custom sink, such as an ignored error.
     #[doc(hidden)]
     fn probe(tx: &mut Self::Tx) -> Option<&mut dyn TransactionProbe>
     where
@@ -196,17 +220,20 @@ pub trait Store: Send + Sync + 'static {
         let _ = session;
     }
 
-    /// Returns the session if it is still usable, or `None` if it has lost its connection while it was idle.
-    /// That is not an error, and the framework opens a new session. This is called before each transaction.
+    /// Takes a session back into use after its rest, which began with [`set_idle`](Store::set_idle). This is
+    /// called before each transaction. Returns `None` if the session has lost its connection in the meantime.
+    /// That is not an error, and the framework opens a new session.
     async fn rested(&self, session: Self::Session) -> Option<Self::Session> {
         Some(session)
     }
 
-    /// Begins a transaction. The pinned session settings and the savepoint for [`guard`](Store::guard) are
-    /// sent in the same round trip. `statements` says what kind of statements the sink will run.
+    /// Begins a transaction. The session settings that the store relies on and the savepoint for
+    /// [`guard`](Store::guard) are sent in the same round trip. `statements` says what kind of statements the
+    /// sink will run.
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
 
-    /// Does the same as [`begin`](Store::begin), but need not protect the offsets from a COMMIT of the sink.
+    /// Begins a transaction like [`begin`](Store::begin), for a sink whose statements cannot run COMMIT. The
+    /// transaction is plain in that the store may leave out its protection against such a COMMIT.
     #[doc(hidden)]
     async fn begin_plain(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure> {
         self.begin(session, statements).await
@@ -239,13 +266,13 @@ pub trait Store: Send + Sync + 'static {
     /// row gets a higher `attempts`, a new `last_seen`, the current error and the status `new`.
     ///
     /// # Errors
-    /// Returns `SickObject`, with the table's name, if not all letters were stored. The offset must never
-    /// pass a bad record that was not saved.
+    /// Returns the class `SickObject`, for an unusable table, if not all letters were stored. The message
+    /// names the table. The offset must never pass a bad record that was not saved.
     async fn dead_letters(&self, tx: &mut Self::Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure>;
 
-    /// Returns the maximum size of a dead letter in this transaction, or `None` if there is no limit. A
-    /// larger one is never passed to [`dead_letters`](Store::dead_letters). Its partition stops before it
-    /// instead, because retrying would not help.
+    /// Returns how much room there is for one dead letter in this transaction, or `None` if its size has no
+    /// limit. A larger one is never passed to [`dead_letters`](Store::dead_letters). Its partition stops
+    /// before it instead, because retrying would not help.
     fn letter_room(&self, _tx: &Self::Tx) -> Option<DeadLetterLimit> {
         None
     }
@@ -287,8 +314,8 @@ pub trait Store: Send + Sync + 'static {
     /// Reads the offset rows of these partitions without a lock. Partitions without a row are left out.
     async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Row>, Failure>;
 
-    /// Moves an expired offset forward if the row has this fence and is still at `from`. An event is recorded
-    /// in the same transaction. Returns whether the offset was moved.
+    /// Moves an offset past records that Kafka has already deleted, if the row has this fence and is still at
+    /// `from`. An event is recorded in the same transaction. Returns whether the offset was moved.
     async fn forward(
         &self,
         place: &TopicPartition,
@@ -346,9 +373,9 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Stores the times until which topics are complete, for readers of the tables. A mark is stored only if
-    /// it [belongs](Mark::is_of) to the committed offsets and they have [reached](Mark::is_reached) it. A
-    /// reset clears the time.
+    /// Stores the times until which topics are completely written, for readers of the tables. A [`Mark`] is a
+    /// time and the end offsets that a topic had then. Its time is stored only if it [belongs](Mark::is_of)
+    /// to the committed offsets and they have [reached](Mark::is_reached) it. A reset clears the time.
     ///
     /// The sink never bases a decision on this value. With the default implementation, no time is published.
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
@@ -356,8 +383,8 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Stores the state `ended` for the partitions that a sink has released, so that operators can see it.
-    /// `released` is sorted, and `reason` is set if the sink was not asked to stop.
+    /// Records that an ending sink has let go of its partitions, by storing the state `ended` for operators
+    /// to see. `released` is sorted, and `reason` is set if the sink was not asked to stop.
     ///
     /// Only rows that have the given fence and the state `running` are updated, so another process's claim or
     /// an operator's command is preserved. The sink never bases a decision on this state. With the default
@@ -372,7 +399,7 @@ pub trait Store: Send + Sync + 'static {
     }
 }
 
-/// Begins the transaction in which a sink writes a batch.
+/// Begins the transaction in which a sink writes a batch, with the isolation and protection that it needs.
 #[doc(hidden)]
 pub async fn begin_for<S: Store, K: Sink<S>>(
     store: &S,

@@ -1,8 +1,14 @@
 //! Claims partitions in the background, while the consumer keeps polling. It identifies the topic, creates
 //! missing offset rows, claims the rows, and checks that their positions are valid.
 //!
-//! To *claim* a partition is to write this process's fence into its offset row. The previous owner can then no
-//! longer commit, and the row's offset is where reading starts.
+//! Terms:
+//! - A `place` is a topic and a partition number. Its *offset row* holds its stored offset in the database.
+//! - To *claim* a partition is to write a new *fence*, an epoch and a random token, into that row. The
+//!   previous owner can then no longer commit, and the row's offset is where reading starts. The supervisor
+//!   numbers its claims, and waits only for the latest one of each partition.
+//! - To *register* a topic is to create its missing offset rows. To *identify* it is to find its Kafka id and
+//!   its target, which a claim compares with those in the row.
+//! - A *stall* is a reason for a lack of progress, which the log and the health checks show.
 //!
 //! Invariants:
 //! - A claim is retried for as long as the partition waits for exactly this claim, and no longer.
@@ -43,13 +49,15 @@ use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
 
-/// A session of our own consumer group that blocks a claim for this long is considered frozen.
+/// A database session of our own consumer group that blocks a claim for this long is considered frozen.
 const FROZEN_AFTER: Duration = Duration::from_secs(5);
 /// The maximum number of locked rows that are waited for at once. Each wait takes one or two connections, and
 /// a frozen owner may hold hundreds of rows.
 const WAITING_MAX: usize = 4;
 /// The initial delay before a failed claim, check or client is retried.
-pub(crate) const AGAIN_AFTER: Duration = Duration::from_millis(200);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(200);
+/// The longest delay before a locked row is tried again.
+const LOCKED_RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// The result of a claim, which the claimer sends to the supervisor.
 #[derive(Debug)]
@@ -87,6 +95,7 @@ impl CurrentClaims {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).retain(|place, claim| keep(place, *claim));
     }
 
+    /// Returns whether the partition still waits for this claim.
     pub(crate) fn is(&self, place: &TopicPartition, claim: ClaimNumber) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(place) == Some(&claim)
     }
@@ -123,13 +132,16 @@ pub(crate) struct Claimer<S> {
     pub(crate) identity: Identity,
     pub(crate) start: StartPolicy,
     pub(crate) on_expired: OnExpired,
+    /// The topic names and patterns in the configuration.
     pub(crate) topics: Topics,
+    /// The topics that the sink reads, with their targets.
     pub(crate) subscription: Subscription,
     /// The sink's consumer group, if offsets are mirrored to it.
     pub(crate) mirror: Option<Arc<MirroredGroup>>,
     /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
     /// emptied its tables.
     pub(crate) claimed_topics: TopicSet,
+    /// Finds out whether the target has lost its data too, if the sink may then start over.
     pub(crate) empty_target_check: Option<EmptyTargetCheck>,
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
@@ -155,6 +167,7 @@ pub(crate) struct ClaimRequest {
 
 /// A requested claim whose topic has been identified.
 struct IdentifiedRequest {
+    /// The partition, and the identity of its topic that the offset row must have.
     want: Wanted,
     claim: ClaimNumber,
 }
@@ -193,7 +206,7 @@ impl<S: Store> Claimer<S> {
     pub(crate) async fn claim(self: Arc<Self>, mut requests: Vec<ClaimRequest>, attempts: u32) {
         let began = Instant::now();
         if attempts > 0 {
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
 
         let mut failures = 0;
@@ -219,7 +232,7 @@ impl<S: Store> Claimer<S> {
 
             self.report_failure(&requests, &failure);
             failures += 1;
-            tokio::time::sleep(back_off(AGAIN_AFTER, failures)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, failures)).await;
         }
     }
 
@@ -232,13 +245,13 @@ impl<S: Store> Claimer<S> {
         });
 
         let places = requests.iter().map(|request| &request.place);
-        if self.report_stall(places, &kind_of(failure), &format!("claim: {failure}")) && !is_logged {
+        if self.report_stall(places, &stall_kind(failure), &format!("claim: {failure}")) && !is_logged {
             tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
         }
     }
 
-    /// Records why these claims are stalled. Returns whether the stall is of a new `kind` for any of them, and
-    /// so should be logged.
+    /// Records why these claims are stalled. Returns whether the stall is of a new `kind` for any of them,
+    /// and so should be logged.
     fn report_stall<'p>(
         &self,
         places: impl IntoIterator<Item = &'p TopicPartition>,
@@ -258,9 +271,11 @@ impl<S: Store> Claimer<S> {
 
     /// Restarts a claim from the beginning, because the row or its topic may have changed.
     fn restart_claim(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
+        // This counts as a failure, so that the new claim begins with a delay.
+        let attempts = 1;
         // The future is boxed, because the call is recursive.
         let again: Pin<Box<dyn Future<Output = ()> + Send>> =
-            Box::pin(Arc::clone(self).claim(vec![ClaimRequest { place, claim }], 1));
+            Box::pin(Arc::clone(self).claim(vec![ClaimRequest { place, claim }], attempts));
         tokio::spawn(again);
     }
 
@@ -299,6 +314,7 @@ impl<S: Store> Claimer<S> {
             match answer {
                 Claim::Claimed(row) => claimed.push(ClaimedRow { want, claim, row }),
                 Claim::Busy => unclaimed.locked.push(IdentifiedRequest { want, claim }),
+                // The brokers currently report no id to compare with the row's, so the claim is retried.
                 Claim::Refused(refusal) if refusal.is_unknown() => {
                     unclaimed.failure.get_or_insert_with(|| unknown_id_failure(&want.place, &refusal));
                     unclaimed.unidentified.push(ClaimRequest { place: want.place, claim });
@@ -307,12 +323,12 @@ impl<S: Store> Claimer<S> {
             }
         }
 
-        tokio::spawn(Arc::clone(self).check(claimed));
+        tokio::spawn(Arc::clone(self).check_positions(claimed));
         Ok(unclaimed)
     }
 
     /// Claims a row that another transaction has locked, in a transaction of its own that waits for the lock.
-    /// A session of our own group that still blocks it after five seconds is terminated as frozen.
+    /// A database session of our own group that still blocks it after [`FROZEN_AFTER`] is terminated.
     async fn claim_locked_row(self: Arc<Self>, request: IdentifiedRequest, began: Instant) {
         let IdentifiedRequest { want, claim } = request;
         let mut attempts = 0;
@@ -343,7 +359,7 @@ impl<S: Store> Claimer<S> {
             match answer {
                 Ok(Claim::Claimed(row)) => {
                     emit::claim(&self.identity.group, began.elapsed());
-                    return self.check(vec![ClaimedRow { want, claim, row }]).await;
+                    return self.check_positions(vec![ClaimedRow { want, claim, row }]).await;
                 }
                 Ok(Claim::Busy) => {}
                 Ok(Claim::Refused(refusal)) if refusal.is_unknown() => {
@@ -351,14 +367,14 @@ impl<S: Store> Claimer<S> {
                 }
                 Ok(other) => return self.send_halt(&want.place, claim, other),
                 Err(failure) => {
-                    if self.report_stall([&want.place], &kind_of(&failure), &format!("claim: {failure}")) {
+                    if self.report_stall([&want.place], &stall_kind(&failure), &format!("claim: {failure}")) {
                         log_partition!(warn, want.place, "{}: claim: {failure}; trying again", want.place);
                     }
                 }
             }
 
             attempts += 1;
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts).min(Duration::from_secs(1))).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts).min(LOCKED_RETRY_DELAY_MAX)).await;
         }
     }
 
@@ -366,27 +382,26 @@ impl<S: Store> Claimer<S> {
     /// leave the claim waiting forever.
     async fn with_timeout<T>(
         &self,
-        doing: &str,
+        action: &str,
         call: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
         match tokio::time::timeout(self.call_max, call).await {
             Ok(answer) => answer,
             Err(_) => {
                 let waited = self.call_max.as_secs();
-                Err(Failure::new(Class::Timeout, format!("{doing}: no answer within {waited} s")))
+                Err(Failure::new(Class::Timeout, format!("{action}: no answer within {waited} s")))
             }
         }
     }
 
-    /// Like [`with_timeout`](Self::with_timeout), for a query that may wait until the earlier ones have
-    /// finished.
-    async fn read<T>(
+    /// Runs a query with a timeout, after the earlier such queries have finished.
+    async fn serialized_query<T>(
         &self,
-        doing: &str,
+        action: &str,
         query: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
         let _turn = self.query_turn.lock().await;
-        self.with_timeout(doing, query).await
+        self.with_timeout(action, query).await
     }
 
     /// Tells the supervisor that a partition cannot run, because its row is refused or missing.
@@ -395,7 +410,7 @@ impl<S: Store> Claimer<S> {
             Claim::Refused(refusal) => {
                 (PartitionHalt::for_refusal(&refusal), ClaimFinding::OtherIdentity(refusal.fence))
             }
-            _ if self.store.seat().is_some() => (
+            _ if self.keeps_offsets_in_kafka() => (
                 PartitionHalt::stopped(
                     "the consumer group has offsets for other partitions of this topic, but none for this \
                      one. A reset to an offset that was already copied copies those records again",
@@ -412,6 +427,10 @@ impl<S: Store> Claimer<S> {
             ),
         };
         self.send_result(ClaimResult::Halted { place: place.clone(), claim, halt, found });
+    }
+
+    fn keeps_offsets_in_kafka(&self) -> bool {
+        self.store.seat().is_some()
     }
 
     fn send_result(&self, result: ClaimResult) {
@@ -436,7 +455,7 @@ impl<S: Store> Claimer<S> {
                 continue;
             }
 
-            match self.register(&facts, recorded).await {
+            match self.register_topic(&facts, recorded).await {
                 Ok(identity) => {
                     self.claimed_topics.insert(&facts.name);
                     topics.identities.insert(facts.name, identity);
@@ -449,16 +468,20 @@ impl<S: Store> Claimer<S> {
         Ok(topics)
     }
 
-    /// Returns the start policy for a topic without offsets. A named topic follows the configured policy. A
-    /// pattern's matches are all recorded at its first start, so an unrecorded match was created later and is
-    /// read from its beginning.
-    fn policy(&self, topic: &str) -> StartPolicy {
+    /// Returns the start policy for a topic without offsets. A topic that the configuration names follows the
+    /// configured policy. All topics that match a pattern are registered when the sink first starts with that
+    /// pattern. A match without offsets was therefore created later, and is read from its beginning.
+    fn start_policy(&self, topic: &str) -> StartPolicy {
         if self.topics.is_named(topic) { self.start } else { StartPolicy::Earliest }
     }
 
     /// Creates the missing offset rows of one topic, and returns its identity. `recorded` is the number of
     /// partitions that have rows already, or `None` for a topic that the store does not know.
-    async fn register(&self, facts: &TopicFacts, recorded: Option<i32>) -> Result<TopicIdentity, Failure> {
+    async fn register_topic(
+        &self,
+        facts: &TopicFacts,
+        recorded: Option<i32>,
+    ) -> Result<TopicIdentity, Failure> {
         let name = &facts.name;
         let (id, partitions) = match &facts.state {
             TopicState::Exists { id, partitions } => (id, *partitions),
@@ -470,7 +493,8 @@ impl<S: Store> Claimer<S> {
             }
             TopicState::Error(reason) => {
                 let scope = StallScope::Topic(Arc::clone(name));
-                self.live.raise_stall(scope, StallCause::Topic, REFUSED, reason, "");
+                let no_log_suffix = "";
+                self.live.raise_stall(scope, StallCause::Topic, REFUSED, reason, no_log_suffix);
                 return Err(Failure::new(Class::Transient, format!("topic {name:?}: {reason}")));
             }
         };
@@ -483,13 +507,14 @@ impl<S: Store> Claimer<S> {
         }
 
         let target = self.subscription.target(name).unwrap_or_else(|| Arc::clone(&self.identity.sink));
+        // A topic without an id is stored with an empty one.
         let id = id.as_deref().unwrap_or_default().into();
         let topic = TopicIdentity { name: Arc::clone(name), id, target };
 
         if recorded.is_none_or(|recorded| recorded < partitions) {
-            let policy = self.policy(name);
-            let starts =
-                starts::of_topic(&self.monitor, &topic, partitions, policy, recorded.is_none()).await?;
+            let policy = self.start_policy(name);
+            let is_new_topic = recorded.is_none();
+            let starts = starts::of_topic(&self.monitor, &topic, partitions, policy, is_new_topic).await?;
             self.with_timeout("creating the offset rows", self.store.register(&self.identity, &starts))
                 .await?;
         }
@@ -498,7 +523,7 @@ impl<S: Store> Claimer<S> {
 }
 
 /// Returns a text that is equal for failures of the same kind, so that each kind is logged once.
-fn kind_of(failure: &Failure) -> String {
+fn stall_kind(failure: &Failure) -> String {
     format!("{:?} {:?}", failure.class, failure.sql_state)
 }
 

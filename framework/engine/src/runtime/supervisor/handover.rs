@@ -39,11 +39,23 @@ const NAMED_MAX: usize = 8;
 /// The prefix of the client ids that Kafka Connect gives its sink tasks.
 const CONNECT: &str = "connector-consumer-";
 
-/// The consumer groups that are watched for another program: the one that the sink took over, and its own if
-/// offsets are mirrored.
+/// The consumer groups that are watched for another program.
 pub(crate) struct HandoverGuard {
-    pub(super) old: Option<PredecessorGroup>,
-    pub(super) own: Option<Arc<MirroredGroup>>,
+    /// The group in `start = "group:NAME"`, at whose offsets the sink continues.
+    pub(super) previous_group: Option<PredecessorGroup>,
+    /// The sink's own group, if offsets are or were mirrored to it.
+    pub(super) mirrored_group: Option<Arc<MirroredGroup>>,
+}
+
+/// A message about the mirrored offsets. It is `Ok` if Kafka has all stored offsets, and `Err` if it lacks
+/// some.
+pub(crate) type MirrorComparison = Result<String, String>;
+
+/// What the watched groups show before a start.
+#[derive(Default)]
+pub(super) struct HandoverFindings {
+    pub(super) takeover: TakeoverOffsets,
+    pub(super) mirror: Option<MirrorComparison>,
 }
 
 impl HandoverGuard {
@@ -62,35 +74,36 @@ impl HandoverGuard {
         let group = |name: &str, key| WatchedGroup::new(settings, key, name.into(), monitor, partitions);
         let own_key = if mirrors { "mirror_offsets" } else { "group" };
         Ok(Self {
-            old: old.map(|name| PredecessorGroup(group(name, "start"))),
-            own: (mirrors || was_mirrored).then(|| Arc::new(MirroredGroup(group(&settings.group, own_key)))),
+            previous_group: old.map(|name| PredecessorGroup(group(name, "start"))),
+            mirrored_group: (mirrors || was_mirrored)
+                .then(|| Arc::new(MirroredGroup(group(&settings.group, own_key)))),
         })
     }
 
     /// Returns the offsets to take over and the state of the mirror, before a start. It changes nothing.
-    pub(super) async fn look<S: Store>(
+    pub(super) async fn inspect<S: Store>(
         &self,
         settings: &SinkConfig,
         store: &S,
-    ) -> Result<(TakeoverOffsets, Option<Result<String, String>>), Failure> {
-        let (mut takeover, mut mirror) = (TakeoverOffsets::default(), None);
-        if let Some(old) = &self.old {
-            takeover = old.look(settings, store).await?;
+    ) -> Result<HandoverFindings, Failure> {
+        let mut findings = HandoverFindings::default();
+        if let Some(previous) = &self.previous_group {
+            findings.takeover = previous.look(settings, store).await?;
         }
-        if let Some(own) = &self.own {
-            mirror = Some(own.look(store).await?);
+        if let Some(mirrored) = &self.mirrored_group {
+            findings.mirror = Some(mirrored.look(store).await?);
         }
-        Ok((takeover, mirror))
+        Ok(findings)
     }
 
     /// Returns `Fatal` if another program has appeared in one of the groups.
     async fn check_no_other_program<S: Store>(&self, store: &S) -> Result<(), Failure> {
         // A check that gets no answer must not keep the other one from running.
         let mut results = Vec::new();
-        if let Some(own) = &self.own {
+        if let Some(own) = &self.mirrored_group {
             results.push(own.refuse_connect().await);
         }
-        if let Some(old) = &self.old {
+        if let Some(old) = &self.previous_group {
             results.push(old.offsets_if_idle(store).await.map(drop));
         }
         let mut failures = results.into_iter().filter_map(Result::err);

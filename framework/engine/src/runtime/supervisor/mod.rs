@@ -32,7 +32,7 @@ mod table_owners;
 mod watch;
 mod watchers;
 
-pub(crate) use claimer::AGAIN_AFTER;
+pub(crate) use claimer::RETRY_DELAY;
 pub use live::LiveSink;
 pub(crate) use live::RunningPartition;
 pub use preflight::{StartupCheckReport, check, rehearse};

@@ -4,6 +4,15 @@
 //! A problem that only a change of the configuration can fix stops the start. An unreachable server or a
 //! problem in the database is waited for, with one log line when the wait begins and one when it ends. A run
 //! with `until_end` does not wait for a table to be fixed.
+//!
+//! Terms:
+//! - A topic's *target* receives its rows, and is usually a table. `target_config` builds the connector's own
+//!   options, and `settings` has all other options of the sink.
+//! - In a *takeover*, the sink continues at the offsets of another program's consumer group, which
+//!   `start = "group:NAME"` names. The *inherited* tables are those that the other program has begun to fill.
+//! - With `mirror_offsets`, the stored offsets are *mirrored*, or copied, to the sink's own consumer group,
+//!   so that another program can continue there.
+//! - The [`HandoverGuard`] watches both groups, because two programs must not write the same records.
 
 mod brokers;
 mod connector;
@@ -43,12 +52,15 @@ use crate::model::tables::TableWarning;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
-use crate::runtime::supervisor::handover::HandoverGuard;
+use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::samples;
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::writer::{ConfigSource, open_on};
+
+/// The name of a topic, and the name of its target.
+pub(crate) type TopicAndTarget = (Arc<str>, String);
 
 /// The results of a sink's startup checks.
 pub struct StartupCheckReport {
@@ -63,12 +75,12 @@ pub struct StartupCheckReport {
     pub partitions: BTreeMap<Arc<str>, i32>,
     /// The last stable offsets at the start. They are read only with `until_end`.
     pub ends: BTreeMap<TopicPartition, i64>,
-    /// A message about the offsets that are taken over from the group in `start`.
+    /// The message that describes the takeover, if the option `start` names a consumer group.
     #[doc(hidden)]
     pub start: Option<String>,
     /// A message that says whether the mirrored offsets match the stored ones.
     #[doc(hidden)]
-    pub mirror: Option<Result<String, String>>,
+    pub mirror: Option<MirrorComparison>,
     /// The topics that only a pattern matches and that cannot be written now, each with the reason. They are
     /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
     #[doc(hidden)]
@@ -77,20 +89,24 @@ pub struct StartupCheckReport {
     #[doc(hidden)]
     pub expired_history: BTreeMap<Arc<str>, String>,
 
-    // The running sink takes these over from the checks.
+    // The running sink continues to use this state of the checks.
     pub(crate) handover: HandoverGuard,
+    /// The topics that must have offset rows, because this process has claimed them or taken them over.
     pub(crate) claimed_topics: TopicSet,
+    /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
+    /// Tracks the time until which each topic is completely written.
     pub(crate) completeness: Arc<CompletenessTracker>,
+    /// The tasks that go on comparing sample records with the configuration.
     pub(crate) samples: samples::BackgroundSamples,
 }
 
 /// Runs a sink's startup checks, in the order in which an operator can fix the problems.
 ///
 /// If `wait` is false, this is a dry run that stores nothing. If it is true, this is the beginning of a real
-/// start. Unreachable servers are then waited for, and **the database is changed**: the sink takes possession of
-/// the store, records facts about its tables, and can create the offset rows of its topics.
+/// start. Unreachable servers are then waited for, and **the database is changed**: the sink takes possession
+/// of the store, records facts about its tables, and can create the offset rows of its topics.
 ///
 /// # Errors
 /// Returns the first problem that an operator must fix. Without `wait`, an unreachable server is an error
@@ -98,16 +114,17 @@ pub struct StartupCheckReport {
 pub async fn check<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
     wait: bool,
 ) -> Result<StartupCheckReport, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config), settings.timeout);
+    let connector =
+        ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(target_config), settings.timeout);
     check_erased(SinkConfig::from(settings.clone()), connector, live).await
 }
 
-/// Runs the startup checks for a sink of a configuration file, including those for `start` and
-/// `mirror_offsets`. It does not wait.
+/// Does a dry run of the startup checks for a sink of a configuration file, including those for `start` and
+/// `mirror_offsets`. It stores nothing and does not wait.
 ///
 /// # Errors
 /// Fails like [`check`].
@@ -115,32 +132,36 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     kafka: &KafkaSection,
     sink: &SinkSection,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
 ) -> Result<StartupCheckReport, Failure> {
-    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config), sink.timeout);
+    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(target_config), sink.timeout);
     check_erased(SinkConfig::from_section(kafka, sink), connector, None).await
 }
 
-/// Returns a boxed future, so that the checks are compiled in this crate and not again in each caller's.
+/// Runs the startup checks for a connector whose types are hidden. The future is boxed, so that the checks
+/// are compiled once in this crate and not again in each crate that calls them.
 fn check_erased(
     settings: SinkConfig,
     ErasedConnector { store, config }: ErasedConnector,
     live: Option<LiveSink>,
 ) -> Pin<Box<dyn Future<Output = Result<StartupCheckReport, Failure>> + Send>> {
-    Box::pin(async move { check_for::<_, ErasedSink>(&settings, &store, &config, live.as_ref()).await })
+    Box::pin(async move { run_checks::<_, ErasedSink>(&settings, &store, &config, live.as_ref()).await })
 }
 
-/// Runs the startup checks. If `live` is given, this is a real start, which waits for temporary problems, reports
-/// them there, and stores what the running sink relies on. Otherwise it is a dry run, and they are errors.
-pub(crate) async fn check_for<S: Store, K: Sink<S>>(
+/// Runs the startup checks.
+///
+/// `live` is the status of a sink that really starts. Such a start waits while a problem is temporary, shows
+/// the problem in that status, and stores what the running sink relies on. Without `live`, this is a dry run,
+/// which stores nothing and fails instead of waiting.
+pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
 ) -> Result<StartupCheckReport, Failure> {
     settings.validate()?;
     store.apply_settings(settings)?;
-    let seen_ids = settings.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
+    let event_id_store = if settings.dedupe.is_some() { Some(inbox::of(&**store)?) } else { None };
     let selection = settings.selection()?;
     let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
 
@@ -150,19 +171,19 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
 
     // Find the topics, and open the sink for those that can be written.
     let cluster = checks.examine_cluster().await?;
-    let matches = PatternMatches::<S, K> { settings, store, config, topics: &selection };
-    let writable = checks.open_writable(&matches, &cluster.matched).await?;
-    let offsets_table = checks.check_internal_tables(seen_ids.as_deref()).await?;
-    let (opened, topics) = checks.select_topics(&matches, writable, &cluster).await?;
+    let patterns = PatternMatches::<S, K> { settings, store, config: target_config, topics: &selection };
+    let writable = checks.open_writable(&patterns, &cluster.matched).await?;
+    let offsets_table = checks.check_internal_tables(event_id_store.as_deref()).await?;
+    let (opened, topics) = checks.select_topics(&patterns, writable, &cluster).await?;
 
     // Take possession of the store, and announce what the sink guarantees.
-    let identity = checks.enter_store(&cluster.id).await?;
+    let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.tables, &offsets_table, cluster.named.ids);
 
     // Refuse a start that would lose or duplicate rows.
     let handover = checks.guard_handover(&topics.watched, &identity).await?;
-    let (takeover, mirror) = retry.kafka(|| handover.look(settings, &**store)).await?;
-    let inherited = checks.find_inherited_tables(&opened, &topics.partitions, &takeover).await?;
+    let HandoverFindings { takeover, mirror } = retry.kafka(|| handover.inspect(settings, &**store)).await?;
+    let inherited_tables = checks.find_inherited_tables(&opened, &topics.partitions, &takeover).await?;
     checks.refuse_duplicates(&opened, &topics.partitions, &takeover).await?;
     retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
 
@@ -177,14 +198,15 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let claimed_topics = TopicSet::default();
     if is_real_start {
         retry.database(|| record_table_facts(settings, &**store, sink.as_deref(), &opened.tables)).await?;
-        checks.take_over(&inherited, &handover, &identity, &targets, &claimed_topics).await?;
+        checks.store_takeover(&inherited_tables, &handover, &identity, &targets, &claimed_topics).await?;
         checks.register_topics(&identity, &targets, &cluster.named.unknown, &topics.matched).await?;
     }
 
     let completeness = Arc::new(CompletenessTracker::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
     let ends = checks.read_ends(&completeness, &topics.partitions).await?;
     let subscription = Subscription::new(targets.clone());
-    note_origins(&subscription, sink.as_deref(), targets.keys());
+    record_origin_columns(&subscription, sink.as_deref(), targets.keys());
+    let takeover_message = handover.previous_group.as_ref().map(|group| group.describe(&takeover));
 
     Ok(StartupCheckReport {
         monitor,
@@ -192,7 +214,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         targets,
         partitions: topics.partitions,
         ends,
-        start: handover.old.as_ref().map(|old| old.describe(&takeover)),
+        start: takeover_message,
         mirror: if settings.mirror_offsets { mirror } else { None },
         left_out: topics.left_out,
         expired_history,
@@ -210,17 +232,19 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
 pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
     partitions: &BTreeMap<Arc<str>, i32>,
     checked: &StartupCheckReport,
-) -> Result<Vec<(Arc<str>, String)>, Failure> {
+) -> Result<Vec<TopicAndTarget>, Failure> {
     let StartupCheckReport { subscription, monitor, identity, .. } = checked;
     let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
-    let opened = open_targets::<S, K>(settings, store, config, &names).await?;
+    let opened = open_targets::<S, K>(settings, store, target_config, &names).await?;
 
-    let check =
+    // A topic that is a copy from another cluster may have records that are in the target already.
+    let copy_check =
         CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id: &identity.cluster_id };
-    if let Some((_, reason)) = check.possible_copies(&opened.tables, partitions).await?.pop_first() {
+    let mut copies = copy_check.possible_copies(&opened.tables, partitions).await?;
+    if let Some((_topic, reason)) = copies.pop_first() {
         return Err(Failure::fatal(reason));
     }
 
@@ -229,18 +253,19 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
         let target = subscription.target(&topic)?;
         Some((topic, settings.without_name(&target).to_owned()))
     });
-    let tables: Vec<(Arc<str>, String)> = known.chain(opened.tables.iter().cloned()).collect();
+    let tables: Vec<TopicAndTarget> = known.chain(opened.tables.iter().cloned()).collect();
     let read_from_start = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &read_from_start)
         .await?;
 
     record_table_facts(settings, &**store, opened.sink.as_ref(), &tables).await?;
-    note_origins(subscription, opened.sink.as_ref(), partitions.keys());
+    record_origin_columns(subscription, opened.sink.as_ref(), partitions.keys());
     warn_about_tables(opened.sink.as_ref(), &tables);
     Ok(opened.tables)
 }
 
-fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[(Arc<str>, String)]) {
+/// Logs what the sink has to say about its tables.
+fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[TopicAndTarget]) {
     for warning in sink.into_iter().flat_map(|sink| TableWarning::all(sink, targets)) {
         if warning.is_note {
             tracing::info!("table {}: {}", warning.table, warning.message);
@@ -250,7 +275,8 @@ fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[(Arc<str
     }
 }
 
-fn note_origins<'t, S: Store, K: Sink<S>>(
+/// Remembers which columns identify the source record of a row, so that messages can show how to find rows.
+fn record_origin_columns<'t, S: Store, K: Sink<S>>(
     subscription: &Subscription,
     sink: Option<&K>,
     topics: impl Iterator<Item = &'t Arc<str>>,
@@ -262,13 +288,14 @@ fn note_origins<'t, S: Store, K: Sink<S>>(
 /// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
 struct OpenedTargets<K> {
     sink: Option<K>,
-    tables: Vec<(Arc<str>, String)>,
+    tables: Vec<TopicAndTarget>,
 }
 
+/// Opens the sink for the topics in `names`, on a connection that is dropped afterwards.
 async fn open_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
     names: &BTreeSet<String>,
 ) -> Result<OpenedTargets<K>, Failure> {
     if names.is_empty() {
@@ -276,17 +303,17 @@ async fn open_targets<S: Store, K: Sink<S>>(
     }
 
     let session = store.connect().await?;
-    let sink = open_on::<S, K>(store, session, config()?, names).await;
+    let opened = open_on::<S, K>(store, session, target_config()?, names).await;
     let (session, sink) =
-        sink.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
+        opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
 
     let tables = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
     Ok(OpenedTargets { sink: Some(sink), tables })
 }
 
-/// A configuration error ends the start. Anything else that keeps a sink from opening, such as a missing
-/// table, is fixed in the database, so the start waits for it just as a running sink does.
+/// Makes a fatal failure to open the sink retryable, unless the configuration is wrong. Any other cause, such
+/// as a missing table, is fixed in the database. The class `SickObject` makes the start wait for that fix.
 fn retry_unless_config_error(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal if !failure.is_configuration_error() => Failure { class: Class::SickObject, ..failure },

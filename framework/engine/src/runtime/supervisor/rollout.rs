@@ -15,6 +15,11 @@ pub(crate) struct RolloutProgress {
 }
 
 impl RolloutProgress {
+    /// Records that the stored offsets are no obstacle.
+    pub(crate) fn mark_offsets_accepted(&mut self) {
+        self.offsets = Some(Ok(()));
+    }
+
     /// Returns the first condition that is not met.
     pub(crate) fn obstacle(&self, group: &str) -> Option<String> {
         match &self.offsets {

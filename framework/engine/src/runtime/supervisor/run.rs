@@ -3,8 +3,9 @@
 //!
 //! The loop must not make decisions about partitions itself, or wait for a broker or a database.
 //!
-//! Each job of the [`Supervisor`] is a type whose fields are private to its module. The `Supervisor` itself only
-//! passes each event to the jobs that need it.
+//! A *session* is the lifetime of one Kafka client. [`supervise`] runs the startup checks and then one
+//! session after another, each with a new [`Supervisor`]. Each job of the `Supervisor` is a type whose fields
+//! are private to its module. The `Supervisor` itself only passes each event to the jobs that need it.
 
 // These modules implement `Supervisor`, and pass events on.
 mod client_errors;
@@ -58,17 +59,16 @@ use self::unread_partitions::UnreadPartitions;
 use self::until_end::UntilEnd;
 use crate::clients::kafka::{self, ClaimNumber};
 use crate::config::SinkConfig;
-use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{BadRecord, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Claimed, Row, Store};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit;
-use crate::runtime::supervisor::claimer::{AGAIN_AFTER, ClaimResult};
+use crate::runtime::supervisor::claimer::{ClaimResult, RETRY_DELAY};
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::preflight::{StartupCheckReport, check_for};
+use crate::runtime::supervisor::preflight::{StartupCheckReport, run_checks};
 use crate::runtime::supervisor::samples::BackgroundSamples;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
@@ -84,74 +84,84 @@ use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetecto
 use crate::runtime::writer::{ConfigSource, GiveUpReason, WriterInstruction, WriterMessage, WriterReport};
 use crate::util::back_off::back_off;
 
+/// The interval of the supervisor's periodic work.
 const TICK: Duration = Duration::from_millis(250);
 /// The back-off starts anew after a Kafka client that has lasted this long.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
 
 /// Runs a sink until it ends. A Kafka client that dies is replaced after a back-off.
+///
+/// `target_config` builds the connector's own options, and `settings` has all other options of the sink.
+/// `memory_share` is set if the sink shares a memory budget with others. `live` receives the sink's status.
 pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     settings: SinkConfig,
-    share: Option<Arc<MemoryShare>>,
+    memory_share: Option<Arc<MemoryShare>>,
     store: Arc<S>,
-    config: ConfigSource<K::Config>,
+    target_config: ConfigSource<K::Config>,
     live: Arc<LiveSink>,
     mut shutdown: Receiver<bool>,
 ) -> SinkOutcome {
     emit::begin(&settings.group, &settings.owner);
     let (mut samples, mut checked) =
-        match run_startup_checks::<S, K>(&settings, &store, &config, &live, &mut shutdown).await {
-            Ok(checked) => checked,
+        match run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &mut shutdown).await {
+            Ok(passed) => passed,
             Err(outcome) => return outcome,
         };
     live.set_started();
 
-    let mut attempts = 0;
+    let mut lost_clients = 0;
     loop {
         let began = Instant::now();
-        let session_end =
-            match Session::start::<K>(&settings, share.as_ref(), &store, &config, &live, &checked) {
-                Ok(session) => session.run(shutdown.clone()).await,
-                // These settings have created a client before, so the failure is temporary, such as a secret that
-                // cannot be read right now.
-                Err(failure) if attempts > 0 => {
-                    let reason = failure.to_string();
-                    live.raise_stall(
-                        StallScope::Sink,
-                        StallCause::Login,
-                        "client",
-                        &reason,
-                        "; trying again",
-                    );
-                    SessionEnd::ClientLost
-                }
-                Err(failure) => return SinkOutcome::Fatal(failure),
-            };
+        let started =
+            Session::start::<K>(&settings, memory_share.as_ref(), &store, &target_config, &live, &checked);
+        let session_end = match started {
+            Ok(session) => session.run(shutdown.clone()).await,
+            // These settings have created a client before, so the failure is temporary, such as a secret
+            // that cannot be read right now.
+            Err(failure) if lost_clients > 0 => {
+                report_client_failure(&live, &failure);
+                SessionEnd::ClientLost
+            }
+            Err(failure) => return SinkOutcome::Fatal(failure),
+        };
 
         match session_end {
+            // A run with `until_end` is over, whether it has reached all end offsets or fallen short of some.
             SessionEnd::Ended(outcome @ (SinkOutcome::Reached | SinkOutcome::Short(_))) => {
                 finish_batch_job(&settings, &store, &checked, samples, &mut shutdown).await;
                 return outcome;
             }
             SessionEnd::Ended(outcome) => return outcome,
             SessionEnd::TargetEmptied => {
-                match run_startup_checks::<S, K>(&settings, &store, &config, &live, &mut shutdown).await {
-                    Ok(again) => (samples, checked) = again,
+                // The target has lost its data and its offsets, so the sink starts over.
+                let checks =
+                    run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &mut shutdown);
+                match checks.await {
+                    Ok(passed) => (samples, checked) = passed,
                     Err(outcome) => return outcome,
                 }
             }
+            // A topic's stored offsets belong to another sink or topic, so the next client must leave it out.
             SessionEnd::TopicRefused => tokio::select! {
                 () = prepare_subscription(&settings, &*store, &checked) => {}
                 () = shutdown_requested(&mut shutdown) => return SinkOutcome::Stopped,
             },
             SessionEnd::ClientLost => {
-                attempts = if began.elapsed() > STABLE_AFTER { 1 } else { attempts + 1 };
+                lost_clients = if began.elapsed() > STABLE_AFTER { 1 } else { lost_clients + 1 };
                 tokio::select! {
-                    () = tokio::time::sleep(back_off(AGAIN_AFTER, attempts)) => {}
+                    () = tokio::time::sleep(back_off(RETRY_DELAY, lost_clients)) => {}
                     () = shutdown_requested(&mut shutdown) => return SinkOutcome::Stopped,
                 }
             }
         }
     }
+}
+
+/// Shows in the status and the log that a new Kafka client could not be created.
+fn report_client_failure(live: &LiveSink, failure: &Failure) {
+    let stall_kind = "client";
+    let log_suffix = "; trying again";
+    live.raise_stall(StallScope::Sink, StallCause::Login, stall_kind, &failure.to_string(), log_suffix);
 }
 
 /// Completes the periodic tasks after a run with `until_end`, which may have ended before their first round.
@@ -178,17 +188,21 @@ async fn finish_batch_job<S: Store>(
     }
 }
 
-/// Returns how the sink ends if it is refused or stopped during the checks.
+/// Runs the startup checks. Returns the tasks that go on sampling records, and the report of the checks.
+///
+/// # Errors
+/// Returns the sink's outcome if it is refused or stopped during the checks.
 async fn run_startup_checks<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
-    config: &ConfigSource<K::Config>,
+    target_config: &ConfigSource<K::Config>,
     live: &LiveSink,
     shutdown: &mut Receiver<bool>,
 ) -> Result<(BackgroundSamples, Arc<StartupCheckReport>), SinkOutcome> {
     let checks = async {
-        let mut checked =
-            check_for::<S, K>(settings, store, config, Some(live)).await.map_err(SinkOutcome::Refused)?;
+        let mut checked = run_checks::<S, K>(settings, store, target_config, Some(live))
+            .await
+            .map_err(SinkOutcome::Refused)?;
         prepare_subscription(settings, &**store, &checked).await;
         Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
     };
@@ -199,15 +213,17 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
     }
 }
 
-/// Leaves out the refused topics, and ends a static membership that has other topics.
+/// Leaves out the topics whose stored offsets are refused, and removes a static member whose subscription is
+/// outdated.
 async fn prepare_subscription<S: Store>(settings: &SinkConfig, store: &S, checked: &StartupCheckReport) {
-    // A batch job ends at once, and its exit code reports a refused partition.
+    // A run with `until_end` keeps such topics, so that its exit code reports their refused partitions.
     if !settings.until_end {
         super::refused_topics::withhold(store, checked).await;
     }
     static_member::drop_outdated_assignment(settings, checked).await;
 }
 
+/// Waits until the sink is asked to stop.
 pub(crate) async fn shutdown_requested(shutdown: &mut Receiver<bool>) {
     // A dropped sender is not a request to stop, so the sink runs until it ends by itself.
     if shutdown.wait_for(|stop| *stop).await.is_err() {
@@ -219,10 +235,10 @@ pub(crate) async fn shutdown_requested(shutdown: &mut Receiver<bool>) {
 /// makes a clean stop. An unresolved table or topic problem makes an error.
 pub(crate) fn stopped_during_startup(live: &LiveSink) -> SinkOutcome {
     let stall_table = live.stall_table();
-    let refused = [StallCause::Table, StallCause::Topic]
+    let is_refused = [StallCause::Table, StallCause::Topic]
         .iter()
         .any(|cause| stall_table.holds(&StallScope::Sink, *cause));
-    if refused {
+    if is_refused {
         return SinkOutcome::Refused(Failure::fatal(
             "stopped while waiting for a table or topic problem to be fixed",
         ));
@@ -230,10 +246,13 @@ pub(crate) fn stopped_during_startup(live: &LiveSink) -> SinkOutcome {
     SinkOutcome::Stopped
 }
 
+/// The channels on which the event loop receives its events.
 struct SupervisorChannels {
     kafka: UnboundedReceiver<kafka::ConsumerEvent>,
+    /// Each message comes with the index of its writer.
     writers: UnboundedReceiver<(usize, WriterMessage)>,
     claims: UnboundedReceiver<ClaimResult>,
+    /// What the background tasks have found.
     observations: UnboundedReceiver<BackgroundTaskResult>,
 }
 
@@ -276,6 +295,7 @@ struct ClientWatchers {
 }
 
 impl<S: Store> Supervisor<S> {
+    /// Handles events until the session ends, and then closes the client and the writers.
     async fn run(mut self, mut channels: SupervisorChannels, mut shutdown: Receiver<bool>) -> SessionEnd {
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -305,6 +325,7 @@ impl<S: Store> Supervisor<S> {
                 _ = tick.tick() => self.tick(),
             }
 
+            // Send the claims and the commands that the event has caused.
             self.claims.start_pending();
             self.threads.flush();
 
@@ -318,6 +339,7 @@ impl<S: Store> Supervisor<S> {
         self.close(&mut channels.kafka).await
     }
 
+    /// Handles the messages that the writers have sent so far, without waiting for more.
     fn drain_writer_messages(&mut self, channels: &mut SupervisorChannels) {
         while let Ok((writer, message)) = channels.writers.try_recv() {
             self.on_writer_message(writer, message);
@@ -325,6 +347,7 @@ impl<S: Store> Supervisor<S> {
     }
 }
 
+/// Sleeps until this time, or forever if there is none.
 async fn sleep_until(at: Option<Instant>) {
     match at {
         Some(at) => tokio::time::sleep_until(at.into()).await,

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use crate::model::error::{Class, Failure};
-use crate::runtime::supervisor::claimer::AGAIN_AFTER;
+use crate::runtime::supervisor::claimer::RETRY_DELAY;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::back_off::back_off;
@@ -103,7 +103,7 @@ impl StartupRetry<'_> {
                 &format!("waiting for {}: {failure}", service.name()),
                 "",
             );
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
     }
 

@@ -4,6 +4,12 @@
 //! the stored offset. After a failure, it is released and claimed again, or it is halted. [`PartitionState`]
 //! describes each stage.
 //!
+//! Terms:
+//! - A `place` is a topic and a partition number. Its *offset row* holds its stored offset in the database.
+//! - A *claim* writes a new [`Fence`] into that row, so that no earlier owner can commit. The row is *ours*
+//!   for as long as it has that fence. Claims are numbered, so that a late answer can be recognized.
+//! - A *halted* partition is not read until an operator acts or the sink restarts.
+//!
 //! The machine uses no clock, I/O or randomness. Invariants:
 //! - A partition is assigned only at the offset that its latest claim returned, and only after its writer has
 //!   acknowledged the hand-over.
@@ -34,9 +40,9 @@ pub(crate) struct AssignedPartition {
     pub(crate) lifecycle: PartitionState,
     /// The number of the latest claim. Events that carry another number are outdated.
     pub(crate) claim: ClaimNumber,
-    /// The group assignment that gave this process the partition. The consumer refuses to start it under an
-    /// earlier one.
-    tenure: AssignmentEpoch,
+    /// Identifies the group assignment that gave this process the partition. The consumer ignores a request
+    /// to read the partition that was made for an earlier assignment.
+    assignment_epoch: AssignmentEpoch,
 
     /// The last fence of the offset row that was known to be ours.
     pub(crate) fence: Option<Fence>,
@@ -54,12 +60,12 @@ pub(crate) struct AssignedPartition {
     attempts: u32,
     /// Whether the partition has failed, and so gets transactions of its own until one commits.
     is_isolated: bool,
-    /// The offset of a record that bypassed its writer. The next claim must find the stored offset at or
-    /// below it.
+    /// The offset of a record that the Kafka client delivered outside its writer's queue, so that the writer
+    /// missed it. The next claim must find the stored offset at or below it.
     stray_offset: Option<i64>,
     /// The offset at which the log was truncated. The next claim must find the stored offset at or below it.
     intact_until: Option<i64>,
-    /// Since when the partition's queue has delivered errors instead of records, without progress.
+    /// The time since which the partition's queue has delivered errors instead of records, without progress.
     broken_since: Option<Duration>,
     /// The recent times at which a transaction failed because the row was not ours.
     fenced_at: Vec<Duration>,
@@ -70,7 +76,7 @@ pub(crate) struct AssignedPartition {
 pub(crate) enum ClaimFinding {
     /// The row does not exist.
     NoRow,
-    /// The row has another identity, and was not changed.
+    /// The row belongs to another sink, topic or cluster. It was not changed, and has this fence if known.
     OtherIdentity(Option<Fence>),
     /// The row is ours, and has this offset.
     Ours { fence: Fence, offset: i64 },
@@ -78,15 +84,15 @@ pub(crate) enum ClaimFinding {
 
 impl AssignedPartition {
     /// Returns the label value for the metric `oncesink_partition_state`.
-    pub(crate) fn state(&self) -> &'static str {
+    pub(crate) fn metric_label(&self) -> &'static str {
         match &self.lifecycle {
             PartitionState::Running { .. } => "running",
             PartitionState::Halted(PartitionHalt {
-                state: HaltCategory::Stopped | HaltCategory::TooManyBadRecords,
+                category: HaltCategory::Stopped | HaltCategory::TooManyBadRecords,
                 ..
             }) => "stopped",
-            PartitionState::Halted(PartitionHalt { state: HaltCategory::Refused, .. }) => "refused",
-            PartitionState::Halted(PartitionHalt { state: HaltCategory::Paused, .. }) => "paused",
+            PartitionState::Halted(PartitionHalt { category: HaltCategory::Refused, .. }) => "refused",
+            PartitionState::Halted(PartitionHalt { category: HaltCategory::Paused, .. }) => "paused",
             _ if self.is_isolated => "blocked",
             _ => "claiming",
         }
@@ -107,7 +113,8 @@ impl AssignedPartition {
         matches!(self.lifecycle, PartitionState::Leaving { .. })
     }
 
-    /// Returns the writer that has the partition, including one that has been asked to release it.
+    /// Returns the index of the writer that has the partition, including one that has been asked to release
+    /// it.
     fn owning_writer(&self) -> Option<usize> {
         match self.lifecycle {
             PartitionState::Releasing { writer, .. } | PartitionState::Leaving { writer } => Some(writer),
@@ -116,8 +123,8 @@ impl AssignedPartition {
     }
 
     /// Returns a halt if an earlier truncation or bypassed record means that the partition must not continue
-    /// at the `stored` offset.
-    fn invalid_position(&mut self, stored: i64) -> Option<PartitionHalt> {
+    /// at the `stored` offset. Both are forgotten afterwards, because they concern only the next claim.
+    fn take_pending_halt(&mut self, stored: i64) -> Option<PartitionHalt> {
         let intact_until = self.intact_until.take();
         let stray_offset = self.stray_offset.take();
 
@@ -154,7 +161,7 @@ impl AssignedPartition {
         self.set_own_fence(fence);
     }
 
-    /// Returns the writer that has the partition and has not been asked to release it.
+    /// Returns the index of the writer that has the partition and has not been asked to release it.
     pub(crate) fn writer(&self) -> Option<usize> {
         match self.lifecycle {
             PartitionState::HandingOver { writer, .. }
@@ -176,11 +183,11 @@ pub(crate) struct PartitionMachine {
     pending_revoke: Option<PendingRevoke>,
     /// Whether the sink is stopping, and so accepts no more partitions.
     is_ending: bool,
-    /// The time of the latest tick.
+    /// The time that the latest [`PartitionEvent::Tick`] carried. All times in the machine come from it.
     now: Duration,
 }
 
-/// A revoke that has not been answered yet.
+/// The consumer group's request to give up partitions, which this process has not confirmed yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct PendingRevoke {
     places: Vec<TopicPartition>,
@@ -206,7 +213,12 @@ impl PartitionMachine {
 
     /// Records what a claim found, whether or not the partition can run. Later reads of the row are compared
     /// with it, and only a row that is ours may be written.
-    pub(crate) fn learn(&mut self, place: &TopicPartition, claim: ClaimNumber, found: ClaimFinding) {
+    pub(crate) fn record_claim_finding(
+        &mut self,
+        place: &TopicPartition,
+        claim: ClaimNumber,
+        found: ClaimFinding,
+    ) {
         let Some(partition) = self.current(place, claim) else { return };
 
         match found {
@@ -245,24 +257,27 @@ impl PartitionMachine {
         let mut effects = Vec::new();
         match event {
             // The group changes the assignment.
-            PartitionEvent::Assigned { places, tenure } => self.assigned(places, tenure, &mut effects),
-            PartitionEvent::Revoked(places) => self.revoked(places, &mut effects),
-            PartitionEvent::Lost(places) => self.lost(&places, &mut effects),
+            PartitionEvent::Assigned { places, assignment_epoch } => {
+                self.on_assigned(places, assignment_epoch, &mut effects)
+            }
+            PartitionEvent::Revoked(places) => self.on_revoked(places, &mut effects),
+            PartitionEvent::Lost(places) => self.on_lost(&places, &mut effects),
             PartitionEvent::ClientLost => {
                 let all: Vec<TopicPartition> = self.partitions.keys().cloned().collect();
-                self.lost(&all, &mut effects);
+                self.on_lost(&all, &mut effects);
                 self.pending_revoke = None;
             }
             PartitionEvent::RevokeOverdue => self.answer_revoke(&mut effects),
 
-            // A partition is claimed and started.
+            // A partition is claimed, accepted by its writer, and positioned at its offset in the Kafka
+            // client.
             PartitionEvent::Claimed { place, claim, fence, start } => {
-                self.claimed(place, claim, fence, start, &mut effects)
+                self.on_claimed(place, claim, fence, start, &mut effects)
             }
             PartitionEvent::ClaimHalted { place, claim, halt } => {
-                self.claim_halted(place, claim, halt, &mut effects)
+                self.on_claim_halted(place, claim, halt, &mut effects)
             }
-            PartitionEvent::HandedOver { place, claim } => self.handed_over(place, claim, &mut effects),
+            PartitionEvent::HandedOver { place, claim } => self.on_handed_over(place, claim, &mut effects),
             PartitionEvent::Positioned { place, claim } => {
                 if let Some(partition) = self.current(&place, claim)
                     && let PartitionState::Positioning { writer } = partition.lifecycle
@@ -273,15 +288,15 @@ impl PartitionMachine {
             PartitionEvent::NotPositioned { place, claim } => {
                 if let Some(partition) = self.current(&place, claim) {
                     partition.attempts = partition.attempts.saturating_add(1);
-                    self.take_out(&place, AfterRelease::Claim, &mut effects);
+                    self.release_then(&place, AfterRelease::Claim, &mut effects);
                 }
             }
 
             // A partition is released.
-            PartitionEvent::Released { place, claim } => self.released(&place, claim, &mut effects),
-            PartitionEvent::Unassigned(places) => self.unassigned(places, &mut effects),
+            PartitionEvent::Released { place, claim } => self.on_released(&place, claim, &mut effects),
+            PartitionEvent::Unassigned(places) => self.on_unassigned(places, &mut effects),
 
-            // A writer makes progress.
+            // A writer has committed, or has written a new fence to find out whether a commit succeeded.
             PartitionEvent::Stored { place, claim, offset, fence } => {
                 if let Some(partition) = self.current(&place, claim) {
                     partition.on_stored(offset, fence);
@@ -293,37 +308,44 @@ impl PartitionMachine {
                 }
             }
 
-            // A partition cannot continue.
-            PartitionEvent::Gone { place, claim, reason } => self.gone(&place, claim, reason, &mut effects),
-            PartitionEvent::Stray { place, offset } => self.stray(&place, offset, &mut effects),
+            // A partition cannot continue, for example because its writer has given it up (`Gone`).
+            PartitionEvent::Gone { place, claim, reason } => {
+                self.on_gone(&place, claim, reason, &mut effects)
+            }
+            PartitionEvent::Stray { place, offset } => self.on_stray(&place, offset, &mut effects),
             PartitionEvent::RowChangedExternally(place) => {
-                self.take_out(&place, AfterRelease::Claim, &mut effects)
+                self.release_then(&place, AfterRelease::Claim, &mut effects)
             }
             PartitionEvent::Halt { place, halt } => {
-                self.take_out(&place, AfterRelease::Halt(halt), &mut effects)
+                self.release_then(&place, AfterRelease::Halt(halt), &mut effects)
             }
 
             // Time passes, or the sink stops.
-            PartitionEvent::Tick(now) => self.tick(now, &mut effects),
-            PartitionEvent::Shutdown => self.shutdown(&mut effects),
-            PartitionEvent::DrainOverdue => self.drain_overdue(&mut effects),
+            PartitionEvent::Tick(now) => self.on_tick(now, &mut effects),
+            PartitionEvent::Shutdown => self.on_shutdown(&mut effects),
+            PartitionEvent::DrainOverdue => self.on_drain_overdue(&mut effects),
         }
         effects
     }
 
     /// Lets the Kafka client read a partition that its writer has accepted.
-    fn handed_over(&mut self, place: TopicPartition, claim: ClaimNumber, effects: &mut Vec<PartitionEffect>) {
+    fn on_handed_over(
+        &mut self,
+        place: TopicPartition,
+        claim: ClaimNumber,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
         if let Some(partition) = self.current(&place, claim)
             && let PartitionState::HandingOver { writer, start } = partition.lifecycle
         {
             partition.lifecycle = PartitionState::Positioning { writer };
-            let tenure = partition.tenure;
-            effects.push(PartitionEffect::Assign { writer, place, tenure, claim, start });
+            let assignment_epoch = partition.assignment_epoch;
+            effects.push(PartitionEffect::Assign { writer, place, assignment_epoch, claim, start });
         }
     }
 
     /// Halts a partition whose current claim has found that it must not run.
-    fn claim_halted(
+    fn on_claim_halted(
         &mut self,
         place: TopicPartition,
         claim: ClaimNumber,
@@ -333,7 +355,7 @@ impl PartitionMachine {
         if let Some(partition) = self.current(&place, claim)
             && partition.lifecycle == PartitionState::Claiming
         {
-            if halt.state == HaltCategory::Paused {
+            if halt.category == HaltCategory::Paused {
                 // The pause fenced this process. That is no sign of a second owner.
                 partition.fenced_at.clear();
             }
@@ -342,8 +364,8 @@ impl PartitionMachine {
         }
     }
 
-    /// Tells the writers to release the leaving partitions without finishing their records.
-    fn drain_overdue(&self, effects: &mut Vec<PartitionEffect>) {
+    /// Tells the writers to release the leaving partitions at once, because a shutdown has taken too long.
+    fn on_drain_overdue(&self, effects: &mut Vec<PartitionEffect>) {
         for (place, partition) in &self.partitions {
             if let PartitionState::Leaving { writer } = partition.lifecycle {
                 let claim = partition.claim;

@@ -267,7 +267,7 @@ impl StatusLogger {
         running: usize,
         can_dead_letter: bool,
     ) {
-        let is_bad_record = matches!(halt.state, HaltCategory::Stopped) && halt.bad_record;
+        let is_bad_record = matches!(halt.category, HaltCategory::Stopped) && halt.bad_record;
         if is_bad_record && self.log_repeated_stop(place, &halt.reason, stored.unwrap_or(0)) {
             return;
         }
@@ -280,7 +280,7 @@ impl StatusLogger {
         let topic = &*place.topic;
         let partition = place.partition;
 
-        match halt.state {
+        match halt.category {
             HaltCategory::Refused => tracing::error!(
                 topic,
                 partition,

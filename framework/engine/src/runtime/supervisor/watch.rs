@@ -115,7 +115,7 @@ impl SharedWatchList {
 /// Polls until the supervisor has ended. The three polls run concurrently, so that one that hangs does not
 /// block the others. In particular, end offsets wait for partitions without a leader, and topic ids must not
 /// wait with them.
-pub(crate) async fn watch<S: Store>(
+pub(crate) async fn poll_topics_and_offsets<S: Store>(
     store: Arc<S>,
     monitor: Monitor,
     watch_list: SharedWatchList,

@@ -31,7 +31,7 @@ use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::model::position::after;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{Fence, Store};
-use crate::runtime::supervisor::AGAIN_AFTER;
+use crate::runtime::supervisor::RETRY_DELAY;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::util::back_off::back_off;
@@ -154,7 +154,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 Err(failure) => {
                     let reason = failure.to_string();
                     live.raise_stall(scope.clone(), StallCause::Outbox, &reason, &reason, "");
-                    sleep(back_off(AGAIN_AFTER, failures)).await;
+                    sleep(back_off(RETRY_DELAY, failures)).await;
                     failures += 1;
                     continue;
                 }
@@ -340,7 +340,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     /// topic right after its creation.
     async fn missing(&self, producer: &mut Producer, topic: &str) -> Result<Option<String>, Failure> {
         if producer.look_up(topic).await.is_err() {
-            sleep(AGAIN_AFTER).await;
+            sleep(RETRY_DELAY).await;
         }
         match producer.look_up(topic).await {
             Ok(()) => Ok(None),

@@ -29,7 +29,7 @@ pub struct OversizedResponse {
 impl OversizedResponse {
     /// Parses an error such as `Invalid response size 24000150 (0..20000000): increase
     /// receive.message.max.bytes`.
-    pub(in crate::clients::kafka) fn in_words(words: &str) -> Option<Self> {
+    pub(in crate::clients::kafka) fn parse(words: &str) -> Option<Self> {
         let (_, rest) = words.split_once("Invalid response size ")?;
         let (size, rest) = rest.split_once(" (0..")?;
         let (limit, _) = rest.split_once(')')?;
@@ -71,7 +71,7 @@ fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option
             ReaderEvent::Record(_) | ReaderEvent::End(_) => return None,
             _ => {
                 let words = reader.client.context().words.get();
-                if let Some(refused) = words.as_deref().and_then(OversizedResponse::in_words) {
+                if let Some(refused) = words.as_deref().and_then(OversizedResponse::parse) {
                     return Some(refused);
                 }
             }
@@ -88,9 +88,9 @@ mod tests {
     fn size_and_limit_are_read_from_librdkafkas_words() {
         let words = "127.0.0.1:9092/1: Receive failed: Invalid response size 24000150 (0..20000000): increase receive.message.max.bytes (after 12ms in state UP)";
         assert_eq!(
-            OversizedResponse::in_words(words),
+            OversizedResponse::parse(words),
             Some(OversizedResponse { size: 24_000_150, limit: 20_000_000 })
         );
-        assert_eq!(OversizedResponse::in_words("127.0.0.1:9092/1: Receive failed: Disconnected"), None);
+        assert_eq!(OversizedResponse::parse("127.0.0.1:9092/1: Receive failed: Disconnected"), None);
     }
 }

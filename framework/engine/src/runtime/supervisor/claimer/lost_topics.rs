@@ -11,8 +11,8 @@ impl<S: Store> Claimer<S> {
 
         let places: Vec<TopicPartition> = lost.iter().map(|request| request.place.clone()).collect();
         if let Some(is_empty) = &self.empty_target_check
-            && self.read("reading the offsets", self.store.rows(&places)).await?.is_empty()
-            && self.read("searching for the sink's data", is_empty()).await?
+            && self.serialized_query("reading the offsets", self.store.rows(&places)).await?.is_empty()
+            && self.serialized_query("searching for the sink's data", is_empty()).await?
         {
             self.send_result(ClaimResult::TargetEmptied);
             return Ok(());

@@ -14,7 +14,7 @@ const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 impl<S: Store> Claimer<S> {
     /// Checks the positions of claimed partitions before they are assigned. An invalid position is checked a
     /// second time before its partition stops.
-    pub(super) async fn check(self: Arc<Self>, claimed: Vec<ClaimedRow>) {
+    pub(super) async fn check_positions(self: Arc<Self>, claimed: Vec<ClaimedRow>) {
         self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
 
@@ -62,13 +62,13 @@ impl<S: Store> Claimer<S> {
                 tracing::warn!("{reason}; trying again");
             }
             attempts += 1;
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
     }
 
     /// Halts a paused partition. The reason in its row shows who paused it.
     async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
-        match self.read("reading the pause reason", self.store.state_reason(&place)).await {
+        match self.serialized_query("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
                 let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
                 self.send_result(ClaimResult::Halted {
@@ -139,7 +139,7 @@ impl<S: Store> Claimer<S> {
                 return;
             }
             attempts += 1;
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
     }
 

@@ -43,7 +43,7 @@ impl<S: Store> Claimer<S> {
                 return;
             }
 
-            match self.read("reading the events", source.dead_letter_ranges()).await {
+            match self.serialized_query("reading the events", source.dead_letter_ranges()).await {
                 Ok(found) => return self.remember_ranges(&rows, &found),
                 Err(failure) => {
                     let reason = format!("claim: {failure}");
@@ -58,7 +58,7 @@ impl<S: Store> Claimer<S> {
             }
 
             attempts += 1;
-            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
     }
 

@@ -1,7 +1,7 @@
 //! Guards the consumer group that offsets are mirrored to. If another program has continued from the mirror,
 //! the group is ahead of the store, and a start would write those records again.
 
-use super::{ANSWER_MAX, CONNECT, OffsetMap, WatchedGroup, list_conflicts, listed};
+use super::{ANSWER_MAX, CONNECT, MirrorComparison, OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::MIRRORED;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
@@ -36,7 +36,7 @@ pub(crate) struct MirroredGroup(pub(super) WatchedGroup);
 impl MirroredGroup {
     /// Fails if another program has advanced the group. Otherwise returns a message that says whether the
     /// mirror matches the stored offsets.
-    pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
+    pub(super) async fn look<S: Store>(&self, store: &S) -> Result<MirrorComparison, Failure> {
         self.refuse_connect().await?;
 
         let (stored, committed) = self.0.offsets(store).await?;

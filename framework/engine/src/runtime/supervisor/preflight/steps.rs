@@ -1,4 +1,4 @@
-//! The steps of the startup checks, in the order in which [`check_for`](super::check_for) takes them.
+//! The steps of the startup checks, in the order in which [`run_checks`](super::run_checks) takes them.
 
 use super::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
 use super::expired_history::expired_history;
@@ -176,7 +176,7 @@ impl<S: Store> StartupChecks<'_, S> {
 
     /// Takes possession of the store in a real start, checks that the event ids are still read from the same
     /// fields, and returns the identity that the offset rows will have.
-    pub(super) async fn enter_store(&self, cluster_id: &str) -> Result<Identity, Failure> {
+    pub(super) async fn take_possession_and_identify(&self, cluster_id: &str) -> Result<Identity, Failure> {
         let Self { settings, store, retry, .. } = *self;
         let is_real_start = self.is_real_start();
 
@@ -308,7 +308,7 @@ impl<S: Store> StartupChecks<'_, S> {
     }
 
     /// Stores the tables and the offsets that the sink inherits from the group in `start`.
-    pub(super) async fn take_over(
+    pub(super) async fn store_takeover(
         &self,
         inherited: &InheritedTables,
         handover: &HandoverGuard,
@@ -319,7 +319,7 @@ impl<S: Store> StartupChecks<'_, S> {
         let Self { settings, store, retry, .. } = *self;
         retry.database(|| async { inherited.note(&**store).await.map_err(retry_own_table_error) }).await?;
 
-        let Some(old) = &handover.old else { return Ok(()) };
+        let Some(old) = &handover.previous_group else { return Ok(()) };
         let taken = retry.kafka(|| old.take(settings, &**store, identity, targets)).await?;
         // Remember these topics, so that they do not restart from the beginning if their rows are lost before
         // the first claim.

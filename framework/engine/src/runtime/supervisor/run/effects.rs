@@ -54,7 +54,7 @@ impl<S: Store> Supervisor<S> {
                 self.threads.instruct(writer, WriterInstruction::Release { place, claim, finish });
             }
 
-            PartitionEffect::Assign { writer, place, tenure, claim, start } => {
+            PartitionEffect::Assign { writer, place, assignment_epoch: tenure, claim, start } => {
                 let StartPosition { offset, leader_epoch } = start;
                 self.threads.assign(kafka::FetchStart { place, tenure, claim, offset, leader_epoch, writer });
             }
@@ -73,7 +73,8 @@ impl<S: Store> Supervisor<S> {
     fn on_halted(&mut self, place: &TopicPartition, halt: PartitionHalt) {
         let halt = failures::with_row_query(place, halt, self.topics.subscription());
 
-        let running = self.partitions.iter().filter(|(_, partition)| partition.state() == "running").count();
+        let running =
+            self.partitions.iter().filter(|(_, partition)| partition.metric_label() == "running").count();
         let stored = self.partitions.get(place).and_then(|partition| partition.stored);
         let has_dead_letters = self.claims.dead_letter_ranges().is_supported();
         self.status_logger.halted(place, &halt, stored, running, has_dead_letters);

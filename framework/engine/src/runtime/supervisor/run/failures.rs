@@ -103,7 +103,7 @@ pub(super) fn raise_halt_stall(
     sink_name: &str,
     live: &LiveSink,
 ) {
-    let (cause, reason) = match halt.state {
+    let (cause, reason) = match halt.category {
         HaltCategory::Paused => return,
         // We must not write to the row of a refused partition, so its reason is stored as an event, as for
         // any row that cannot be claimed.

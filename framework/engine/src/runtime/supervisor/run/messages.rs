@@ -17,7 +17,7 @@ impl<S: Store> Supervisor<S> {
                 self.membership.on_assigned(&places);
                 self.status_logger.joined();
                 self.status_logger.assigned(places.len());
-                self.step(PartitionEvent::Assigned { places, tenure });
+                self.step(PartitionEvent::Assigned { places, assignment_epoch: tenure });
             }
             ConsumerEvent::Revoked(places) => {
                 self.membership.on_revoked();
@@ -181,11 +181,11 @@ impl<S: Store> Supervisor<S> {
                 }
             }
             ClaimResult::Halted { place, claim, halt, found } => {
-                if let (HaltCategory::Paused, ClaimFinding::Ours { fence, .. }) = (&halt.state, found) {
+                if let (HaltCategory::Paused, ClaimFinding::Ours { fence, .. }) = (&halt.category, found) {
                     self.outside_changes.found_paused(&place, fence);
                 }
 
-                self.partitions.learn(&place, claim, found);
+                self.partitions.record_claim_finding(&place, claim, found);
                 self.step(PartitionEvent::ClaimHalted { place, claim, halt });
             }
         }

@@ -58,7 +58,7 @@ impl OversizedBatchSearch {
         let stuck = partitions.iter().filter_map(|(place, partition)| {
             let (_, ends) = shown.get(place)?.ends?;
             let stored = partition.stored.filter(|stored| *stored < ends.last_stable)?;
-            let is_stuck = partition.state() == "running" && !is_active(place);
+            let is_stuck = partition.metric_label() == "running" && !is_active(place);
             is_stuck.then(|| (place.clone(), stored))
         });
         let stuck: Vec<(TopicPartition, i64)> = stuck.collect();
@@ -87,7 +87,7 @@ impl OversizedBatchSearch {
         let mut halts = Vec::new();
         for (place, offset, OversizedResponse { size, limit }) in found {
             let Some(partition) = partitions.get(&place) else { continue };
-            if partition.state() != "running" || partition.stored != Some(offset) {
+            if partition.metric_label() != "running" || partition.stored != Some(offset) {
                 continue;
             }
 

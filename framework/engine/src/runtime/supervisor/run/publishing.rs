@@ -29,7 +29,7 @@ pub(super) fn publish_partitions(
 
     for (place, partition) in partitions.iter().filter(|(_, partition)| !partition.is_leaving()) {
         let ends = shown.get(place).and_then(|shown| shown.ends);
-        let state = if leaderless.contains(place) { "blocked" } else { partition.state() };
+        let state = if leaderless.contains(place) { "blocked" } else { partition.metric_label() };
         shown.insert(place.clone(), PartitionView { state, stored: partition.stored, ends });
     }
 }

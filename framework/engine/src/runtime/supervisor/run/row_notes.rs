@@ -17,7 +17,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use crate::clients::kafka::Monitor;
 use crate::model::record::TopicPartition;
 use crate::model::store::{EventRow, Fence, Store};
-use crate::runtime::supervisor::claimer::{AGAIN_AFTER, Claimer, CurrentClaims};
+use crate::runtime::supervisor::claimer::{Claimer, CurrentClaims, RETRY_DELAY};
 use crate::runtime::supervisor::state::{AssignedPartition, PartitionHalt, PartitionMachine};
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
 use crate::util::back_off::back_off;
@@ -106,7 +106,7 @@ impl<S: Store> RowNotes<S> {
                 }
 
                 attempts += 1;
-                tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+                tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
             }
         });
     }

@@ -149,7 +149,7 @@ pub(super) fn starved_partitions<'e>(
     let starved = ends.iter().filter(|(place, stored, ends)| {
         let Some(partition) = partitions.get(place) else { return false };
         let writer = partition.writer().and_then(|writer| threads.writers().get(writer));
-        partition.state() == "running"
+        partition.metric_label() == "running"
             && partition.stored == *stored
             && stored.is_some_and(|stored| stored < ends.last_stable)
             && !live.holds(place)

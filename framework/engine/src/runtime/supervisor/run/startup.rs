@@ -1,23 +1,59 @@
-//! Starts a supervisor session: the Kafka client, its writers and the background tasks.
+//! Starts a session: one Kafka client, with its writer threads, background tasks and [`Supervisor`]. A sink
+//! starts a new session whenever it has to replace its client.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
 
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::watch::Receiver;
+use tokio::task::AbortHandle;
 
-use super::*;
-use crate::runtime::supervisor::claimer::{Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits};
+use super::background::BackgroundTasks;
+use super::claims::ClaimQueue;
+use super::ending::{Ending, SessionEnd};
+use super::login::Login;
+use super::membership::Membership;
+use super::mirroring::OffsetMirror;
+use super::oversized::OversizedBatchSearch;
+use super::row_notes::RowNotes;
+use super::stalled_client::ConsumerProgress;
+use super::threads::Threads;
+use super::topics::SubscribedTopics;
+use super::unknown_schemas::UnknownSchemas;
+use super::unread_partitions::UnreadPartitions;
+use super::until_end::UntilEnd;
+use super::{ClientWatchers, Supervisor, SupervisorChannels};
+use crate::clients::kafka::{self, ConsumerSettings};
+use crate::config::SinkConfig;
+use crate::model::custom_sink::AfterCommitQueue;
+use crate::model::error::Failure;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::runtime::memory::MemoryShare;
+use crate::runtime::supervisor::claimer::{
+    ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits,
+};
+use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
+use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::new_topics::NewTopicWatcher;
-use crate::runtime::supervisor::preflight::empty_target_check;
+use crate::runtime::supervisor::preflight::{StartupCheckReport, empty_target_check};
 use crate::runtime::supervisor::refused_topics::RefusedTopicWatcher;
-use crate::runtime::supervisor::watch::{SharedWatchList, watch};
+use crate::runtime::supervisor::state::PartitionMachine;
+use crate::runtime::supervisor::status_logger::StatusLogger;
+use crate::runtime::supervisor::table_owners::TableConflictWatcher;
+use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList, poll_topics_and_offsets};
+use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
+use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::{handover, lag_ages};
-use crate::runtime::writer::{self, WriterHandle, WriterSettings};
+use crate::runtime::writer::{self, ConfigSource, WriterHandle, WriterMessage, WriterSettings};
 
 /// A supervisor whose threads have started, with what its event loop needs.
 pub(super) struct Session<S: Store> {
     supervisor: Supervisor<S>,
     channels: SupervisorChannels,
+    /// The work that custom sinks have deferred until after their commits.
     after_commit: Arc<AfterCommitQueue>,
 }
 
@@ -27,61 +63,56 @@ impl<S: Store> Session<S> {
     /// # Errors
     /// Fails if the client or a writer cannot be created, for example because a secret cannot be read.
     pub(super) fn start<K: Sink<S>>(
-        settings: &SinkConfig,
+        full_settings: &SinkConfig,
         share: Option<&Arc<MemoryShare>>,
         store: &Arc<S>,
-        config: &ConfigSource<K::Config>,
+        target_config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
         checked: &Arc<StartupCheckReport>,
     ) -> Result<Self, Failure> {
-        // The client and the writers start with the smallest share of memory that the sink can get.
-        let with_whole_budget = settings;
-        let settings = &share.map_or_else(|| settings.clone(), |share| share.smallest(settings));
-        let inputs = SessionInputs::<S, K> { settings, store, config, live, checked };
+        // Sinks can share a memory budget. The client and the writers then start with the smallest share that
+        // this sink can get, whereas `full_settings` has the whole budget.
+        let initial_settings =
+            &share.map_or_else(|| full_settings.clone(), |share| share.smallest(full_settings));
+        let inputs =
+            SessionInputs::<S, K> { settings: initial_settings, store, target_config, live, checked };
 
-        let (from_consumer, kafka) = unbounded_channel();
-        let (from_writers, writers) = unbounded_channel();
-        let (from_claimer, claims) = unbounded_channel();
-        let (from_tasks, observations) = unbounded_channel();
+        let (kafka_sender, kafka) = unbounded_channel();
+        let (writer_sender, writers) = unbounded_channel();
+        let (claim_sender, claims) = unbounded_channel();
+        let (task_sender, observations) = unbounded_channel();
         let channels = SupervisorChannels { kafka, writers, claims, observations };
 
-        let partitions = checked.partitions.values().map(|count| usize::try_from(*count).unwrap_or(0)).sum();
+        // Start the Kafka client.
         let topics = checked.subscription.topics();
-        let properties = settings.properties().map_err(Failure::fatal)?;
-        let mut consumer_settings = settings.consumer(&topics, partitions, &properties);
-        consumer_settings.use_fetch_share_of(&with_whole_budget.consumer(&topics, partitions, &properties));
-        let client = ClientWatchers {
-            login: Login::new(properties.clone()),
-            progress: ConsumerProgress::new(&consumer_settings),
-            unread: UnreadPartitions::default(),
-            oversized: OversizedBatchSearch::new(
-                checked.monitor.clone(),
-                Arc::clone(&settings.group),
-                from_tasks.clone(),
-            ),
-        };
-
-        let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
-        let (consumer, queues) = kafka::start_mirrored(
+        let properties = initial_settings.properties().map_err(Failure::fatal)?;
+        let consumer_settings = inputs.consumer_settings(full_settings, &topics, &properties);
+        let client = inputs.client_watchers(&consumer_settings, &properties, &task_sender);
+        let mirror = initial_settings.mirror_offsets.then(kafka::MirroredOffsets::default);
+        let shared_membership = store.seat();
+        let (consumer, queues) = kafka::start_with_membership_and_mirror(
             &consumer_settings,
-            settings.writers,
-            from_consumer,
-            store.seat(),
+            initial_settings.writers,
+            kafka_sender,
+            shared_membership,
             mirror.clone(),
         )
         .map_err(|error| Failure::fatal(error.to_string()))?;
 
+        // Start the writers.
         let writer_settings = inputs.writer_settings(share);
-        let writers = inputs.start_writers(queues, &writer_settings, &from_writers)?;
+        let writers = inputs.start_writers(queues, &writer_settings, &writer_sender)?;
         live.set_topics(topics.len());
         live.set_buffered(writers.iter().map(|writer| Arc::clone(&writer.buffered)).collect());
 
-        let claimer = inputs.claimer(from_claimer)?;
+        // Start the background tasks. The supervisor tells them in `watch_list` which partitions it has.
+        let claimer = inputs.claimer(claim_sender)?;
         let watch_list = SharedWatchList::default();
-        let tasks = inputs.spawn_watchers(&claimer, &properties, &watch_list, &from_tasks);
+        let mut tasks = inputs.spawn_standard_watchers(&properties, &watch_list, &task_sender);
+        tasks.extend(inputs.spawn_optional_watchers(&claimer, &watch_list, &task_sender));
 
         let supervisor = Supervisor {
-            settings: settings.clone(),
+            settings: initial_settings.clone(),
             live: Arc::clone(live),
             status_logger: inputs.status_logger(topics.len()),
             began: Instant::now(),
@@ -89,15 +120,17 @@ impl<S: Store> Session<S> {
             has_unpublished_changes: false,
             threads: Threads::new(consumer, writers),
             background: BackgroundTasks::new(tasks, watch_list),
-            membership: Membership::new(settings, live, topics.len(), checked.targets.len()),
+            membership: Membership::new(initial_settings, live, topics.len(), checked.targets.len()),
             topics: SubscribedTopics::new(claimer.topics.clone(), checked.subscription.clone()),
             ending: Ending::default(),
-            until_end: settings.until_end.then(|| UntilEnd::new(&claimer, checked, from_tasks.clone())),
+            until_end: initial_settings
+                .until_end
+                .then(|| UntilEnd::new(&claimer, checked, task_sender.clone())),
             mirror: mirror.map(|offsets| OffsetMirror::new(store, offsets)),
-            row_notes: RowNotes::new(&claimer, from_tasks),
+            row_notes: RowNotes::new(&claimer, task_sender),
             claims: ClaimQueue::new(claimer),
             client,
-            foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
+            foreign_key_waits: ForeignKeyWaitTracker::new(initial_settings.foreign_key_wait),
             unknown_schemas: UnknownSchemas::default(),
             outside_changes: ExternalChangeDetector::default(),
         };
@@ -116,22 +149,63 @@ impl<S: Store> Session<S> {
 struct SessionInputs<'s, S: Store, K: Sink<S>> {
     settings: &'s SinkConfig,
     store: &'s Arc<S>,
-    config: &'s ConfigSource<K::Config>,
+    /// Builds the connector's own options.
+    target_config: &'s ConfigSource<K::Config>,
+    /// The sink's status, which the metrics and the health checks read.
     live: &'s Arc<LiveSink>,
     checked: &'s Arc<StartupCheckReport>,
 }
 
 impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
+    /// Returns the settings of the Kafka client. The fetch size of a partition comes from `full_settings`, so
+    /// that it does not hold the sink back while it uses the memory of idle sinks.
+    fn consumer_settings(
+        &self,
+        full_settings: &SinkConfig,
+        topics: &[Arc<str>],
+        properties: &BTreeMap<String, String>,
+    ) -> ConsumerSettings {
+        let partitions =
+            self.checked.partitions.values().map(|count| usize::try_from(*count).unwrap_or(0)).sum();
+
+        let mut consumer_settings = self.settings.consumer(topics, partitions, properties);
+        consumer_settings.use_fetch_share_of(&full_settings.consumer(topics, partitions, properties));
+        consumer_settings
+    }
+
+    /// Creates the detectors for the problems that a Kafka client does not recover from by itself.
+    fn client_watchers(
+        &self,
+        consumer_settings: &ConsumerSettings,
+        properties: &BTreeMap<String, String>,
+        to_supervisor: &UnboundedSender<BackgroundTaskResult>,
+    ) -> ClientWatchers {
+        ClientWatchers {
+            login: Login::new(properties.clone()),
+            progress: ConsumerProgress::new(consumer_settings),
+            unread: UnreadPartitions::default(),
+            oversized: OversizedBatchSearch::new(
+                self.checked.monitor.clone(),
+                Arc::clone(&self.settings.group),
+                to_supervisor.clone(),
+            ),
+        }
+    }
+
     /// Returns the settings of the writers, with batches that are no larger than the store allows.
     fn writer_settings(&self, share: Option<&Arc<MemoryShare>>) -> WriterSettings {
         let Self { settings, store, .. } = *self;
         let mut batch = settings.batch;
-        batch.rows = store.batch_records_max().map_or(batch.rows, |limit| batch.rows.min(limit.max(1)));
+        if let Some(limit) = store.batch_records_max() {
+            batch.rows = batch.rows.min(limit.max(1));
+        }
+        // A writer stops reading ahead when its waiting batches take a third of its memory for payloads.
+        let read_ahead_bytes = settings.payload_share();
 
         WriterSettings {
             batch,
             batch_interval: settings.options.batch_interval,
-            ahead: settings.payload_share(),
+            ahead: read_ahead_bytes,
             share: share.cloned(),
             call_max: settings.call_max(),
             timeout: settings.timeout,
@@ -153,6 +227,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
 
         let mut status_logger = StatusLogger::new(settings, checked, live);
         if topics == 0 {
+            // Without topics, there is no group to wait for.
             status_logger.joined();
         }
 
@@ -167,7 +242,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         status_logger
     }
 
-    /// Starts one writer for each queue.
+    /// Starts one writer for each queue. A writer sends its index with each message to the supervisor.
     fn start_writers(
         &self,
         queues: Vec<kafka::WriterQueueReader>,
@@ -180,7 +255,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
                 index,
                 queue,
                 Arc::clone(self.store),
-                Arc::clone(self.config),
+                Arc::clone(self.target_config),
                 settings.clone(),
                 to_supervisor.clone(),
             )?);
@@ -190,7 +265,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
 
     /// Creates the claimer, which sends its results to `claim_results`.
     fn claimer(&self, claim_results: UnboundedSender<ClaimResult>) -> Result<Claimer<S>, Failure> {
-        let Self { settings, store, config, live, checked } = *self;
+        let Self { settings, store, target_config, live, checked } = *self;
         let subscription = &checked.subscription;
 
         Ok(Claimer {
@@ -201,9 +276,9 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             on_expired: settings.on_expired,
             topics: settings.selection()?,
             subscription: subscription.clone(),
-            mirror: checked.handover.own.clone(),
+            mirror: checked.handover.mirrored_group.clone(),
             claimed_topics: checked.claimed_topics.clone(),
-            empty_target_check: empty_target_check::<S, K>(settings, store, config, subscription),
+            empty_target_check: empty_target_check::<S, K>(settings, store, target_config, subscription),
             topics_without_id: checked.topics_without_id.clone(),
             lock_waits: LockWaitPermits::default(),
             query_turn: tokio::sync::Mutex::default(),
@@ -215,24 +290,23 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         })
     }
 
-    /// Spawns the background tasks that the settings call for.
-    fn spawn_watchers(
+    /// Spawns the background tasks that every sink has.
+    fn spawn_standard_watchers(
         &self,
-        claimer: &Claimer<S>,
         properties: &BTreeMap<String, String>,
         watch_list: &SharedWatchList,
         to_supervisor: &UnboundedSender<BackgroundTaskResult>,
-    ) -> Vec<tokio::task::AbortHandle> {
-        let Self { settings, store, config, live, checked } = *self;
-        let subscription = &checked.subscription;
+    ) -> Vec<AbortHandle> {
+        let Self { settings, store, live, checked, .. } = *self;
 
-        let watcher = watch(
+        let topics_and_offsets = poll_topics_and_offsets(
             Arc::clone(store),
             checked.monitor.clone(),
             watch_list.clone(),
             to_supervisor.clone(),
             Arc::clone(live),
         );
+        // This one looks for members of the consumer group that are not processes of this sink.
         let foreign_members = ForeignMemberWatcher {
             store: Arc::clone(store),
             monitor: checked.monitor.clone(),
@@ -241,52 +315,75 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             protocol: settings.protocol,
             call_max: settings.call_max(),
             client: properties.get("client.id").cloned().unwrap_or_else(|| kafka::CLIENT_ID.to_owned()),
-            subscription: subscription.clone(),
+            subscription: checked.subscription.clone(),
             watch_list: watch_list.clone(),
             to_supervisor: to_supervisor.clone(),
         };
-        let mut watchers =
-            vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(foreign_members.watch()).abort_handle()];
 
-        let ages = lag_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live));
-        watchers.push(tokio::spawn(ages).abort_handle());
-        let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone());
-        watchers.push(tokio::spawn(completeness).abort_handle());
-        watchers.push(tokio::spawn(TableConflictWatcher::new(settings, store).watch()).abort_handle());
+        vec![
+            spawn(topics_and_offsets),
+            spawn(foreign_members.watch()),
+            spawn(lag_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live))),
+            spawn(Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone())),
+            spawn(TableConflictWatcher::new(settings, store).watch()),
+        ]
+    }
+
+    /// Spawns the background tasks that only some settings need.
+    fn spawn_optional_watchers(
+        &self,
+        claimer: &Claimer<S>,
+        watch_list: &SharedWatchList,
+        to_supervisor: &UnboundedSender<BackgroundTaskResult>,
+    ) -> Vec<AbortHandle> {
+        let Self { settings, store, target_config, live, checked } = *self;
+        let mut watchers = Vec::new();
 
         if settings.until_end {
-            // A batch job replaces no other process, and its exit code reports a refused partition.
-            live.rollout().offsets = Some(Ok(()));
+            // Such a run replaces no other process, so no rollout has to wait until its stored offsets have
+            // been checked. Its exit code reports a refused partition instead.
+            live.rollout().mark_offsets_accepted();
         } else {
-            let refused = RefusedTopicWatcher {
+            let refused_topics = RefusedTopicWatcher {
                 store: Arc::clone(store),
                 checked: Arc::clone(checked),
                 live: Arc::clone(live),
                 to_supervisor: to_supervisor.clone(),
             };
-            watchers.push(tokio::spawn(refused.watch()).abort_handle());
+            watchers.push(spawn(refused_topics.watch()));
         }
+
         if let Some(dedupe) = &settings.dedupe {
-            let expiry = EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone());
-            watchers.push(tokio::spawn(expiry).abort_handle());
+            watchers.push(spawn(EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone())));
         }
-        if checked.handover.old.is_some() || checked.handover.own.is_some() {
-            let other_programs =
-                handover::watch(Arc::clone(checked), Arc::clone(store), to_supervisor.clone());
-            watchers.push(tokio::spawn(other_programs).abort_handle());
+
+        // Another program could write the same records from the group that the sink has taken its offsets
+        // from, or from the group that it mirrors them to.
+        if checked.handover.previous_group.is_some() || checked.handover.mirrored_group.is_some() {
+            watchers.push(spawn(handover::watch(
+                Arc::clone(checked),
+                Arc::clone(store),
+                to_supervisor.clone(),
+            )));
         }
+
         if !claimer.topics.patterns().is_empty() {
             let new_topics = NewTopicWatcher::<S, K> {
                 settings: settings.clone(),
                 topics: claimer.topics.clone(),
                 store: Arc::clone(store),
-                config: Arc::clone(config),
+                config: Arc::clone(target_config),
                 checked: Arc::clone(checked),
                 live: Arc::clone(live),
                 to_supervisor: to_supervisor.clone(),
             };
-            watchers.push(tokio::spawn(new_topics.watch()).abort_handle());
+            watchers.push(spawn(new_topics.watch()));
         }
         watchers
     }
+}
+
+/// Spawns a task, and returns the handle with which the session stops it.
+fn spawn(task: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+    tokio::spawn(task).abort_handle()
 }

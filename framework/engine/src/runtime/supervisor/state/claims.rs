@@ -3,10 +3,10 @@
 use super::*;
 
 impl PartitionMachine {
-    pub(super) fn assigned(
+    pub(super) fn on_assigned(
         &mut self,
         places: Vec<TopicPartition>,
-        tenure: AssignmentEpoch,
+        assignment_epoch: AssignmentEpoch,
         effects: &mut Vec<PartitionEffect>,
     ) {
         if self.is_ending {
@@ -15,8 +15,8 @@ impl PartitionMachine {
 
         for place in places {
             if let Some(partition) = self.partitions.get_mut(&place) {
-                partition.tenure = tenure;
-                self.take_out(&place, AfterRelease::Claim, effects);
+                partition.assignment_epoch = assignment_epoch;
+                self.release_then(&place, AfterRelease::Claim, effects);
                 continue;
             }
 
@@ -24,7 +24,7 @@ impl PartitionMachine {
             let partition = AssignedPartition {
                 lifecycle: PartitionState::Claiming,
                 claim,
-                tenure,
+                assignment_epoch,
                 attempts: 0,
                 is_isolated: false,
                 fence: None,
@@ -47,7 +47,7 @@ impl PartitionMachine {
         ClaimNumber(self.last_claim)
     }
 
-    pub(super) fn claimed(
+    pub(super) fn on_claimed(
         &mut self,
         place: TopicPartition,
         claim: ClaimNumber,
@@ -55,14 +55,14 @@ impl PartitionMachine {
         start: StartPosition,
         effects: &mut Vec<PartitionEffect>,
     ) {
-        self.learn(&place, claim, ClaimFinding::Ours { fence, offset: start.offset });
+        self.record_claim_finding(&place, claim, ClaimFinding::Ours { fence, offset: start.offset });
         let writer = self.least_loaded();
         let Some(partition) = self.current(&place, claim) else { return };
         if partition.lifecycle != PartitionState::Claiming {
             return;
         }
         partition.start_offset = Some(start.offset);
-        if let Some(halt) = partition.invalid_position(start.offset) {
+        if let Some(halt) = partition.take_pending_halt(start.offset) {
             partition.lifecycle = PartitionState::Halted(halt.clone());
             effects.push(PartitionEffect::Halted { place, halt });
             return;
@@ -74,13 +74,18 @@ impl PartitionMachine {
 
     /// Claims a partition again after a record bypassed its writer, so that the record is read again. A
     /// record below the claim's start is left over from an earlier claim, and is ignored.
-    pub(super) fn stray(&mut self, place: &TopicPartition, offset: i64, effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_stray(
+        &mut self,
+        place: &TopicPartition,
+        offset: i64,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
         let Some(partition) = self.partitions.get_mut(place) else { return };
         if partition.start_offset.is_none_or(|started| offset < started) {
             return;
         }
         partition.stray_offset = Some(partition.stray_offset.map_or(offset, |known| known.min(offset)));
-        self.take_out(place, AfterRelease::Claim, effects);
+        self.release_then(place, AfterRelease::Claim, effects);
     }
 
     fn least_loaded(&self) -> usize {

@@ -51,7 +51,7 @@ pub(crate) enum AfterRelease {
 /// Why a partition is halted. `reason` is a message for operators.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct PartitionHalt {
-    pub(crate) state: HaltCategory,
+    pub(crate) category: HaltCategory,
     pub(crate) reason: String,
     /// Whether the record at the stored offset is bad, and can be skipped.
     pub(crate) bad_record: bool,
@@ -79,7 +79,7 @@ impl PartitionHalt {
     pub(crate) fn stopped(reason: impl Into<String>) -> Self {
         let reason = reason.into();
         Self {
-            state: HaltCategory::Stopped,
+            category: HaltCategory::Stopped,
             reason,
             bad_record: false,
             in_place: false,
@@ -113,7 +113,7 @@ impl PartitionHalt {
             bad.offset,
             bad.message
         );
-        Self { state: HaltCategory::TooManyBadRecords, ..Self::in_place(reason) }
+        Self { category: HaltCategory::TooManyBadRecords, ..Self::in_place(reason) }
     }
 
     /// Creates a halt for a truncated log. `gone` starts where the log diverges, and ends at the stored
@@ -139,13 +139,13 @@ impl PartitionHalt {
     /// Creates a halt for a row in the state `paused`. The stored reason shows whether the sink paused the
     /// partition itself or an operator did.
     pub(crate) fn paused(reason: Option<String>) -> Self {
-        let state = match HaltKind::of(Some(StoredState::Paused.as_str()), reason.as_deref()) {
+        let category = match HaltKind::of(Some(StoredState::Paused.as_str()), reason.as_deref()) {
             Some(HaltKind::Paused) => HaltCategory::Paused,
             // The sink wrote these pauses itself, so they count as a fault and not as an operator's order.
             _ => HaltCategory::TooManyBadRecords,
         };
         let reason = reason.filter(|reason| !reason.is_empty());
-        Self { state, ..Self::in_place(reason.as_deref().unwrap_or("set in the offsets table")) }
+        Self { category, ..Self::in_place(reason.as_deref().unwrap_or("set in the offsets table")) }
     }
 
     /// Returns whether custom code may have committed rows without their offsets.
@@ -157,7 +157,7 @@ impl PartitionHalt {
     pub(crate) fn needed_reset(&self) -> Option<NeededReset> {
         let moved =
             self.gone.map(|gone| NeededReset::Back(gone.from)).or(self.read_to.map(NeededReset::Forward));
-        (self.state == HaltCategory::Stopped && !self.in_place)
+        (self.category == HaltCategory::Stopped && !self.in_place)
             .then_some(moved.unwrap_or(NeededReset::Earliest))
     }
 
@@ -172,7 +172,7 @@ impl PartitionHalt {
     /// retries both. Too many bad records are stored as `paused`, which a restart does not retry, because
     /// each attempt would reject more records.
     pub(crate) fn noted(&self) -> Option<&'static str> {
-        match self.state {
+        match self.category {
             HaltCategory::Stopped if self.bad_record => Some(StoredState::Stopped.as_str()),
             HaltCategory::Stopped => Some(StoredState::Stuck.as_str()),
             HaltCategory::TooManyBadRecords => Some(StoredState::Paused.as_str()),
@@ -205,7 +205,7 @@ impl PartitionHalt {
 
     /// Creates a halt for an offset row that has another identity.
     pub(crate) fn refused(reason: impl Into<String>) -> Self {
-        Self { state: HaltCategory::Refused, ..Self::stopped(reason) }
+        Self { category: HaltCategory::Refused, ..Self::stopped(reason) }
     }
 
     /// Creates the halt for a refused claim.
@@ -238,7 +238,7 @@ pub(crate) enum HaltCategory {
 pub(crate) enum PartitionEvent {
     Assigned {
         places: Vec<TopicPartition>,
-        tenure: AssignmentEpoch,
+        assignment_epoch: AssignmentEpoch,
     },
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
@@ -338,7 +338,7 @@ pub(crate) enum PartitionEffect {
     Assign {
         writer: usize,
         place: TopicPartition,
-        tenure: AssignmentEpoch,
+        assignment_epoch: AssignmentEpoch,
         claim: ClaimNumber,
         start: StartPosition,
     },
@@ -384,7 +384,7 @@ mod tests {
         );
         for reason in [Some("repairs".to_owned()), Some(String::new()), None] {
             let halt = PartitionHalt::paused(reason);
-            assert_eq!((halt.state, halt.noted()), (HaltCategory::Paused, None), "{}", halt.reason);
+            assert_eq!((halt.category, halt.noted()), (HaltCategory::Paused, None), "{}", halt.reason);
         }
     }
 }

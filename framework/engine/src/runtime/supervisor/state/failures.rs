@@ -13,7 +13,7 @@ const FENCED_MAX: usize = 10;
 const FENCED_WITHIN: Duration = Duration::from_secs(60);
 
 impl PartitionMachine {
-    pub(super) fn gone(
+    pub(super) fn on_gone(
         &mut self,
         place: &TopicPartition,
         claim: ClaimNumber,
@@ -88,11 +88,11 @@ impl PartitionMachine {
             }
         };
 
-        self.take_out(place, then, effects);
+        self.release_then(place, then, effects);
     }
 
     /// Advances the time, and stops the partitions that have been retried for too long without progress.
-    pub(super) fn tick(&mut self, now: Duration, effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_tick(&mut self, now: Duration, effects: &mut Vec<PartitionEffect>) {
         self.now = now;
         let overdue = |since: Duration| now.saturating_sub(since) >= NO_PROGRESS_MAX;
         let stuck: Vec<TopicPartition> = self
@@ -112,7 +112,7 @@ impl PartitionMachine {
                  records there, such as a corrupt batch. To skip it, reset to a later offset",
                 NO_PROGRESS_MAX.as_secs() / 60
             ));
-            self.take_out(&place, AfterRelease::Halt(halt), effects);
+            self.release_then(&place, AfterRelease::Halt(halt), effects);
         }
     }
 }

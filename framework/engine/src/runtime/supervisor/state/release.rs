@@ -3,7 +3,7 @@
 use super::*;
 
 impl PartitionMachine {
-    pub(super) fn revoked(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_revoked(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
         let mut waiting = BTreeSet::new();
         for place in &places {
             let Some(partition) = self.partitions.get_mut(place) else { continue };
@@ -46,7 +46,7 @@ impl PartitionMachine {
         self.drained_when_empty(effects);
     }
 
-    pub(super) fn lost(&mut self, places: &[TopicPartition], effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_lost(&mut self, places: &[TopicPartition], effects: &mut Vec<PartitionEffect>) {
         for place in places {
             let Some(partition) = self.partitions.remove(place) else { continue };
             if let Some(writer) = partition.writer() {
@@ -57,7 +57,7 @@ impl PartitionMachine {
         self.drained_when_empty(effects);
     }
 
-    pub(super) fn released(
+    pub(super) fn on_released(
         &mut self,
         place: &TopicPartition,
         claim: ClaimNumber,
@@ -81,7 +81,7 @@ impl PartitionMachine {
         }
     }
 
-    pub(super) fn unassigned(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_unassigned(&mut self, places: Vec<TopicPartition>, effects: &mut Vec<PartitionEffect>) {
         for place in places {
             let claim = ClaimNumber(self.last_claim + 1);
             let Some(partition) = self.partitions.get_mut(&place) else { continue };
@@ -102,7 +102,7 @@ impl PartitionMachine {
     }
 
     /// Releases a partition from its writer, unassigns it, and then claims or halts it as `then` says.
-    pub(super) fn take_out(
+    pub(super) fn release_then(
         &mut self,
         place: &TopicPartition,
         then: AfterRelease,
@@ -152,7 +152,7 @@ impl PartitionMachine {
         }
     }
 
-    pub(super) fn shutdown(&mut self, effects: &mut Vec<PartitionEffect>) {
+    pub(super) fn on_shutdown(&mut self, effects: &mut Vec<PartitionEffect>) {
         self.is_ending = true;
         self.partitions.retain(|place, partition| {
             if let Some(writer) = partition.writer() {

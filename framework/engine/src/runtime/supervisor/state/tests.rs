@@ -21,7 +21,7 @@ const START: StartPosition = StartPosition { offset: 5, leader_epoch: None };
 fn machine_with_assigned(partitions: i32) -> (PartitionMachine, Vec<ClaimNumber>) {
     let mut machine = PartitionMachine::new(2);
     let places = (0..partitions).map(topic_partition).collect();
-    let effects = machine.step(PartitionEvent::Assigned { places, tenure: AssignmentEpoch(1) });
+    let effects = machine.step(PartitionEvent::Assigned { places, assignment_epoch: AssignmentEpoch(1) });
     let claims = effects
         .iter()
         .map(|effect| match effect {
@@ -43,7 +43,7 @@ fn machine_with_running(partitions: i32) -> (PartitionMachine, Vec<ClaimNumber>)
         machine.step(PartitionEvent::HandedOver { place: place.clone(), claim });
         machine.step(PartitionEvent::Positioned { place, claim });
     }
-    assert!(machine.iter().all(|(_, partition)| partition.state() == "running"));
+    assert!(machine.iter().all(|(_, partition)| partition.metric_label() == "running"));
     (machine, claims)
 }
 
@@ -63,7 +63,7 @@ fn fetching_starts_at_the_claimed_offset_after_the_hand_over() {
     assert!(
         matches!(
             effects.as_slice(),
-            [PartitionEffect::Assign { start: START, tenure: AssignmentEpoch(1), .. }]
+            [PartitionEffect::Assign { start: START, assignment_epoch: AssignmentEpoch(1), .. }]
         ),
         "{effects:?}"
     );
@@ -85,8 +85,10 @@ fn every_assignment_starts_at_the_offset_of_its_own_claim() {
     });
     machine.step(PartitionEvent::Revoked(vec![topic_partition(0)]));
     machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });
-    let effects = machine
-        .step(PartitionEvent::Assigned { places: vec![topic_partition(0)], tenure: AssignmentEpoch(2) });
+    let effects = machine.step(PartitionEvent::Assigned {
+        places: vec![topic_partition(0)],
+        assignment_epoch: AssignmentEpoch(2),
+    });
     let [PartitionEffect::Claim { claim, .. }] = effects.as_slice() else { panic!("{effects:?}") };
     let claim = *claim;
 
@@ -200,7 +202,10 @@ fn revocation_is_answered_after_exactly_its_partitions_are_released() {
     let effects = machine.step(PartitionEvent::Released { place: topic_partition(1), claim: claims[1] });
     assert_eq!(effects, [PartitionEffect::AnswerRevoke { places: vec![topic_partition(1)] }]);
     assert_eq!(machine.iter().count(), 2);
-    assert!(machine.iter().all(|(_, partition)| partition.state() == "running"), "the others are untouched");
+    assert!(
+        machine.iter().all(|(_, partition)| partition.metric_label() == "running"),
+        "the others are untouched"
+    );
 }
 
 #[test]
@@ -278,7 +283,7 @@ fn bad_record_stops_its_partition_until_the_row_is_changed() {
         ),
         "{effects:?}"
     );
-    assert_eq!(machine.get(&topic_partition(0)).unwrap().state(), "stopped");
+    assert_eq!(machine.get(&topic_partition(0)).unwrap().metric_label(), "stopped");
 
     let effects = machine.step(PartitionEvent::RowChangedExternally(topic_partition(0)));
     assert!(matches!(effects.as_slice(), [PartitionEffect::Claim { attempts: 0, .. }]), "{effects:?}");
@@ -337,14 +342,22 @@ fn halt_takes_precedence_over_an_earlier_decision_to_claim() {
 #[test]
 fn late_claim_result_does_not_hide_an_external_change() {
     let (mut machine, claims) = machine_with_assigned(1);
-    machine.learn(&topic_partition(0), claims[0], ClaimFinding::Ours { fence: fence(1), offset: 10 });
+    machine.record_claim_finding(
+        &topic_partition(0),
+        claims[0],
+        ClaimFinding::Ours { fence: fence(1), offset: 10 },
+    );
     let halt = PartitionHalt::stopped("the topic was created again");
     machine.step(PartitionEvent::Halt { place: topic_partition(0), halt });
 
     // An operator resets the partition, and the running claim finds the row as the reset left it.
     assert!(!machine.is_current(&topic_partition(0), claims[0]));
 
-    machine.learn(&topic_partition(0), claims[0], ClaimFinding::Ours { fence: fence(3), offset: 0 });
+    machine.record_claim_finding(
+        &topic_partition(0),
+        claims[0],
+        ClaimFinding::Ours { fence: fence(3), offset: 0 },
+    );
     let effects = machine.step(PartitionEvent::Claimed {
         place: topic_partition(0),
         claim: claims[0],
@@ -370,8 +383,10 @@ fn shutdown_ends_when_all_partitions_are_released() {
         "{effects:?}"
     );
     assert_eq!(
-        machine
-            .step(PartitionEvent::Assigned { places: vec![topic_partition(2)], tenure: AssignmentEpoch(2) }),
+        machine.step(PartitionEvent::Assigned {
+            places: vec![topic_partition(2)],
+            assignment_epoch: AssignmentEpoch(2)
+        }),
         []
     );
 
@@ -439,7 +454,7 @@ fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
     let [PartitionEffect::Halted { place: stuck, halt }] = effects.as_slice() else { panic!("{effects:?}") };
     assert!(*stuck == topic_partition(0) && halt.reason.contains("at offset 9 for 10 minutes"), "{halt:?}");
     assert_eq!(machine.step(minutes(40)), [], "the halt must be reported only once");
-    assert_eq!(machine.get(&topic_partition(1)).map(AssignedPartition::state), Some("running"));
+    assert_eq!(machine.get(&topic_partition(1)).map(AssignedPartition::metric_label), Some("running"));
 }
 
 /// Returns the effects of claiming a row at `stored`, after the writer reported that the log was truncated at
@@ -508,9 +523,17 @@ fn partition_stops_if_fenced_more_than_ten_times_a_minute() {
 #[test]
 fn claim_remembers_the_fence_but_owns_only_its_own_row() {
     let (mut machine, claims) = machine_with_assigned(3);
-    machine.learn(&topic_partition(0), claims[0], ClaimFinding::OtherIdentity(Some(fence(8))));
-    machine.learn(&topic_partition(1), claims[1], ClaimFinding::Ours { fence: fence(3), offset: 100 });
-    machine.learn(&topic_partition(2), ClaimNumber(99), ClaimFinding::Ours { fence: fence(3), offset: 100 });
+    machine.record_claim_finding(&topic_partition(0), claims[0], ClaimFinding::OtherIdentity(Some(fence(8))));
+    machine.record_claim_finding(
+        &topic_partition(1),
+        claims[1],
+        ClaimFinding::Ours { fence: fence(3), offset: 100 },
+    );
+    machine.record_claim_finding(
+        &topic_partition(2),
+        ClaimNumber(99),
+        ClaimFinding::Ours { fence: fence(3), offset: 100 },
+    );
     let known = |partition| {
         machine.get(&topic_partition(partition)).map(|known| (known.fence, known.seen_fence, known.stored))
     };

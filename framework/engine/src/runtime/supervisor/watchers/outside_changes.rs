@@ -84,8 +84,10 @@ mod tests {
     fn running() -> PartitionMachine {
         let place = TopicPartition::new("t", 0);
         let mut partitions = PartitionMachine::new(1);
-        let effects = partitions
-            .step(PartitionEvent::Assigned { places: vec![place.clone()], tenure: AssignmentEpoch(1) });
+        let effects = partitions.step(PartitionEvent::Assigned {
+            places: vec![place.clone()],
+            assignment_epoch: AssignmentEpoch(1),
+        });
         let [PartitionEffect::Claim { claim, .. }] = *effects.as_slice() else { panic!("{effects:?}") };
         let start = StartPosition { offset: 5, leader_epoch: None };
         partitions.step(PartitionEvent::Claimed { place: place.clone(), claim, fence: MINE, start });

@@ -22,7 +22,7 @@ impl<S: Store> RowNotes<S> {
 
         let runs = |row: &Row, known: &KnownRow| {
             known.fence == Some(row.fence)
-                && partitions.get(&row.place).is_some_and(|partition| partition.state() == "running")
+                && partitions.get(&row.place).is_some_and(|partition| partition.metric_label() == "running")
         };
         let rows: Vec<Row> =
             rows.into_iter().filter(|(row, known)| runs(row, known)).map(|(row, _)| row).collect();

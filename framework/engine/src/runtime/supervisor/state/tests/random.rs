@@ -11,7 +11,7 @@ use super::*;
 #[derive(Default)]
 struct SimulatedGroup {
     machine: PartitionMachine,
-    tenure: u64,
+    assignment_epoch: u64,
     epoch: i64,
     /// The partitions that the group has assigned to us.
     assigned_partitions: BTreeSet<i32>,
@@ -86,10 +86,10 @@ impl SimulatedGroup {
 
     fn assign(&mut self, partition: i32) {
         if self.revoke.is_none() && self.assigned_partitions.insert(partition) {
-            self.tenure += 1;
+            self.assignment_epoch += 1;
             self.step(PartitionEvent::Assigned {
                 places: vec![topic_partition(partition)],
-                tenure: AssignmentEpoch(self.tenure),
+                assignment_epoch: AssignmentEpoch(self.assignment_epoch),
             });
         }
     }
@@ -154,6 +154,6 @@ proptest! {
         let fetched: BTreeSet<i32> = group.fetching.keys().copied().collect();
         prop_assert_eq!(&fetched, &group.assigned_partitions);
         prop_assert_eq!(&group.fetching, &group.accepting);
-        prop_assert!(group.machine.iter().all(|(_, partition)| partition.state() == "running"));
+        prop_assert!(group.machine.iter().all(|(_, partition)| partition.metric_label() == "running"));
     }
 }
