@@ -63,7 +63,7 @@ where
         let store = S::of(sink, &sink.group, &operator_name())?;
         oncesink::internal::refuse_swapped(&store, &sink.group, topic).await?;
         let opened = open_sink::<S, K>(&store, sink, topic).await?;
-        let tables = opened.traced_tables(topic).map_err(|reason| refusal(topic, &reason))?;
+        let tables = opened.tables_with_source_offsets(topic).map_err(|reason| refusal(topic, &reason))?;
         Ok((Box::new(opened), tables))
     }
 

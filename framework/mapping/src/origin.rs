@@ -74,12 +74,12 @@ pub trait FindRowsByOffset: Sync {
     ///
     /// # Errors
     /// Returns the reason if deleting rows would not undo what the topic's records did.
-    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
+    fn tables_with_source_offsets(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
 
     /// Returns the columns through which a record would affect the row of another record with the same offset.
     fn offset_keys(&self, topic: &str) -> Vec<OffsetKey>;
 
-    /// Returns what each record would write to the [traced tables](Self::traced_tables) of its topic.
+    /// Returns what each record would write to the [tables](Self::tables_with_source_offsets) of its topic.
     ///
     /// # Errors
     /// Fails if the sink was not opened for the topic.
@@ -98,8 +98,11 @@ impl<T: Table> TopicMappings<T> {
         self.of(topic)?.origin()
     }
 
-    /// See [`FindRowsByOffset::traced_tables`].
-    pub(crate) fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
+    /// See [`FindRowsByOffset::tables_with_source_offsets`].
+    pub(crate) fn tables_with_source_offsets(
+        &self,
+        topic: &str,
+    ) -> Result<Vec<TableWithSourceOffsets>, String> {
         let mut tables = Vec::new();
         for mapping in self.all_of(topic).unwrap_or_default() {
             let name = mapping.table.display();

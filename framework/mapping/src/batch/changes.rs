@@ -1,8 +1,11 @@
 //! The changes that a batch makes to one target table, in the form that connectors read.
 
 use super::merge::MergeRules;
-use super::order::{BatchPlace, WriteOrder};
+use super::order::{ChangeSequence, WriteOrder};
 use super::rows::{RowGroup, RowGroups};
+
+/// The index of the only group that the sets of deletes have.
+pub(crate) const DELETES_GROUP: usize = 0;
 
 /// The position of a record in its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,18 +39,18 @@ pub(crate) enum RowSet {
     Groups,
 }
 
-/// The `nth` row that a set has selected from a group, with its place in the batch.
+/// The `nth` row that a set has selected from a group, with its sequence in the batch.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PlacedRow {
+pub(crate) struct SequencedRow {
     pub(crate) set: RowSet,
     pub(crate) group: usize,
     pub(crate) nth: usize,
-    pub(crate) place: BatchPlace,
+    pub(crate) sequence: ChangeSequence,
 }
 
-impl PlacedRow {
-    pub(crate) const fn new(set: RowSet, group: usize, nth: usize, place: BatchPlace) -> Self {
-        Self { set, group, nth, place }
+impl SequencedRow {
+    pub(crate) const fn new(set: RowSet, group: usize, nth: usize, sequence: ChangeSequence) -> Self {
+        Self { set, group, nth, sequence }
     }
 }
 
@@ -61,12 +64,14 @@ pub struct Changes {
     /// The rows to write, indexed by group.
     pub(crate) rows: Vec<RowSelection>,
     pub(crate) updates: Vec<RowSelection>,
-    pub(crate) deletes: (RowGroup, RowSelection),
+    /// The encoded keys from which `deletes` and `before` select.
+    pub(crate) deleted_keys: RowGroup,
+    pub(crate) deletes: RowSelection,
     /// The deleted rows that earlier records of the batch updated, with those records.
     pub(crate) before: RowSelection,
-    /// The rows of all sets. They are in the order of their keys if they are folded, and otherwise in the order
-    /// of their records.
-    pub(crate) order: Vec<PlacedRow>,
+    /// The rows of all sets. They are in the order of their keys if they are folded, and otherwise in the
+    /// order of their records.
+    pub(crate) order: Vec<SequencedRow>,
     pub(crate) write_order: WriteOrder,
     /// Whether the records of a key were merged where that was possible.
     pub(crate) is_merged: bool,
@@ -74,9 +79,10 @@ pub struct Changes {
     pub(crate) has_harmless_triggers: bool,
     /// Whether these are the rows of `insert-ignore` without a key.
     pub(crate) first_row_wins: bool,
-    pub(crate) truncate: Option<(RecordPosition, BatchPlace)>,
+    pub(crate) truncate: Option<(RecordPosition, ChangeSequence)>,
     pub(crate) merge: MergeRules,
-    pub(crate) is_one_each: bool,
+    /// See [`Changes::is_one_each`].
+    pub(crate) has_one_row_per_record: bool,
     /// Whether the rows are the parameters of a custom statement.
     pub(crate) is_statement: bool,
     /// Whether some record of the batch has several steps.
@@ -124,12 +130,13 @@ impl Changes {
             rows: vec![RowSelection::default(); groups.groups().len()],
             updates: vec![RowSelection::default(); groups.groups().len()],
             groups,
-            deletes: (RowGroup::EMPTY, RowSelection::default()),
+            deleted_keys: RowGroup::EMPTY,
+            deletes: RowSelection::default(),
             before: RowSelection::default(),
             order: Vec::new(),
             truncate: None,
             merge: MergeRules::default(),
-            is_one_each: false,
+            has_one_row_per_record: false,
             has_multi_step_record: false,
             write_order: WriteOrder::ByKey,
             is_merged: true,
@@ -142,36 +149,35 @@ impl Changes {
         }
     }
 
-    /// Returns changes that write every row of every group in the given order. `sources` belongs to the rows of
-    /// the first group, and may be empty.
+    /// Returns changes that write every row of every group in the given order. `sources` belongs to the rows
+    /// of the first group, and may be empty.
     pub(crate) fn from_all_rows(
         groups: RowGroups,
-        order: Vec<PlacedRow>,
+        order: Vec<SequencedRow>,
         mut sources: Vec<Vec<RecordPosition>>,
     ) -> Self {
         let rows = groups.groups().iter().map(|group| RowSelection {
             rows: (0..group.len()).collect(),
             sources: std::mem::take(&mut sources),
         });
-        Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
+        Self { rows: rows.collect(), order, has_one_row_per_record: true, ..Self::empty(groups) }
     }
 
-    /// Adds a row of a group to a set. The sets of deletes have only one group. Returns the set's selection
-    /// from that group.
+    /// Adds a row of a group to a set, and returns the set's selection from that group.
     pub(crate) fn select(
         &mut self,
         set: RowSet,
         group: usize,
         row: usize,
-        place: BatchPlace,
+        sequence: ChangeSequence,
     ) -> &mut RowSelection {
         let selection = match set {
             RowSet::ChangedBeforeDeletes => &mut self.before,
-            RowSet::Deletes => &mut self.deletes.1,
+            RowSet::Deletes => &mut self.deletes,
             RowSet::Updates => &mut self.updates[group],
             RowSet::Groups => &mut self.rows[group],
         };
-        self.order.push(PlacedRow::new(set, group, selection.rows.len(), place));
+        self.order.push(SequencedRow::new(set, group, selection.rows.len(), sequence));
         selection.rows.push(row);
         selection
     }
@@ -194,7 +200,7 @@ impl Changes {
     /// Removes the truncate and the deletes, and returns them as separate changes.
     pub(crate) fn take_deletes(&mut self) -> Self {
         let is_delete =
-            |row: &mut PlacedRow| matches!(row.set, RowSet::ChangedBeforeDeletes | RowSet::Deletes);
+            |row: &mut SequencedRow| matches!(row.set, RowSet::ChangedBeforeDeletes | RowSet::Deletes);
         let mut taken = Self {
             order: self.order.extract_if(.., is_delete).collect(),
             write_order: self.write_order,
@@ -204,6 +210,7 @@ impl Changes {
             merge: self.merge.clone(),
             ..Self::empty(RowGroups::default())
         };
+        std::mem::swap(&mut taken.deleted_keys, &mut self.deleted_keys);
         std::mem::swap(&mut taken.deletes, &mut self.deletes);
         taken
     }
@@ -222,13 +229,13 @@ impl Changes {
     /// Returns whether every record of the batch has at most one row, and the rows of each group are in
     /// record order.
     pub fn is_one_each(&self) -> bool {
-        self.is_one_each
+        self.has_one_row_per_record
     }
 
     /// Returns the deleted rows that earlier records of the batch updated. Those updates require the rows to
     /// exist, so the connector must check for them before it runs the deletes.
     pub fn changed_before_deletes(&self) -> SelectedRows<'_> {
-        self.before.in_group(&self.deletes.0)
+        self.before.in_group(&self.deleted_keys)
     }
 
     /// Returns the rows of all groups in record order.
@@ -245,7 +252,7 @@ impl Changes {
     /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
     /// the [`MergeRules::version`] column, which is null for a delete without a version.
     pub fn deletes(&self) -> SelectedRows<'_> {
-        self.deletes.1.in_group(&self.deletes.0)
+        self.deletes.in_group(&self.deleted_keys)
     }
 
     /// Returns the rows to write after the deletes, grouped by the columns that they have values for.

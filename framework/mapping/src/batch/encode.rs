@@ -33,9 +33,9 @@ pub struct WriteTarget<T> {
 pub struct TopicMappings<T> {
     pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
     targets: Vec<WriteTarget<T>>,
-    /// Whether a database receives the changes. It may reject a delete, so a later update of the same row is
-    /// not known to be bad.
-    pub(crate) deletes_may_fail: bool,
+    /// Whether an update of a row that the batch has deleted is sent to the database, instead of being
+    /// reported at once. A database may reject the delete, and the update is then valid.
+    pub(crate) leaves_missing_rows_to_database: bool,
     /// The warnings for the DDL that these mappings assume to have run, by the text of its statements.
     pub(crate) alteration_warnings: BTreeMap<String, String>,
 }
@@ -45,7 +45,7 @@ impl<T> Default for TopicMappings<T> {
         Self {
             by_topic: BTreeMap::new(),
             targets: Vec::new(),
-            deletes_may_fail: false,
+            leaves_missing_rows_to_database: false,
             alteration_warnings: BTreeMap::new(),
         }
     }
@@ -145,7 +145,7 @@ impl<T: Table> TopicMappings<T> {
         batch: &Batch,
         mut stages: StageBuilder<'m, T>,
     ) -> Result<EncodedBatch, SinkError> {
-        stages.deletes_may_fail = self.deletes_may_fail;
+        stages.leaves_missing_rows_to_database = self.leaves_missing_rows_to_database;
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }

@@ -7,43 +7,57 @@
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
 //! collapsed into another record with the same key.
 //!
-//! A net change has one position in the batch. If the table observes the order of all changes, that is the
-//! position of its last record, and otherwise that of its first. Rows are not folded if moving either of them
-//! could affect other keys.
+//! Two changes of a key are sometimes kept apart. The later one then goes to the next *pass*, which is
+//! another fold that is written after this one. See [`stages`](super::stages).
+//!
+//! A net change has one [`ChangeSequence`]. If the table observes the order of all changes, it is that of the
+//! key's last record, and otherwise that of its first. Folding thus moves one change past the records of
+//! other keys, and two terms describe when that is unsafe:
+//!
+//! - The *related columns* are those through which rows depend on each other, such as a column with a unique
+//!   index. A change to one of them is not moved.
+//! - A write *can be postponed* if nothing depends on when it happens. That may not hold for the first write
+//!   of a key, which may draw an ID or create a row that others refer to. If the table can tell the
+//!   difference, such a write is written alone, and the later writes of its key are folded in the next pass.
+
+mod overwrite;
+mod totals;
 
 use oncesink_engine::Counts;
 
+use self::totals::RunningTotal;
 use super::by_key::BytesMap;
-use super::changes::{Changes, RecordPosition, RowSet};
+use super::changes::{Changes, DELETES_GROUP, RecordPosition, RowSet};
 use super::merge::RowVersion;
 use super::merged_fields::MergedFields;
-use super::order::{BatchPlace, OrderRules, WriteOrder};
+use super::order::{ChangeSequence, OrderRules, WriteOrder};
 use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
-use crate::table::column::{Cell, Table};
+use crate::table::column::Table;
 use crate::table::mode::Mode;
-use crate::value::{self, ColumnReadOptions, DecimalSum, Value};
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingRowAction {
     /// The row is inserted.
-    Upsert,
+    Insert,
     /// The record is a bad record.
-    Update,
+    Reject,
     /// Nothing is written.
-    UpdateIfExists,
+    Skip,
 }
 
 /// How a record has been counted, so that the count can be corrected if the record is collapsed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CountedRecord {
+    /// The index of the batch part whose counts include the record.
     pub(crate) part: usize,
-    pub(crate) deletes: bool,
+    /// Whether it was counted as deleted, and not as written.
+    pub(crate) is_delete: bool,
 }
 
-/// One write or delete to fold into the change of its key.
+/// A *step* to fold into the change of its key. A step is one write or delete that a record asks for.
 pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) key: &'e [u8],
     /// The record that the step comes from.
@@ -53,22 +67,25 @@ pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) counted: Option<CountedRecord>,
     pub(crate) mapping: &'e Mapping<T>,
     pub(crate) row: &'e RowBuilder<'b>,
-    pub(crate) position: BatchPlace,
+    pub(crate) sequence: ChangeSequence,
     pub(crate) rules: &'e OrderRules,
-    /// Whether the row can be postponed, if it is the first of its key in this fold.
-    pub(crate) can_move: bool,
+    /// Whether the write can be postponed. It is read only for the first write of a key in this fold.
+    pub(crate) can_be_postponed: bool,
+    /// Whether this fold is the first pass of its target in the stage.
     pub(crate) is_first_pass: bool,
 }
 
 /// The result of folding one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FoldOutcome {
+    /// The step is now a part of this pass.
     Merged,
     /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
     /// later pass. The fold is unchanged.
     NeedsNextPass,
-    /// The earlier row cannot be postponed, so the step needs a later pass, where it can. The fold is unchanged.
-    EarlierRowStays,
+    /// The earlier write of the key must be written alone, so the step needs a later pass. There it can be
+    /// postponed, because it is no longer the first write. The fold is unchanged.
+    EarlierRowNotPostponable,
     /// The step updates a row that an earlier step deleted.
     RowDeleted,
 }
@@ -78,25 +95,27 @@ pub(crate) enum FoldOutcome {
 struct NetChange {
     delete: Option<PendingDelete>,
     write: Option<PendingWrite>,
-    /// The position of `write` in the batch.
-    position: BatchPlace,
-    /// Whether `write` can be postponed to the position of a later record.
-    can_move: bool,
+    /// When `write` takes effect in the batch.
+    sequence: ChangeSequence,
+    /// Whether `write` can be postponed until a later record of its key.
+    can_be_postponed: bool,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
     extras: Option<Box<NetChangeExtras>>,
 }
 
+/// The delete of a [`NetChange`].
 #[derive(Clone, Copy, Debug)]
 struct PendingDelete {
     /// The index of its key in the group of deletes.
     row: usize,
     /// Whether it has a version, and so may leave a newer row in place.
     has_version: bool,
-    position: BatchPlace,
+    sequence: ChangeSequence,
 }
 
+/// The write of a [`NetChange`].
 #[derive(Clone, Copy, Debug)]
 struct PendingWrite {
     /// The encoded row.
@@ -106,29 +125,24 @@ struct PendingWrite {
     counted: Option<CountedRecord>,
 }
 
+/// The parts of a [`NetChange`] that only some modes and options need.
 #[derive(Debug, Default)]
 struct NetChangeExtras {
     /// The records in `write` that are bad records if the row does not exist.
     sources: Vec<RecordPosition>,
     /// The records that updated the row before it was deleted. They also require the row to have existed.
-    sources_before: Vec<RecordPosition>,
+    sources_before_delete: Vec<RecordPosition>,
+    /// The value that `write` has in the column of the option `newer`.
     version: Option<RowVersion>,
     /// One total for each `add` column.
     sums: Vec<RunningTotal>,
+    /// The unknown fields of the records, if the mapping merges them into one JSON column.
     fields: Option<MergedFields>,
-    /// The earlier rows that `write` does not overwrite completely. They are merged once at the end, because a
-    /// large value would otherwise be copied for each small change after it.
+    /// The earlier rows that `write` does not overwrite completely. They are merged once at the end, because
+    /// a large value would otherwise be copied for each small change after it.
     earlier_rows: Vec<RowPosition>,
     /// The rows to write under [`FoldRule::All`], which does not use `write`.
-    rows: Vec<(RowPosition, BatchPlace)>,
-}
-
-#[derive(Debug)]
-struct RunningTotal {
-    /// The sum of the amounts, or `None` if one of them is not a number.
-    sum: Option<DecimalSum>,
-    /// The encoded sum. It is empty until there are several amounts.
-    cell: Vec<u8>,
+    rows: Vec<(RowPosition, ChangeSequence)>,
 }
 
 /// How several rows with the same key are combined.
@@ -143,6 +157,7 @@ enum FoldRule {
 }
 
 impl<T: Table> Mapping<T> {
+    /// Returns `None` if the mapping does not write by key.
     fn fold_rule(&self) -> Option<FoldRule> {
         match self.mode {
             Mode::Upsert | Mode::Update => Some(FoldRule::Last),
@@ -162,6 +177,7 @@ impl<T: Table> Mapping<T> {
 #[derive(Debug)]
 pub(crate) struct KeyFolder {
     by_key: BytesMap<NetChange>,
+    /// The encoded key and version of each delete.
     deletes: RowGroup,
     rule: FoldRule,
 }
@@ -173,9 +189,12 @@ impl KeyFolder {
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // Every group has its columns in table order, regardless of their order in the configuration.
         columns.sort_unstable();
-        Some(Self { by_key: BytesMap::default(), deletes: RowGroup::new(columns, 0), rule })
+
+        let capacity = 0;
+        Some(Self { by_key: BytesMap::default(), deletes: RowGroup::new(columns, capacity), rule })
     }
 
+    /// Returns whether this fold has a change for a key.
     pub(crate) fn has(&self, key: &[u8]) -> bool {
         self.by_key.has(key)
     }
@@ -199,14 +218,15 @@ impl KeyFolder {
         let is_surely_deleted = change.delete.is_some_and(|delete| !delete.has_version);
 
         match (self.rule, change.write) {
-            (FoldRule::All, _) => change.extras().rows.push((row, input.position)),
-            (_, None) if if_missing == MissingRowAction::Update && is_surely_deleted => {
+            (FoldRule::All, _) => change.extras().rows.push((row, input.sequence)),
+            (_, None) if if_missing == MissingRowAction::Reject && is_surely_deleted => {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
+                // This cannot fail, because there is no earlier row to combine with.
                 change.accumulate(input);
-                change.position = input.position;
-                change.can_move = input.can_move;
+                change.sequence = input.sequence;
+                change.can_be_postponed = input.can_be_postponed;
                 change.set_write(write, &input.row.version);
             }
             (_, Some(_)) if !input.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
@@ -219,8 +239,9 @@ impl KeyFolder {
             }
         }
 
-        change.is_created |= if_missing == MissingRowAction::Upsert;
-        if if_missing == MissingRowAction::Update && !change.is_created {
+        // Remember a record that is bad if its row is missing, unless an earlier record has created the row.
+        change.is_created |= if_missing == MissingRowAction::Insert;
+        if if_missing == MissingRowAction::Reject && !change.is_created {
             change.extras().sources.push(input.from);
         }
         FoldOutcome::Merged
@@ -247,11 +268,13 @@ impl KeyFolder {
             collapse(counts, input.counted);
         } else {
             self.deletes.begin_row();
-            cells.iter().for_each(|cell| self.deletes.cell(cell.as_deref()));
+            for cell in cells {
+                self.deletes.cell(cell.as_deref());
+            }
 
             let row = self.deletes.len() - 1;
             let has_version = input.row.version.is_some();
-            change.delete = Some(PendingDelete { row, has_version, position: input.position });
+            change.delete = Some(PendingDelete { row, has_version, sequence: input.sequence });
         }
         FoldOutcome::Merged
     }
@@ -260,41 +283,17 @@ impl KeyFolder {
     /// them in the same order.
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
-        changes.deletes.0 = self.deletes;
+        changes.deleted_keys = self.deletes;
 
         for change in self.by_key.into_sorted() {
-            let mut extras = change.extras.map(|extras| *extras).unwrap_or_default();
-
-            if let Some(PendingDelete { row, position, .. }) = change.delete {
-                if !extras.sources_before.is_empty() {
-                    let selection = changes.select(RowSet::ChangedBeforeDeletes, 0, row, position);
-                    selection.sources.push(std::mem::take(&mut extras.sources_before));
-                }
-                changes.select(RowSet::Deletes, 0, row, position);
-            }
-
-            for (row, position) in &extras.rows {
-                changes.select(RowSet::Groups, row.group, row.row, *position);
-            }
-
-            let Some(PendingWrite { row, if_missing, .. }) = change.write else { continue };
-            let row = extras.final_row(row, mapping, &mut changes);
-            let is_upsert = if_missing == MissingRowAction::Upsert;
-            let set =
-                if is_upsert || mapping.mode == Mode::Update { RowSet::Groups } else { RowSet::Updates };
-
-            let selection = changes.select(set, row.group, row.row, change.position);
-            if !is_upsert {
-                selection.sources.push(extras.sources);
-            }
+            change.add_to(&mut changes, mapping);
         }
-
         changes
     }
 }
 
 impl NetChangeExtras {
-    /// Returns the row to write: `last`, with the columns of the earlier rows, the totals and the merged fields.
+    /// Returns the row to write: `last`, with the earlier rows' columns, the totals and the merged fields.
     #[inline]
     fn final_row<T: Table>(
         &mut self,
@@ -308,13 +307,13 @@ impl NetChangeExtras {
             self.earlier_rows.push(row);
             row = changes.groups.merge(mapping.table.columns().len(), &self.earlier_rows, &mapping.key);
 
-            // The merged row may have begun a new group.
+            // The merged row may have begun a new group, and each group needs its own selections.
             for selections in [&mut changes.rows, &mut changes.updates] {
                 selections.resize_with(changes.groups.groups().len(), Default::default);
             }
         }
 
-        if self.sums.iter().any(|total| !total.cell.is_empty()) {
+        if self.sums.iter().any(RunningTotal::has_several_amounts) {
             row = changes.groups.copy_row_with(row, |column| {
                 let index = mapping.merge.sums.iter().position(|sum| *sum == column)?;
                 Some(&self.sums[index].cell)
@@ -332,77 +331,34 @@ impl NetChangeExtras {
 }
 
 impl NetChange {
-    /// Folds a `later` row into the `earlier` row of its key, under [`FoldRule::Last`].
+    /// Adds the delete and the rows of this key to the changes that are written.
     #[inline]
-    fn overwrite<T: Table>(
-        &mut self,
-        earlier: PendingWrite,
-        later: PendingWrite,
-        input: &FoldInput<'_, '_, T>,
-        groups: &RowGroups,
-        counts: &mut [Counts],
-    ) -> FoldOutcome {
-        let covers = covers(groups, later.row, earlier.row);
-        let earlier_version = self.extras.as_ref().and_then(|extras| extras.version.as_ref());
-        let is_outdated = match (&input.row.version, earlier_version) {
-            (None, None) => false,
-            // The stored version may lie between these two. In that case nothing of the earlier row
-            // may be written, so the later row has to cover it.
-            (Some(new), Some(old)) if later.if_missing == earlier.if_missing && (new < old || covers) => {
-                new < old
+    fn add_to<T: Table>(self, changes: &mut Changes, mapping: &Mapping<T>) {
+        let mut extras = self.extras.map(|extras| *extras).unwrap_or_default();
+
+        if let Some(PendingDelete { row, sequence, .. }) = self.delete {
+            if !extras.sources_before_delete.is_empty() {
+                let selection = changes.select(RowSet::ChangedBeforeDeletes, DELETES_GROUP, row, sequence);
+                selection.sources.push(std::mem::take(&mut extras.sources_before_delete));
             }
-            _ => return FoldOutcome::NeedsNextPass,
-        };
-
-        // As a part of an update, the upsert would bypass the insert triggers.
-        if earlier.if_missing == MissingRowAction::Update
-            && later.if_missing == MissingRowAction::Upsert
-            && input.mapping.table.behaviour().insert_triggers.is_some()
-        {
-            return FoldOutcome::NeedsNextPass;
+            changes.select(RowSet::Deletes, DELETES_GROUP, row, sequence);
         }
 
-        // Folding moves one of the two rows past the changes that lie between them.
-        let affects_other_keys = input.rules.order != WriteOrder::ByKey
-            && self.changes_related_columns(input.rules, earlier, later, groups);
-        if !is_outdated && !self.is_directly_before(input) {
-            if affects_other_keys {
-                return FoldOutcome::NeedsNextPass;
-            }
-            if self.must_stay(input) {
-                return FoldOutcome::EarlierRowStays;
-            }
+        for (encoded, sequence) in &extras.rows {
+            changes.select(RowSet::Groups, encoded.group, encoded.row, *sequence);
         }
 
-        // The columns of an optional update must not end up in a row that the later record creates.
-        let is_earlier_optional = earlier.if_missing == MissingRowAction::UpdateIfExists;
-        if is_earlier_optional && !covers {
-            return FoldOutcome::NeedsNextPass;
-        }
+        let Some(PendingWrite { row, if_missing, .. }) = self.write else { return };
+        let encoded = extras.final_row(row, mapping, changes);
 
-        if is_outdated {
-            collapse(counts, later.counted);
-            return FoldOutcome::Merged;
-        }
-        if !self.accumulate(input) {
-            return FoldOutcome::NeedsNextPass;
-        }
-        collapse(counts, earlier.counted);
+        // `Groups` is written as the mode says. `Updates` is never inserted, whatever the mode.
+        let may_insert = if_missing == MissingRowAction::Insert;
+        let set = if may_insert || mapping.mode == Mode::Update { RowSet::Groups } else { RowSet::Updates };
 
-        if input.rules.order == WriteOrder::AllByRecord || self.is_directly_before(input) {
-            self.position = input.position;
-            self.can_move &= !affects_other_keys;
+        let selection = changes.select(set, encoded.group, encoded.row, self.sequence);
+        if !may_insert {
+            selection.sources.push(extras.sources);
         }
-
-        // The earlier row is also kept if its key is spelled differently, because a row keeps the spelling
-        // with which it was inserted.
-        if !covers || (!is_earlier_optional && groups.differ(earlier.row, later.row, &input.mapping.key)) {
-            self.extras().earlier_rows.push(earlier.row);
-        }
-
-        let if_missing = if is_earlier_optional { later.if_missing } else { earlier.if_missing };
-        self.set_write(PendingWrite { if_missing, ..later }, &input.row.version);
-        FoldOutcome::Merged
     }
 
     /// Returns whether a delete can take the place of the changes so far.
@@ -418,11 +374,18 @@ impl NetChange {
             return false;
         }
 
-        // A row may give up a unique value that a later record takes. Only an earlier delete can replace it then.
-        let is_delete_late =
-            input.rules.order == WriteOrder::RowsByRecord && !input.is_first_pass && self.delete.is_none();
-        let write_must_stay = self.must_stay(input) || is_delete_late;
-        !write_must_stay || self.is_directly_before(input)
+        let must_keep_write = self.must_be_written_alone(input) || self.would_delete_too_late(input);
+        !must_keep_write || self.is_directly_before(input)
+    }
+
+    /// Returns whether a delete that replaces `write` would free a unique value later than `write` does.
+    ///
+    /// For example, record 1 changes the unique name of row A from `x` to `y`, record 2 gives the name `x` to
+    /// row B, and record 3 deletes A. Record 1 can be dropped only if A is deleted before record 2 is
+    /// written. That holds in the first pass, whose deletes run before all rows, and if A already has an
+    /// earlier delete.
+    fn would_delete_too_late<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        input.rules.order == WriteOrder::RowsByRecord && !input.is_first_pass && self.delete.is_none()
     }
 
     /// Forgets the row to write, because a delete follows. Its updates still require that the row existed.
@@ -432,9 +395,9 @@ impl NetChange {
         }
 
         if let Some(extras) = &mut self.extras {
-            let mut sources_before = std::mem::take(&mut extras.sources_before);
-            sources_before.append(&mut extras.sources);
-            **extras = NetChangeExtras { sources_before, ..NetChangeExtras::default() };
+            let mut sources_before_delete = std::mem::take(&mut extras.sources_before_delete);
+            sources_before_delete.append(&mut extras.sources);
+            **extras = NetChangeExtras { sources_before_delete, ..NetChangeExtras::default() };
         }
 
         self.is_created = false;
@@ -446,34 +409,12 @@ impl NetChange {
 
     /// Returns whether no other change lies between `write` and this step.
     fn is_directly_before<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        self.position.change + 1 == input.position.change
+        self.sequence.change + 1 == input.sequence.change
     }
 
-    /// Returns whether `write` must be written by itself, because other records or a trigger may depend on it.
-    fn must_stay<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        input.rules.keeps_fixed_rows && !self.can_move
-    }
-
-    /// Returns whether the `later` row may leave other values in the related columns than the `earlier` one.
-    fn changes_related_columns(
-        &self,
-        rules: &OrderRules,
-        earlier: PendingWrite,
-        later: PendingWrite,
-        groups: &RowGroups,
-    ) -> bool {
-        let may_create_row = later.if_missing == MissingRowAction::Upsert
-            && earlier.if_missing == MissingRowAction::UpdateIfExists;
-        let keeps_value = |column: usize| {
-            let mut rows = self.extras.iter().flat_map(|extras| &extras.earlier_rows).chain([&earlier.row]);
-            let latest = rows.rfind(|row| groups.has(**row, column));
-            latest.is_some_and(|latest| !groups.differ(*latest, later.row, &[column]))
-        };
-
-        rules
-            .related_columns
-            .iter()
-            .any(|column| may_create_row || (groups.has(later.row, *column) && !keeps_value(*column)))
+    /// Returns whether `write` must not be merged, because other records or a trigger may depend on it.
+    fn must_be_written_alone<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        input.rules.merges_only_postponable_rows && !self.can_be_postponed
     }
 
     fn set_write(&mut self, write: PendingWrite, version: &Option<RowVersion>) {
@@ -482,75 +423,14 @@ impl NetChange {
             self.extras().version.clone_from(version);
         }
     }
-
-    /// Takes in a row's amounts and merged fields. Returns false and changes nothing if either cannot be combined
-    /// with the earlier ones.
-    fn accumulate<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
-        let Some(later) = MergedFields::of_row(input.mapping, input.row) else { return self.add(input) };
-        let fields = match &self.extras().fields {
-            Some(earlier) => earlier.followed_by(&later, input.mapping),
-            None => Some(later),
-        };
-
-        let is_combined = fields.is_some() && self.add(input);
-        if is_combined {
-            self.extras().fields = fields;
-        }
-        is_combined
-    }
-
-    /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
-    /// its column, because it may still fit once it is added to the stored value.
-    fn add<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
-        let columns = &input.mapping.merge.sums;
-        if !columns.iter().any(|column| input.row.carries(*column)) {
-            return true;
-        }
-
-        let amount = |column: usize| match input.row.untyped_cell(input.mapping, column)? {
-            Value::Json(json) | Value::Formatted { json, .. } => {
-                DecimalSum::parse(&value::number(json).ok()?)
-            }
-            _ => None,
-        };
-
-        let totals = &mut self.extras().sums;
-        if totals.is_empty() {
-            totals
-                .extend(columns.iter().map(|column| RunningTotal { sum: amount(*column), cell: Vec::new() }));
-            return true;
-        }
-
-        let options = ColumnReadOptions::default();
-        let new_totals = columns.iter().zip(&*totals).map(|(column, total)| {
-            let sum = total.sum?.plus(amount(*column)?)?;
-            let mut cell = Vec::with_capacity(24);
-            input.mapping.table.encode(*column, Cell::Json(&sum.to_string()), &options, &mut cell).ok()?;
-            Some(RunningTotal { sum: Some(sum), cell })
-        });
-        let Some(new_totals) = new_totals.collect() else { return false };
-
-        *totals = new_totals;
-        true
-    }
-}
-
-/// Returns whether the later row has a value for every column that the earlier one has.
-fn covers(groups: &RowGroups, later: RowPosition, earlier: RowPosition) -> bool {
-    if later.group == earlier.group {
-        return true;
-    }
-
-    let columns = |row: RowPosition| groups.groups().get(row.group).map_or(&[][..], |group| &group.columns);
-    columns(earlier).iter().all(|column| columns(later).binary_search(column).is_ok())
 }
 
 /// Recounts a written or deleted record as collapsed into another one.
 fn collapse(counts: &mut [Counts], counted: Option<CountedRecord>) {
-    let Some(CountedRecord { part, deletes }) = counted else { return };
+    let Some(CountedRecord { part, is_delete }) = counted else { return };
     let counts = &mut counts[part];
 
-    if deletes {
+    if is_delete {
         counts.deleted -= 1;
     } else {
         counts.records -= 1;

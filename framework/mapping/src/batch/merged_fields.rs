@@ -24,7 +24,8 @@ impl MergedFields {
         Some(Self { json: row.json_cell(mapping, mapping.merge.fields?)?.to_owned(), cell: None })
     }
 
-    /// Returns the combination with the fields of a later record, or `None` if they must be written separately.
+    /// Returns the combination with the fields of a later record, or `None` if they must be written
+    /// separately.
     pub(super) fn followed_by<T: Table>(&self, later: &Self, mapping: &Mapping<T>) -> Option<Self> {
         if self.json.len() > COMBINED_BYTES_MAX || !json_merge::can_combine(&self.json, &later.json) {
             return None;

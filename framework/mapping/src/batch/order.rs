@@ -10,20 +10,25 @@ use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
-/// The place of a change among all changes of its batch.
+/// When a change occurs among all changes of its batch, in the order of the records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct BatchPlace {
+pub(crate) struct ChangeSequence {
     /// The number of the record value, counted from 1. Each object in an array of values has its own.
     pub(crate) value: u32,
     /// The number of the change, counted over all values.
     pub(crate) change: u32,
 }
 
+impl ChangeSequence {
+    /// Precedes every change of a batch.
+    pub(crate) const BEFORE_ALL: Self = Self { value: 0, change: 0 };
+}
+
 /// The order in which the changes of a stage are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WriteOrder {
-    /// Deletes come first, and then the rows in the order of their keys. Transactions that write the same keys
-    /// then wait for each other instead of deadlocking.
+    /// Deletes come first, and then the rows in the order of their keys. Transactions that write the same
+    /// keys then wait for each other instead of deadlocking.
     ByKey,
     /// Deletes come first, and then the rows in the order of their records.
     RowsByRecord,
@@ -37,12 +42,12 @@ pub(crate) struct OrderRules {
     pub(crate) order: WriteOrder,
     /// A change to one of these columns can depend on the records before it, and later records on it.
     pub(crate) related_columns: Vec<usize>,
-    /// Whether a row stays a change of its own if it cannot be postponed. Merging it with a later record would
-    /// also hide an update from a timestamp trigger.
-    pub(crate) keeps_fixed_rows: bool,
+    /// Whether a row that cannot be postponed is written by itself. Merging it with a later record would also
+    /// hide an update from a timestamp trigger.
+    pub(crate) merges_only_postponable_rows: bool,
     /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
     /// refer to it.
-    pub(crate) first_row_can_move: bool,
+    pub(crate) first_row_can_be_postponed: bool,
     /// Whether a change can be merged with a later one of its key. It cannot if a trigger may need both.
     pub(crate) may_merge_rows: bool,
 }
@@ -77,12 +82,18 @@ impl OrderRules {
             WriteOrder::ByKey
         };
 
-        let keeps_fixed_rows = order == WriteOrder::AllByRecord
+        let merges_only_postponable_rows = order == WriteOrder::AllByRecord
             || (mapping.table.behaviour().has_row_triggers() && !has_sums(mapping));
-        let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
+        let first_row_can_be_postponed = related_columns.is_empty() && topic.mappings().nth(1).is_none();
         let may_merge_rows = has_sums(mapping) || order != WriteOrder::AllByRecord || !needs_each_record;
 
-        Self { order, related_columns, keeps_fixed_rows, first_row_can_move, may_merge_rows }
+        Self {
+            order,
+            related_columns,
+            merges_only_postponable_rows,
+            first_row_can_be_postponed,
+            may_merge_rows,
+        }
     }
 }
 

@@ -20,8 +20,8 @@ impl<T: Table> TopicMappings<T> {
     /// [`TableSinkConfig::table_names`], and must implement [`Table::class`].
     ///
     /// The options that need a bundled connector are refused. They are `sql`, `create`, `convert_like`,
-    /// `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and the values `add` and
-    /// `merge:...` of `unknown_fields`.
+    /// `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and the values `add`
+    /// and `merge:...` of `unknown_fields`.
     ///
     /// # Errors
     /// Returns a configuration error that names the mapping, the option and the fix.
@@ -37,7 +37,7 @@ impl<T: Table> TopicMappings<T> {
 
         // The connector decides whether an update finds its row.
         let mut mappings = Self::default();
-        mappings.deletes_may_fail = true;
+        mappings.leaves_missing_rows_to_database = true;
         for topic in topics {
             let routes = config.sections(topic).into_iter().map(|(name, section)| {
                 route(section, topic, tables).map_err(|why| Failure::configuration(format!("{name}: {why}")))

@@ -11,7 +11,7 @@ use crate::table::column::Table;
 use crate::table::mode::Mode;
 
 /// Returns whether the partition of an offset row is written to this table.
-fn feeds((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
+fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
     sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
 }
 
@@ -49,13 +49,20 @@ impl<D: Database, C> TableSink<D, C> {
 
     /// Returns whether any consumer group has written this topic into this table.
     async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
-        let all = D::feeds(tx).await?;
-        Ok(all.iter().any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &table.display())))
+        let offset_rows = D::feeds(tx).await?;
+        Ok(offset_rows.iter().any(|row| {
+            let (stored_topic, _, offset, _) = row;
+            stored_topic == topic && *offset > 0 && writes_to_table(row, &table.display())
+        }))
     }
 
     /// Fails if a table that was missing now exists. Deletes for a missing table are skipped, which is wrong
     /// once somebody has created and filled it.
-    pub(super) async fn still_absent(&self, tx: &mut D::Tx, batch: &Batch) -> Result<(), SinkError> {
+    pub(super) async fn ensure_missing_tables_still_missing(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+    ) -> Result<(), SinkError> {
         let topics: BTreeSet<&str> =
             batch.parts().iter().map(|part| &*part.topic_partition().topic).collect();
         for topic in topics {
@@ -76,7 +83,7 @@ impl<D: Database, C> TableSink<D, C> {
 
     /// Rejects a truncate if the table has any other source. A truncate is ordered only relative to its own
     /// partition. Rows from elsewhere may be newer than it, or older and not yet written.
-    pub(super) async fn may_truncate(
+    pub(super) async fn check_truncate_allowed(
         &self,
         tx: &mut D::Tx,
         batch: &Batch,
@@ -95,8 +102,13 @@ impl<D: Database, C> TableSink<D, C> {
             .iter()
             .filter(|mapping| mapping.table.display() == table)
             .count();
-        let is_other = |feed: &StoredOffsetRow| {
-            if feed.0 == record.topic() { feed.1 != record.partition() } else { feeds(feed, table) }
+        let is_other = |row: &StoredOffsetRow| {
+            let (topic, partition, ..) = row;
+            if topic == record.topic() {
+                *partition != record.partition()
+            } else {
+                writes_to_table(row, table)
+            }
         };
         let other = match D::feeds(tx).await?.into_iter().find(is_other) {
             Some((topic, partition, ..)) => format!("{topic}/{partition}"),

@@ -1,8 +1,11 @@
 //! The table sink that all SQL databases share. It reads the catalog when it is opened, and after that
 //! depends only on the batch and the transaction.
 //!
-//! Invariant: the sink is immutable once opened. `write` detects changes in the catalog, and the sink is then
-//! opened again.
+//! The *catalog* is the database's description of its tables. A *plan* is a batch that has been encoded for
+//! one database, and is ready to be written.
+//!
+//! Invariant: the sink is immutable once opened. If `write` detects a change in the catalog, it fails with
+//! `StaleCatalog`, and the engine opens the sink again.
 
 mod bypassed_triggers;
 mod changes;
@@ -51,8 +54,11 @@ pub use crate::table::trigger::{Trigger, TriggerForms};
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
     mappings: TopicMappings<D::Table>,
+    /// The table definitions that were read, for reuse when the sink is opened for further topics.
     tables: TableCache<D>,
+    /// Whether the sink runs only its own SQL, or also SQL from the configuration.
     statements: Statements,
+    /// Whether a configured statement calls a stored procedure, which could commit the transaction.
     calls_procedure: bool,
     options: PhantomData<fn() -> C>,
 }
@@ -79,10 +85,11 @@ impl<D: Database, C> TableSink<D, C> {
     /// Returns the names of the tables that a topic is written to. For a topic that the sink was not opened
     /// for, it returns the topic's name.
     pub fn table(&self, topic: &str) -> String {
-        let Some(mappings) = self.mappings.all_of(topic) else { return topic.to_owned() };
+        let Ok(routes) = self.mappings.topic(topic) else { return topic.to_owned() };
+
         // Sort the names. They are part of the sink's stored identity, which must not depend on the order of
         // the sections.
-        let tables: BTreeSet<String> = mappings.iter().map(|mapping| mapping.table.display()).collect();
+        let tables: BTreeSet<String> = routes.mappings().map(|mapping| mapping.table.display()).collect();
         if tables.is_empty() {
             "no table".to_owned()
         } else {
@@ -96,10 +103,15 @@ impl<D: Database, C> TableSink<D, C> {
     /// Returns all bad records of the batch.
     pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         let encoded = Encoded::new(self.plan(batch)?);
-        // Only a single suspected record is ever compared with another one.
-        if !batch.is_suspected() || batch.len() != 1 {
+
+        // After the database has rejected a batch, the engine retries its records in ever smaller batches. If
+        // one record fails alone, the engine compares it with records that use the same statements, to tell a
+        // bad record from a broken table. No other batch needs its statements listed.
+        let is_retry_of_one_record = batch.is_suspected() && batch.len() == 1;
+        if !is_retry_of_one_record {
             return Ok(encoded);
         }
+
         let targets = self.mappings.encode(batch)?.targets;
         let statements =
             targets.iter().flat_map(|(target, changes)| changes.kinds().map(|kind| (*target, kind)));
@@ -110,52 +122,61 @@ impl<D: Database, C> TableSink<D, C> {
     /// `StaleCatalog` instead of reporting them.
     fn plan(&self, batch: &Batch) -> Result<D::Plan, SinkError> {
         let plan = D::plan(&self.mappings, batch);
-        if matches!(plan, Err(SinkError::Bad(_)))
-            && let Some(Foreseen { alterations, .. }) =
-                self.mappings.foresee(&batch.records().collect::<Vec<_>>())?
-        {
-            return Err(Failure::new(
-                Class::StaleCatalog,
-                format!("the records need {}", alterations[0].line()),
-            )
-            .into());
+        let has_bad_records = matches!(plan, Err(SinkError::Bad(_)));
+        if !has_bad_records {
+            return plan;
         }
-        plan
+
+        // `foresee` finds the tables and columns that the records need. If it finds any, there is an
+        // alteration.
+        let records: Vec<Record<'_>> = batch.records().collect();
+        let Some(Foreseen { alterations, .. }) = self.mappings.foresee(&records)? else { return plan };
+        let message = format!("the records need {}", alterations[0].line());
+        Err(Failure::new(Class::StaleCatalog, message).into())
     }
 
     /// Writes the result of [`TableSink::encode`], or encodes the batch first if there is none.
     ///
     /// # Errors
-    /// Returns the classified database error. If `session_alive` is false, the connection must be closed.
+    /// Returns the classified database error. If its [`Failure::session_alive`] is false, the connection must
+    /// be closed.
     pub async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let plan = match batch.encoded::<D::Plan>() {
             Some(plan) => plan,
             None => &self.plan(batch)?,
         };
-        self.still_absent(tx, batch).await?;
-        for (table, from) in D::truncates(plan) {
-            self.may_truncate(tx, batch, &table.display(), from).await?;
+
+        self.ensure_missing_tables_still_missing(tx, batch).await?;
+        for (table, record) in D::truncates(plan) {
+            self.check_truncate_allowed(tx, batch, &table.display(), record).await?;
         }
+
         let mut written = D::write(tx, batch, &self.mappings, plan).await;
+
+        // A connector knows only what the database said. The mappings can add the cause and the fix.
         if let Err(SinkError::Bad(bad)) = &mut written {
             self.mappings.explain_missing_rows(batch, bad);
         }
         if let Err(error) = &mut written {
             self.mappings.explain_duplicates(batch, error);
         }
+
         leading_zeros::warn(&self.mappings, batch);
-        written.inspect(|_| self.mappings.warn_about_repeated_snapshots(batch))
+        if written.is_ok() {
+            self.mappings.warn_about_repeated_snapshots(batch);
+        }
+        written
     }
 }
 
 impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
-    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
-        self.mappings.traced_tables(topic)
+    fn tables_with_source_offsets(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
+        self.mappings.tables_with_source_offsets(topic)
     }
 
     fn offset_keys(&self, topic: &str) -> Vec<OffsetKey> {
-        let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        mappings.into_iter().flat_map(|mapping| mapping.offset_keys()).collect()
+        let Ok(routes) = self.mappings.topic(topic) else { return Vec::new() };
+        routes.mappings().flat_map(|mapping| mapping.offset_keys()).collect()
     }
 
     fn produced_rows(
@@ -168,6 +189,7 @@ impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
     }
 }
 
+// These methods only forward to the methods above and to the mappings. `Sink` documents each of them.
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
     const KIND: &'static str = D::DIALECT.kind;

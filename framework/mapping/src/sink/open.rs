@@ -28,7 +28,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         tx: &mut D::Tx,
     ) -> Result<Self, SinkError> {
         let mut sink = Self::of(TopicMappings::default());
-        sink.mappings.deletes_may_fail = true;
+        sink.mappings.leaves_missing_rows_to_database = true;
 
         // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
         // and a new definition of one table.

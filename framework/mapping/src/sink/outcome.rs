@@ -19,7 +19,8 @@ pub type MissingRow = (usize, RecordPosition);
 /// What is needed to judge the result of a batch once its rows have been freed.
 #[derive(Debug)]
 pub struct BatchSummary<T> {
-    /// The mode and the table of each entry in [`BatchChanges::table_changes`]. A custom statement has no table.
+    /// The mode and the table of each entry in [`BatchChanges::table_changes`]. A custom statement has no
+    /// table.
     table_changes: Vec<(Mode, Option<Arc<T>>)>,
     /// Whether a record can remove a row with one step, and then turn out to be bad in another.
     bad_record_may_remove_rows: bool,
@@ -56,7 +57,8 @@ impl<T: Table> BatchChanges<T> {
 }
 
 impl<T: Table> BatchSummary<T> {
-    /// Returns the result of a batch whose steps have ended with `sent`. `missing` is in the order of the steps.
+    /// Returns the result of a batch whose steps have ended with `sent`. `missing` is in the order of the
+    /// steps.
     ///
     /// # Errors
     /// Returns the records whose rows are missing, or else the error of the steps.
@@ -77,8 +79,8 @@ impl<T: Table> BatchSummary<T> {
         }
     }
 
-    /// Returns the rows up to those of the first upserts. An upsert that was merged into the update of a missing
-    /// row has not created that row for later steps.
+    /// Returns the rows up to those of the first upserts. An upsert that was merged into the update of a
+    /// missing row has not created that row for later steps.
     fn certain<'m>(&self, missing: &'m [MissingRow]) -> &'m [MissingRow] {
         let mut end = 0;
         for of_one_table in missing.chunk_by(|one, next| one.0 == next.0) {

@@ -1,7 +1,7 @@
 //! Finds the records that the server rejects in one pass over a batch.
 //!
-//! Invariant: a record is reported only if it fails after the good records before it were written, and without
-//! the bad ones. Where that is not certain, the batch fails as a whole, and the engine splits it.
+//! Invariant: a record is reported only if it fails after the good records before it were written, and
+//! without the bad ones. Where that is not certain, the batch fails as a whole, and the engine splits it.
 //!
 //! The search sets no savepoint for each record, because that would use up transaction IDs.
 
@@ -14,20 +14,20 @@ use super::steps::{Operation, Step};
 use crate::batch::encode::TopicMappings;
 use crate::table::column::Table;
 
-/// A batch with more changes than this for each merged row is split instead. Writing every change of a busy key
-/// would cost the server more than the additional transactions.
+/// A batch with more changes than this for each merged row is split instead. Writing every change of a busy
+/// key would cost the server more than the additional transactions.
 const CHANGES_PER_ROW_MAX: usize = 4;
 
-/// A batch that is written again row by row, in the order of its records, after the server has rejected it. The
-/// connector continues behind each rejected row.
+/// A batch that is written again row by row, in the order of its records, after the server has rejected it.
+/// The connector continues behind each rejected row.
 ///
-/// The server judges the row that an upsert proposes before it looks for an existing one. That row may fail only
-/// through a column that the record omits, or through a value that the existing row would ignore. Such a step
-/// has a *fallback*, which is `UpdateOrInsert`.
+/// The server judges the row that an upsert proposes before it looks for an existing one. That row may fail
+/// only through a column that the record omits, or through a value that the existing row would ignore. Such a
+/// step has a *fallback*, which is `UpdateOrInsert`.
 ///
 /// The fallback must not let a record past a BEFORE INSERT trigger that rejects the record's own values. It
-/// therefore begins with a *trial*, which proposes the row with the stored values of the omitted columns, and is
-/// rolled back.
+/// therefore begins with a *trial*, which proposes the row with the stored values of the omitted columns, and
+/// is rolled back.
 pub struct Search<T> {
     changes: BatchChanges<T>,
 }

@@ -1,16 +1,27 @@
 //! Turns the changes of a batch into the one ordered list of steps that every SQL connector writes.
 //!
-//! Invariants: a connector runs the steps in order, and decides only how to send them. A complete record has the
-//! effect of the server's own upsert. A partial one is judged by the row that results, so its row is looked up.
+//! A [`Step`] here is one SQL operation on many rows of a table. It is not a
+//! [`RowStep`](crate::route::step::RowStep), which is what a single record asks for. The input is a list of
+//! [`TableChanges`], one for each pass of each [stage](crate::batch::stages). Their rows are stored in
+//! *groups*, and the rows of a group have the same columns.
+//!
+//! Invariants:
+//!
+//! - A connector runs the steps in order, and decides only how to send them.
+//! - A record with all columns has the effect of the server's own upsert.
+//! - A record that omits columns is checked together with the stored row. The server's upsert would give
+//!   constraints and triggers the defaults of those columns instead, so the row is looked up first if they
+//!   care.
 
 use std::borrow::Cow;
 
 use super::changes::{BatchChanges, TableChanges};
-use crate::batch::changes::{PlacedRow, RecordPosition, RowSet};
+use crate::batch::changes::{RecordPosition, RowSet, SequencedRow};
 use crate::batch::encode::append_key;
-use crate::batch::order::{BatchPlace, WriteOrder};
+use crate::batch::order::{ChangeSequence, WriteOrder};
 use crate::batch::rows::RowGroup;
 use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::insert_triggers::InsertTriggers;
 use crate::table::mode::Mode;
 
 /// What a step does with its rows. Changes that need no other order run in the order of these variants.
@@ -25,8 +36,8 @@ pub enum Operation {
     Delete,
     /// Updates the rows, and reports those that do not exist.
     Update,
-    /// Looks each row up. If it exists, it is updated or left unchanged, as the mode says. Otherwise it is written
-    /// as by `Insert`, which also handles a row that another transaction has inserted meanwhile.
+    /// Looks each row up. If it exists, it is updated or left unchanged, as the mode says. Otherwise it is
+    /// written as by `Insert`, which also handles a row that another transaction has inserted meanwhile.
     UpdateOrInsert,
     /// Inserts the rows, and lets the server handle conflicts as the mode says.
     Insert,
@@ -47,7 +58,7 @@ impl Operation {
     }
 
     fn writes_rows(self) -> bool {
-        self > Self::Delete
+        matches!(self, Self::Update | Self::UpdateOrInsert | Self::Insert | Self::Custom)
     }
 }
 
@@ -63,7 +74,8 @@ pub struct Step<'p, T> {
     pub rows: Vec<StepRow<'p>>,
     /// Whether the rows must take effect one after another. If not, they are sorted by key.
     pub is_ordered: bool,
-    /// Whether the step is repeated as `UpdateOrInsert` if the server rejects it. See [`Search`](super::Search).
+    /// Whether the step is repeated as `UpdateOrInsert` if the server rejects it. That repetition is its
+    /// *fallback*. Only the steps of a [`Search`](super::Search) have one.
     pub has_fallback: bool,
 }
 
@@ -72,13 +84,16 @@ pub struct Step<'p, T> {
 #[non_exhaustive]
 pub struct StepRow<'p> {
     pub group: &'p RowGroup,
+    /// The index of the row in `group`.
     pub index: usize,
     /// The records that are bad if the row does not exist.
     pub sources: &'p [RecordPosition],
 }
 
 impl<T: Table> Step<'_, T> {
-    /// Returns whether the fallback begins with a trial. See [`Search`](super::Search).
+    /// Returns whether the fallback must begin with a *trial*: an upsert of the row, completed with its
+    /// stored values, that is rolled back. It lets the BEFORE INSERT triggers reject the record, which an
+    /// update would not run.
     pub fn needs_trial(&self) -> bool {
         self.has_fallback
             && self.table_changes.mode == Mode::Upsert
@@ -89,7 +104,8 @@ impl<T: Table> Step<'_, T> {
 impl<'p> StepRow<'p> {
     /// Returns the value of a column, or `None` if it is NULL or omitted.
     pub fn cell(self, column: usize) -> Option<&'p [u8]> {
-        self.group.cells(self.index).nth(self.group.columns.binary_search(&column).ok()?).flatten()
+        let nth = self.group.columns.binary_search(&column).ok()?;
+        self.group.cells(self.index).nth(nth).flatten()
     }
 
     /// Returns [`Self::cell`] for each of these columns. It is fastest if they ascend.
@@ -137,75 +153,109 @@ impl<'p> StepRow<'p> {
 
 /// A row that has not been put into a step yet.
 struct PendingRow<'p> {
-    /// Where in the batch the change comes from.
-    position: BatchPlace,
+    /// When the change occurs in the batch.
+    sequence: ChangeSequence,
     changes_index: usize,
     operation: Operation,
     row: StepRow<'p>,
+}
+
+/// The sort key for rows that are written in the order of their records. The fields are compared from the
+/// top.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RecordOrder {
+    /// The number of the record value that the row comes from.
+    value: u32,
+    phase: Phase,
+    changes_index: usize,
+    operation: Operation,
+}
+
+/// The order among the changes of one record value: first all its deletes, and then its writes one by one.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Deleting,
+    Writing { change: u32 },
+}
+
+impl PendingRow<'_> {
+    fn record_order(&self) -> RecordOrder {
+        let ChangeSequence { value, change } = self.sequence;
+        let phase = if self.operation.writes_rows() { Phase::Writing { change } } else { Phase::Deleting };
+        RecordOrder { value, phase, changes_index: self.changes_index, operation: self.operation }
+    }
+
+    fn can_share_step(&self, next: &Self) -> bool {
+        self.changes_index == next.changes_index && self.operation == next.operation
+    }
 }
 
 impl<T: Table> BatchChanges<T> {
     /// Returns the steps that apply these changes.
     pub fn steps(&self) -> Vec<Step<'_, T>> {
         let mut steps = Vec::new();
-        let mut changes_index = 0;
+        let mut first_index = 0;
+
         for interleaved in self.table_changes.chunk_by(are_interleaved) {
             // The rows of plain inserts are already in order, and sorting them would cost a copy.
             if let [table_changes] = interleaved
-                && table_changes.changes.is_one_each
+                && table_changes.changes.has_one_row_per_record
                 && table_changes.changes.truncate.is_none()
             {
                 let rows = table_changes.changes.order.iter().map(|row| step_row(table_changes, row));
-                self.append(&mut steps, changes_index, write_operation(table_changes), rows);
-                changes_index += 1;
-                continue;
+                self.append(&mut steps, first_index, write_operation(table_changes), rows);
+            } else {
+                self.append_interleaved(&mut steps, first_index, interleaved);
             }
-
-            let mut rows = Vec::new();
-            for table_changes in interleaved {
-                steps.extend(lock_step(table_changes, changes_index));
-                self.collect_rows(changes_index, &mut rows);
-                changes_index += 1;
-            }
-            match interleaved[0].changes.write_order {
-                WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
-                // The deletes of one value come before its rows.
-                WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(|row| {
-                    let change = row.operation.writes_rows().then_some(row.position.change);
-                    (row.position.value, change, row.changes_index, row.operation)
-                }),
-            }
-
-            for run in rows.chunk_by(|one, next| {
-                (one.changes_index, one.operation) == (next.changes_index, next.operation)
-            }) {
-                self.append(
-                    &mut steps,
-                    run[0].changes_index,
-                    run[0].operation,
-                    run.iter().map(|pending| pending.row),
-                );
-            }
+            first_index += interleaved.len();
         }
+
         steps
     }
 
+    /// Sorts the rows of consecutive changes into one order, and appends their steps. `interleaved` begins at
+    /// `first_index` of `self.table_changes`.
+    fn append_interleaved<'p>(
+        &'p self,
+        steps: &mut Vec<Step<'p, T>>,
+        first_index: usize,
+        interleaved: &'p [TableChanges<T>],
+    ) {
+        let mut rows = Vec::new();
+        for (changes_index, table_changes) in (first_index..).zip(interleaved) {
+            steps.extend(lock_step(table_changes, changes_index));
+            self.collect_rows(changes_index, &mut rows);
+        }
+
+        match interleaved[0].changes.write_order {
+            // The sort is stable, so the rows of each operation stay in the order of their keys.
+            WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
+            WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(PendingRow::record_order),
+        }
+
+        for run in rows.chunk_by(PendingRow::can_share_step) {
+            self.append(steps, run[0].changes_index, run[0].operation, run.iter().map(|pending| pending.row));
+        }
+    }
+
+    /// Adds the rows of one entry of `self.table_changes` to `rows`, each with its operation.
     fn collect_rows<'p>(&'p self, changes_index: usize, rows: &mut Vec<PendingRow<'p>>) {
         let table_changes = &self.table_changes[changes_index];
         let changes = &table_changes.changes;
-        let writes = write_operations(table_changes);
+        let operation_of_group = write_operations(table_changes);
+
         let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
-        let pending = |operation: Operation, position, row| {
-            let position =
-                if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { position };
-            PendingRow { position, changes_index, operation, row }
+        let pending = |operation: Operation, sequence, row| {
+            let runs_first = deletes_come_first && !operation.writes_rows();
+            let sequence = if runs_first { ChangeSequence::BEFORE_ALL } else { sequence };
+            PendingRow { sequence, changes_index, operation, row }
         };
 
-        if let Some((_, position)) = changes.truncate {
+        if let Some((_, sequence)) = changes.truncate {
             static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
             rows.push(pending(
                 Operation::Truncate,
-                position,
+                sequence,
                 StepRow { group: &NO_COLUMNS, index: 0, sources: &[] },
             ));
         }
@@ -215,13 +265,14 @@ impl<T: Table> BatchChanges<T> {
                 RowSet::ChangedBeforeDeletes => Operation::Find,
                 RowSet::Deletes => Operation::Delete,
                 RowSet::Updates => Operation::Update,
-                RowSet::Groups => writes[row.group],
+                RowSet::Groups => operation_of_group[row.group],
             };
-            pending(operation, row.place, step_row(table_changes, row))
+            pending(operation, row.sequence, step_row(table_changes, row))
         }));
     }
 
-    /// Appends a step, or extends the last one if every server applies such rows strictly one after another.
+    /// Appends a step with these rows. Ordered inserts and custom statements extend a last step of the same
+    /// kind instead, because every server applies their rows strictly one after another.
     fn append<'p>(
         &'p self,
         steps: &mut Vec<Step<'p, T>>,
@@ -229,13 +280,17 @@ impl<T: Table> BatchChanges<T> {
         operation: Operation,
         rows: impl ExactSizeIterator<Item = StepRow<'p>>,
     ) {
+        if rows.len() == 0 {
+            return;
+        }
+
         let table_changes = &self.table_changes[changes_index];
         let is_ordered = match table_changes.changes.write_order {
             WriteOrder::ByKey => false,
             WriteOrder::RowsByRecord => operation.writes_rows(),
             WriteOrder::AllByRecord => true,
         };
-        let continues = |last: &&mut Step<'_, T>| {
+        let can_extend = |last: &Step<'_, T>| {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
@@ -244,10 +299,9 @@ impl<T: Table> BatchChanges<T> {
                 && last.table_changes.changes.merge.version == table_changes.changes.merge.version
         };
 
-        match steps.last_mut().filter(continues) {
-            _ if rows.len() == 0 => {}
-            Some(last) => last.rows.extend(rows),
-            None => steps.push(Step {
+        match steps.last_mut() {
+            Some(last) if can_extend(last) => last.rows.extend(rows),
+            _ => steps.push(Step {
                 table_changes,
                 changes_index,
                 operation,
@@ -259,7 +313,8 @@ impl<T: Table> BatchChanges<T> {
     }
 }
 
-/// Returns whether the rows of two consecutive changes are brought into one order.
+/// Returns whether the rows of two consecutive changes are sorted together, so that their steps may
+/// alternate.
 fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
     one.changes.stage == next.changes.stage
         && match (one.changes.write_order, next.changes.write_order) {
@@ -278,84 +333,118 @@ fn lock_step<T: Table>(table_changes: &TableChanges<T>, changes_index: usize) ->
         && changes.is_first_pass
         && changes.write_order != WriteOrder::ByKey
         && !table_changes.table.deletes_reach_other_rows()
-        && !changes.order.is_sorted_by_key(|row| row.place);
-    is_needed.then(|| {
-        let rows = changes
-            .order
-            .iter()
-            .map(|row| StepRow { sources: &[], ..step_row(table_changes, row) })
-            .collect();
-        Step {
-            table_changes,
-            changes_index,
-            operation: Operation::Lock,
-            rows,
-            is_ordered: false,
-            has_fallback: false,
-        }
+        && !changes.order.is_sorted_by_key(|row| row.sequence);
+    if !is_needed {
+        return None;
+    }
+
+    let rows = changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(table_changes, row) });
+    Some(Step {
+        table_changes,
+        changes_index,
+        operation: Operation::Lock,
+        rows: rows.collect(),
+        is_ordered: false,
+        has_fallback: false,
     })
 }
 
-/// Returns the operation that writes a complete row.
+/// Returns the operation that writes a row that needs no lookup.
 fn write_operation<T>(table_changes: &TableChanges<T>) -> Operation {
-    match table_changes.mode {
-        _ if table_changes.changes.is_statement => Operation::Custom,
-        Mode::Update => Operation::Update,
-        _ => Operation::Insert,
+    if table_changes.changes.is_statement {
+        Operation::Custom
+    } else if table_changes.mode == Mode::Update {
+        Operation::Update
+    } else {
+        Operation::Insert
     }
 }
 
 /// Returns the operation that writes the rows of each group.
 fn write_operations<T: Table>(table_changes: &TableChanges<T>) -> Vec<Operation> {
     let groups = table_changes.changes.groups.groups();
-    if !table_changes.may_meet_own_row() {
+    let may_conflict_on_key = table_changes.may_meet_own_row();
+    if !may_conflict_on_key {
         return vec![write_operation(table_changes); groups.len()];
     }
 
-    let operation = |looks_up| if looks_up { Operation::UpdateOrInsert } else { Operation::Insert };
-    let behaviour = table_changes.table.behaviour();
-    if let Some(triggers) = &behaviour.insert_triggers {
-        let update_runs_triggers = table_changes.mode == Mode::Upsert && triggers.insert_only.is_empty();
-        let needs_lookup = |group: &RowGroup| {
-            // A record that has only its key causes no UPDATE, so it would reach no trigger at all.
-            let has_changes = group.columns.len() > table_changes.key.len();
-            is_partial(table_changes, group, &triggers.needed_columns, &behaviour.checked_columns)
-                || (update_runs_triggers
-                    && has_changes
-                    && is_partial(table_changes, group, &triggers.read_columns, &triggers.read_columns))
-        };
+    let operation = |needs_lookup| if needs_lookup { Operation::UpdateOrInsert } else { Operation::Insert };
+    if let Some(triggers) = &table_changes.table.behaviour().insert_triggers {
+        let needs_lookup = |group| needs_lookup_with_insert_triggers(table_changes, group, triggers);
         return groups.iter().map(|group| operation(needs_lookup(group))).collect();
     }
 
-    // Without such triggers, a lookup does not change the result of a complete row, so all rows share a step.
-    let needs_lookup = |group: &RowGroup| {
-        let may_leave_row_unchanged =
-            table_changes.may_ignore_rows() || group.columns.len() == table_changes.key.len();
-        (behaviour.conflicts_fire_triggers && may_leave_row_unchanged)
-            || is_partial(table_changes, group, &behaviour.checked_columns, &behaviour.checked_columns)
-    };
-    vec![operation(table_changes.changes.groups().any(|rows| needs_lookup(rows.group))); groups.len()]
+    // Without insert triggers, a lookup does not change the result of any other row, so all rows share a
+    // step.
+    let mut written_groups = table_changes.changes.groups();
+    let needs_lookup =
+        written_groups.any(|rows| needs_lookup_without_insert_triggers(table_changes, rows.group));
+    vec![operation(needs_lookup); groups.len()]
 }
 
-/// Returns whether the rows of a group omit one of the `needed` columns, or add to an `inspected` one.
-fn is_partial<T: Table>(
+/// Returns whether the rows of a group must be looked up, in a table with BEFORE INSERT triggers. A row that
+/// is found is updated, and so bypasses those triggers.
+fn needs_lookup_with_insert_triggers<T: Table>(
     table_changes: &TableChanges<T>,
     group: &RowGroup,
-    needed: &[usize],
-    inspected: &[usize],
+    triggers: &InsertTriggers,
 ) -> bool {
-    let merge = &table_changes.changes.merge;
-    let stored = merge.stored_columns(&group.columns);
-    let is_omitted = |column: &usize| {
-        table_changes.table.columns()[*column].takes != AcceptedValueKind::Generated
-            && !stored.contains(column)
-    };
-    needed.iter().any(is_omitted)
-        || merge.accumulated_columns().any(|column| stored.contains(column) && inspected.contains(column))
+    let written = table_changes.changes.merge.stored_columns(&group.columns);
+
+    // The server could reject such a row as a new one, although it is valid as an update.
+    let checked_columns = &table_changes.table.behaviour().checked_columns;
+    if omits_any(table_changes, &written, &triggers.needed_columns)
+        || adds_to_any(table_changes, &written, checked_columns)
+    {
+        return true;
+    }
+
+    // A trigger would take a default or an amount for the row's value. An update avoids that, but is used
+    // only if it runs the same triggers. A record that has only its key causes no UPDATE, and would run none.
+    let update_runs_triggers = table_changes.mode == Mode::Upsert && triggers.insert_only.is_empty();
+    let has_changes = group.columns.len() > table_changes.key.len();
+    update_runs_triggers && has_changes && lacks_final_value(table_changes, &written, &triggers.read_columns)
+}
+
+/// Returns whether the rows of a group must be looked up, in a table without BEFORE INSERT triggers.
+fn needs_lookup_without_insert_triggers<T: Table>(table_changes: &TableChanges<T>, group: &RowGroup) -> bool {
+    let behaviour = table_changes.table.behaviour();
+    let has_only_key = group.columns.len() == table_changes.key.len();
+    let may_leave_row_unchanged = table_changes.may_ignore_rows() || has_only_key;
+    // The server's upsert would fire the update triggers for a row that it does not change.
+    if behaviour.conflicts_fire_triggers && may_leave_row_unchanged {
+        return true;
+    }
+
+    let written = table_changes.changes.merge.stored_columns(&group.columns);
+    lacks_final_value(table_changes, &written, &behaviour.checked_columns)
+}
+
+/// Returns whether the final value of one of `columns` depends on the existing row, if a write sets
+/// `written`.
+fn lacks_final_value<T: Table>(
+    table_changes: &TableChanges<T>,
+    written: &[usize],
+    columns: &[usize],
+) -> bool {
+    omits_any(table_changes, written, columns) || adds_to_any(table_changes, written, columns)
+}
+
+/// Returns whether one of `columns` is not among the `written` ones. Generated columns do not count.
+fn omits_any<T: Table>(table_changes: &TableChanges<T>, written: &[usize], columns: &[usize]) -> bool {
+    let is_generated =
+        |column: usize| table_changes.table.columns()[column].takes == AcceptedValueKind::Generated;
+    columns.iter().any(|column| !is_generated(*column) && !written.contains(column))
+}
+
+/// Returns whether one of `columns` is `written` by adding to its existing value, instead of replacing it.
+fn adds_to_any<T>(table_changes: &TableChanges<T>, written: &[usize], columns: &[usize]) -> bool {
+    let mut accumulated = table_changes.changes.merge.accumulated_columns();
+    accumulated.any(|column| written.contains(column) && columns.contains(column))
 }
 
 #[inline]
-fn step_row<'p, T>(table_changes: &'p TableChanges<T>, row: &PlacedRow) -> StepRow<'p> {
+fn step_row<'p, T>(table_changes: &'p TableChanges<T>, row: &SequencedRow) -> StepRow<'p> {
     let selected = table_changes.changes.selected(row.set, row.group);
     StepRow {
         group: selected.group,

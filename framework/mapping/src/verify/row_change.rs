@@ -279,9 +279,9 @@ fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Chang
         (RowAction::Write, Mode::Insert) => ChangeAction::Insert,
         (RowAction::Write, Mode::InsertIgnore) => ChangeAction::InsertIgnore,
         _ => match missing_row_action(step, row) {
-            MissingRowAction::Upsert => ChangeAction::Upsert,
-            MissingRowAction::Update => ChangeAction::Update,
-            MissingRowAction::UpdateIfExists => ChangeAction::UpdateIfExists,
+            MissingRowAction::Insert => ChangeAction::Upsert,
+            MissingRowAction::Reject => ChangeAction::Update,
+            MissingRowAction::Skip => ChangeAction::UpdateIfExists,
         },
     }
 }

@@ -1,8 +1,8 @@
 //! Describes a scratch table, and builds the inserts that fill it.
 
 use super::row_change::{EncodedCell, EncodedRow};
-use crate::batch::changes::{Changes, PlacedRow, RowSet};
-use crate::batch::order::BatchPlace;
+use crate::batch::changes::{Changes, RowSet, SequencedRow};
+use crate::batch::order::ChangeSequence;
 use crate::batch::rows::RowGroups;
 use crate::config::template::TableName;
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
@@ -31,7 +31,7 @@ pub fn inserts(rows: &[EncodedRow], columns: usize) -> Changes {
         let cells = row.cells().enumerate().filter(|(_, cell)| *cell != EncodedCell::Omitted);
         let index = groups.index_for(columns, cells.clone().map(|(column, _)| column));
         let group = groups.group_mut(index);
-        order.push(PlacedRow::new(RowSet::Groups, index, group.len(), BatchPlace::default()));
+        order.push(SequencedRow::new(RowSet::Groups, index, group.len(), ChangeSequence::default()));
         group.begin_row();
         cells.for_each(|(_, cell)| group.cell(cell.value()));
     }

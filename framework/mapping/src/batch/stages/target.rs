@@ -1,0 +1,187 @@
+//! The changes that one stage has for one target, and the rules for which steps may join them.
+//!
+//! The [parent module](super) defines the terms.
+
+use std::sync::Arc;
+
+use oncesink_engine::BadRecord;
+
+use super::PendingStep;
+use crate::batch::by_key::BytesMap;
+use crate::batch::changes::{Changes, RecordPosition, RowSet, SequencedRow};
+use crate::batch::fold::KeyFolder;
+use crate::batch::order::{ChangeSequence, OrderRules, WriteOrder};
+use crate::batch::rows::{RowGroups, RowPosition};
+use crate::map::mapping::Mapping;
+use crate::route::step::{RowAction, RowStep};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
+const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
+
+/// The changes that the current stage has collected for one target.
+pub(super) struct TargetStage<'m, T> {
+    /// The passes in the order in which they are written. There is at least one.
+    pub(super) passes: Vec<Pass<'m, T>>,
+    /// The current pass of each key that has left the first.
+    pub(super) pass_of_key: BytesMap<usize>,
+    pub(super) rules: OrderRules,
+    has_rows: bool,
+    has_deletes: bool,
+}
+
+impl<'m, T: Table> TargetStage<'m, T> {
+    pub(super) fn new(rules: OrderRules) -> Self {
+        let passes = Vec::with_capacity(1);
+        Self { passes, pass_of_key: BytesMap::default(), rules, has_rows: false, has_deletes: false }
+    }
+
+    /// Prepares for a step in the pass with this index, and creates that pass if it is the next one. A new
+    /// pass reserves memory for `unreserved_bytes` of records, and sets that number to zero.
+    #[inline]
+    pub(super) fn open_pass(
+        &mut self,
+        index: usize,
+        pending: &PendingStep<'_, '_, 'm, T>,
+        unreserved_bytes: &mut usize,
+    ) {
+        if index == self.passes.len() {
+            let capacity = encoded_size(std::mem::take(unreserved_bytes), pending.step);
+            self.passes.push(Pass::new(pending.mapping, capacity, pending.row.clears_version));
+        }
+
+        self.has_deletes |= pending.is_delete;
+        self.has_rows |= !pending.is_delete;
+    }
+
+    /// Returns whether a step for the same target cannot join these changes.
+    #[inline]
+    pub(super) fn must_end_before(&self, pending: &PendingStep<'_, '_, '_, T>) -> bool {
+        let PendingStep { step, row, is_delete, .. } = *pending;
+
+        // If a delete can affect rows with other keys, it must run after the earlier records and before the
+        // later ones.
+        let mixes_writes_and_deletes = if is_delete { self.has_rows } else { self.has_deletes };
+
+        step.action == RowAction::Truncate
+            || self.passes[0].clears_versions != row.clears_version
+            || (mixes_writes_and_deletes && step.mapping.table.deletes_reach_other_rows())
+    }
+
+    /// Returns whether the result could differ if a step for another target ran before these changes.
+    /// `is_later_target` says that the mapping of these changes follows that of the step.
+    pub(super) fn must_not_be_overtaken(
+        &self,
+        pending: &PendingStep<'_, '_, '_, T>,
+        is_later_target: bool,
+    ) -> Result<bool, Box<BadRecord>> {
+        let PendingStep { step, row, is_delete, .. } = *pending;
+        let pass = &self.passes[0];
+        let mapping = step.mapping;
+
+        // Two mappings of one table can swap only if they change different rows, in any order.
+        if Arc::ptr_eq(pass.mapping.real_table(), mapping.real_table()) {
+            return Ok(step.action == RowAction::Truncate
+                || self.rules.order != WriteOrder::ByKey
+                || !pass.leaves_row_unchanged(mapping, &row.key(step)?));
+        }
+
+        // A custom statement may touch any row.
+        if mapping.is_statement() || pass.mapping.is_statement() {
+            return Ok(true);
+        }
+
+        // A delete may touch the children of its row, unless the same record also clears those children.
+        let is_cleared = pass.mapping.replaces() && step.input.is_taken_by(pass.mapping);
+        let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
+        Ok(is_delete && self.has_rows && !is_cleared && may_be_child())
+    }
+}
+
+/// Changes to one target, with at most one change for each key if they are folded.
+pub(super) struct Pass<'m, T> {
+    mapping: &'m Mapping<T>,
+    /// The encoded rows, grouped by the columns that they have.
+    pub(super) groups: RowGroups,
+    /// `None` if the rows are not folded by key.
+    pub(super) fold: Option<KeyFolder>,
+    /// The order of the rows across groups, if they are not folded.
+    order: Vec<SequencedRow>,
+    /// The source record of each row. It is kept only for a custom statement.
+    sources: Vec<Vec<RecordPosition>>,
+    /// The record that truncates the table before the other changes, and when it does so.
+    pub(super) truncate: Option<(RecordPosition, ChangeSequence)>,
+    /// Whether the rows are snapshot events, for which the version column is written like any other.
+    clears_versions: bool,
+}
+
+impl<'m, T: Table> Pass<'m, T> {
+    fn new(mapping: &'m Mapping<T>, capacity: usize, clears_versions: bool) -> Self {
+        Self {
+            mapping,
+            groups: RowGroups::with_capacity(capacity),
+            fold: KeyFolder::new(mapping),
+            order: Vec::new(),
+            sources: Vec::new(),
+            truncate: None,
+            clears_versions,
+        }
+    }
+
+    /// Adds a step of a mapping that does not write by key. A delete has no encoded row.
+    #[inline]
+    pub(super) fn append(
+        &mut self,
+        encoded: Option<RowPosition>,
+        from: RecordPosition,
+        sequence: ChangeSequence,
+    ) {
+        if let Some(RowPosition { group, row }) = encoded {
+            self.order.push(SequencedRow::new(RowSet::Groups, group, row, sequence));
+        }
+        if self.mapping.is_statement() {
+            self.sources.push(vec![from]);
+        }
+    }
+
+    pub(super) fn finish(self) -> Changes {
+        let first_row_wins = self.mapping.mode == Mode::InsertIgnore && self.fold.is_none();
+        let changes = match self.fold {
+            Some(fold) => fold.finish(self.mapping, self.groups),
+            None => Changes::from_all_rows(self.groups, self.order, self.sources),
+        };
+
+        let mut merge = self.mapping.merge.clone();
+        if self.clears_versions {
+            merge.version = None;
+        }
+
+        let is_statement = self.mapping.is_statement();
+        let has_harmless_triggers = self.mapping.section.has_harmless_triggers;
+        Changes {
+            truncate: self.truncate,
+            merge,
+            first_row_wins,
+            is_statement,
+            has_harmless_triggers,
+            ..changes
+        }
+    }
+
+    /// Returns whether these changes certainly do not affect the row with this key.
+    fn leaves_row_unchanged(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+        let is_comparable = self.mapping.key == mapping.key
+            && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
+        is_comparable
+            && self.truncate.is_none()
+            && !mapping.table.deletes_reach_other_rows()
+            && self.fold.as_ref().is_some_and(|fold| !fold.has(key))
+    }
+}
+
+/// Estimates the size of the encoded rows for records of this many bytes, from the format of a step's record.
+fn encoded_size<T>(record_bytes: usize, step: &RowStep<'_, '_, T>) -> usize {
+    let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
+    if is_binary { record_bytes * ROW_BYTES_PER_BINARY_BYTE } else { record_bytes }
+}
