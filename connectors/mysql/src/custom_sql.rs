@@ -32,7 +32,7 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
             _ => ColumnType::Any,
         };
         table.columns.push(parameter.column(PARAMETER_TYPE, kind.takes()));
-        table.wires.push(WireType::for_column(&kind));
+        table.wire_types.push(WireType::for_column(&kind));
         table.kinds.push(Some(kind));
     }
     Ok(Table { statement: Some(statement), ..table })

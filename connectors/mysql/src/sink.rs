@@ -46,7 +46,7 @@ impl Database for Mysql {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
         if catalog::runs_user_code(tx, &table, keys).await? {
-            tx.sql().keep_private();
+            tx.sql().stop_sharing_sessions();
         }
 
         table.objects.extend(catalog::wasted_ids(tx, &table));
@@ -62,7 +62,7 @@ impl Database for Mysql {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        tx.sql().keep_private();
+        tx.sql().stop_sharing_sessions();
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await
     }

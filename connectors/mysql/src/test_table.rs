@@ -53,7 +53,7 @@ fn table(key: &[String]) -> Table {
             insertable: true,
             updatable: true,
         });
-        table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
+        table.wire_types.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
         table.kinds.push(kind);
     }
     table

@@ -17,7 +17,7 @@ fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();
     table.columns.extend(more.columns);
     table.kinds.extend(more.kinds);
-    table.wires.extend(more.wires);
+    table.wire_types.extend(more.wire_types);
     table
 }
 
@@ -40,7 +40,7 @@ fn table(declared: &DeclaredTable) -> Table {
         table.columns.push(
             declared.column(column, kind.as_ref().map_or(AcceptedValueKind::Unsupported, ColumnType::takes)),
         );
-        table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
+        table.wire_types.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
         table.kinds.push(kind);
     }
     table

@@ -1,5 +1,7 @@
 //! Reads a table's columns, keys and privileges from the catalog of MySQL or MariaDB.
 //!
+//! The result is a [`Table`]. A column is identified by its index in `Table::columns`.
+//!
 //! Invariant: each table description includes the output of SHOW CREATE TABLE, which is checked again in
 //! every transaction. The check runs before any row is sent, while our metadata lock blocks any ALTER.
 //! Without it, a column that lost digits would silently round our values. A table that was changed to a
@@ -69,13 +71,15 @@ pub struct Table {
     /// For each column, its type if the sink can write it.
     pub(crate) kinds: Vec<Option<ColumnType>>,
     /// For each column, the protocol type in which its values are sent.
-    pub(crate) wires: Vec<WireType>,
+    pub(crate) wire_types: Vec<WireType>,
     /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
     pub(crate) auto_increment: Option<usize>,
-    /// The same column, if our account may read, lock and insert its values.
+    /// The index of the AUTO_INCREMENT column, if our account may read, lock and insert its values. An upsert
+    /// can then reuse the ID of an existing row, instead of using up a new number.
     pub(crate) copyable_id: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
+    /// How a statement that names a column can treat a row that omits it.
     pub(crate) omissions: omissions::Omissions,
     /// Whether our account may read the table.
     pub(crate) readable: bool,
@@ -85,10 +89,12 @@ pub struct Table {
     pub(crate) unsearchable_indexes: Vec<String>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// This is `None` if our account cannot see the table's triggers.
+    /// The table's triggers, or `None` if our account cannot see them.
     pub(crate) triggers: Option<Vec<CatalogTrigger>>,
+    /// What the table's triggers, constraints and defaults can observe of the statements that write it.
     pub(crate) behaviour: TableBehaviour,
-    /// The objects that can make a copy wrong, or can compute in the wrong time zone.
+    /// The triggers, constraints and similar objects that can make this table differ from a source table that
+    /// it mirrors, or that can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,
     /// The default time zone of the server's sessions, unless it is UTC.
     pub(crate) server_zone: Option<String>,
@@ -106,7 +112,7 @@ impl Table {
         format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name))
     }
 
-    /// Returns whether this is a temporary table, which only a verification writes to.
+    /// Returns whether this is a temporary table, which only the `verify` command writes to.
     pub(crate) fn is_temporary(&self) -> bool {
         self.definition.starts_with("CREATE TEMPORARY")
     }
@@ -177,6 +183,7 @@ impl plan::Table for Table {
         let Some(kind) = self.kind(column) else {
             return Err(ConversionError::new(Reason::WrongType, "a value"));
         };
+
         let start = out.len();
         value::encode(kind, cell, form, out)?;
         if self.auto_increment == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
@@ -191,8 +198,13 @@ impl plan::Table for Table {
     fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let Some(kind) = self.kind(column) else { return false };
         let start = out.len();
-        value::typed::encode(kind, value, out).is_some()
-            && !(self.auto_increment == Some(column) && is_zero(kind, &out[start..]))
+        if value::typed::encode(kind, value, out).is_none() {
+            return false;
+        }
+
+        // Returning false leaves the value to `encode`, which reports the error.
+        let would_generate_id = self.auto_increment == Some(column) && is_zero(kind, &out[start..]);
+        !would_generate_id
     }
 
     fn detail(&self, column: usize) -> ColumnTypeDetail {
@@ -205,8 +217,11 @@ impl plan::Table for Table {
             ) => detail.digits = *digits,
             Some(ColumnType::Boolean { .. }) => detail.is_integer = true,
             Some(ColumnType::Bits(length)) => detail.bits = (*length).into(),
-            kind => detail.is_single = matches!(kind, Some(ColumnType::Float { .. })),
+            // FLOAT has single precision.
+            Some(ColumnType::Float { .. }) => detail.is_single = true,
+            _ => {}
         }
+
         if let Some(
             ColumnType::Decimal { bounds, .. }
             | ColumnType::Float { bounds: Some(bounds), .. }
@@ -215,6 +230,7 @@ impl plan::Table for Table {
         {
             detail.scale = Some(bounds.scale.into());
         }
+
         detail.truncates_times = self.truncates_times;
         detail
     }
@@ -224,6 +240,7 @@ impl plan::Table for Table {
     }
 
     fn session_zone(&self, column: usize) -> Option<&SessionZone> {
+        // The server reads a TIMESTAMP, and a time that is passed to custom SQL, in the session's time zone.
         let is_parameter = self.columns.get(column)?.type_name == PARAMETER_TYPE;
         let is_instant = matches!(self.kind(column), Some(ColumnType::Timestamp { .. }));
         if is_parameter || is_instant { self.session_zone.as_ref() } else { None }
@@ -296,10 +313,11 @@ impl plan::Table for Table {
     }
 }
 
-/// Returns whether an encoded number is zero.
+/// Returns whether an encoded number is zero. A signed integer is encoded with its sign bit flipped, so that
+/// its bytes sort in numeric order. Its zero therefore has the bytes of `i64::MIN`.
 fn is_zero(kind: &ColumnType, cell: &[u8]) -> bool {
     match kind {
-        ColumnType::Signed(_) | ColumnType::Boolean { unsigned: false } => *cell == (i64::MIN).to_be_bytes(),
+        ColumnType::Signed(_) | ColumnType::Boolean { unsigned: false } => *cell == i64::MIN.to_be_bytes(),
         _ => cell.iter().all(|byte| *byte == 0),
     }
 }

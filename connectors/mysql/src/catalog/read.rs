@@ -532,7 +532,7 @@ fn add_column(
         insertable: may("insert"),
         updatable: may("update"),
     });
-    table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
+    table.wire_types.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
     table.kinds.push(kind);
     Ok(())
 }

@@ -411,7 +411,7 @@ impl DriverSession for PoolSession {
 
         let answer = self.guard.commit(&mut PoolConnection(db), &format!("; {}", self.restore())).await;
         if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
-            self.store.answered(&id);
+            self.store.record_commit_answered(&id);
         }
         answer
     }

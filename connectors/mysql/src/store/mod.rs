@@ -1,6 +1,9 @@
 //! The store for MySQL and MariaDB. It keeps offsets and claims, and provides the transaction that covers
 //! both rows and offsets.
 //!
+//! A *control transaction* works only on oncesink's own tables, for example to claim a partition. It writes
+//! no rows of a sink.
+//!
 //! All SQL must work on both MySQL 8 and MariaDB 10.11.
 //!
 //! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
@@ -103,7 +106,8 @@ pub struct Mysql {
     names: Arc<OwnTableNames>,
     primary: CurrentPrimary,
     group: Arc<str>,
-    who: Arc<str>,
+    /// See [`Self::acting_as`].
+    event_author: Arc<str>,
     is_replica: bool,
     time_zone: Option<SessionZone>,
     pool: PoolMember<MysqlDriver>,
@@ -155,7 +159,7 @@ impl Mysql {
             names: Arc::new(names),
             primary: CurrentPrimary::default(),
             group: group.into(),
-            who: format!("oncesink {group}").into(),
+            event_author: format!("oncesink {group}").into(),
             is_replica: false,
             time_zone: zone.or(parameters.time_zone),
             pool: PoolMember::new(servers.iter().map(sharing::address)),
@@ -186,8 +190,8 @@ impl Mysql {
 
     /// Sets the name that is recorded as the author of events in `oncesink_events`.
     #[must_use]
-    pub fn acting_as(mut self, who: &str) -> Self {
-        self.who = who.into();
+    pub fn acting_as(mut self, author: &str) -> Self {
+        self.event_author = author.into();
         self
     }
 
@@ -265,7 +269,7 @@ impl Mysql {
     }
 
     /// Records that the result of a session's COMMIT is known.
-    fn answered(&self, id: &SessionId) {
+    fn record_commit_answered(&self, id: &SessionId) {
         self.unanswered.lock().unwrap_or_else(PoisonError::into_inner).remove(id);
     }
 
@@ -360,6 +364,7 @@ oncesink_sql::with_shared_methods! {
 
         async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let mut tx = self.begin(session, statements).await?;
+            // The sink has promised not to commit, so it needs no guard against that.
             tx.may_commit = false;
             Ok(tx)
         }
@@ -400,7 +405,7 @@ oncesink_sql::with_shared_methods! {
             self.record_commit_sent(&id, &tx.places);
             let answer = tx::commit(tx).await;
             if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
-                self.answered(&id);
+                self.record_commit_answered(&id);
             }
             answer
         }

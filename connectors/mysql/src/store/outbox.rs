@@ -73,7 +73,7 @@ impl OutboxStore for Mysql {
 
     async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure> {
         // Deleting an event may fire a trigger, and the relay would not notice a new one.
-        tx.sql().keep_private();
+        tx.sql().stop_sharing_sessions();
 
         let columns = sqlx::query(COLUMNS).bind(schema).bind(table).bind(schema).bind(table);
         let columns =

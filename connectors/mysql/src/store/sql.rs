@@ -83,7 +83,7 @@ impl SqlExecutor {
     }
 
     /// Keeps the store's sessions from other sinks, because a user's code may run in them.
-    pub(crate) fn keep_private(&self) {
+    pub(crate) fn stop_sharing_sessions(&self) {
         self.connection.restrict(SessionSharing::Sink);
     }
 

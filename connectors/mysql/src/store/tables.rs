@@ -117,7 +117,7 @@ impl SqlStore for Mysql {
     }
 
     fn who(&self) -> &str {
-        &self.who
+        &self.event_author
     }
 
     async fn begin_read(&self) -> Result<ControlTransaction, Failure> {

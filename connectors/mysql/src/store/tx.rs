@@ -1,11 +1,14 @@
 //! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit.
 //!
-//! A transaction with only known statements, ours and those of the built-in sinks, is protected by a
-//! savepoint. The savepoint is released in the same round trip as COMMIT, so no other
-//! transaction can be committed in its place.
+//! The built-in sinks run only known statements. Their transaction is protected by a savepoint, which
+//! disappears if the transaction ends early. We release it in the same round trip as COMMIT, so no other
+//! transaction can be committed in place of ours.
 //!
-//! A transaction with arbitrary statements also has a [`Guard`]. We compare the server's count of rolled-back
-//! statements too, which reveals an error that a procedure has ignored.
+//! Custom code runs arbitrary statements (`Statements::Foreign`), so its transaction also has a [`Guard`].
+//! MySQL cannot refuse a COMMIT from such code. The guard therefore *marks* the offset rows as paused, and
+//! removes the marks just before our own COMMIT. Any other commit stores the marks, which stops the
+//! partitions. We also compare the server's count of rolled-back statements with that at the start, which
+//! reveals an error that a procedure has ignored.
 //!
 //! Invariant: COMMIT is sent once, only by [`commit`], and never after an error that no savepoint has undone.
 
@@ -42,13 +45,29 @@ pub struct Tx {
     pub(crate) names: Arc<OwnTableNames>,
     /// Only a transaction with arbitrary statements has a guard.
     guard: Option<Guard>,
-    /// Whether those statements could commit, so that the offset rows must be marked.
+    /// Whether custom code could send a COMMIT. If so, the guard marks the offset rows as paused.
     pub(super) may_commit: bool,
     /// The partitions whose offsets this transaction advances.
     pub(super) places: Vec<TopicPartition>,
 }
 
 impl Tx {
+    fn new(Session { connection, id, server, .. }: Session, names: Arc<OwnTableNames>) -> Self {
+        Self {
+            sql: SqlExecutor::new(connection),
+            id,
+            server,
+            names,
+            guard: None,
+            may_commit: false,
+            places: Vec::new(),
+        }
+    }
+
+    fn into_session(self) -> Session {
+        Session::from_parts(self.sql.into_connection(), self.id, self.server)
+    }
+
     /// Returns the executor for statements, as in `sqlx::query(..).execute(tx.sql())`. Any error prevents the
     /// commit, whether or not you propagate it, unless a [nested transaction](SqlExecutor::begin) undoes it.
     pub fn sql(&mut self) -> &mut SqlExecutor {
@@ -75,13 +94,13 @@ impl Tx {
         &self.names.schema
     }
 
-    /// Runs statements in as few round trips as possible, until one fails. The caller is responsible for the
-    /// errors that IGNORE hides.
+    /// Runs statements in as few round trips as possible, until one fails. If a statement has IGNORE, the
+    /// server turns its errors into warnings, and the caller must check those.
     pub(crate) async fn run(&mut self, commands: &[Command<'_>]) -> Replies {
         self.sql.run(self.server.max_allowed_packet, commands).await
     }
 
-    /// Returns the guard if the offset rows must be marked.
+    /// Returns the guard that marks the offset rows as paused, or `None` if no custom code could commit.
     pub(super) fn marking_guard(&mut self) -> Option<&mut Guard> {
         if self.may_commit { self.guard.as_mut() } else { None }
     }
@@ -92,8 +111,8 @@ impl Tx {
     }
 }
 
-/// Begins the transaction in one round trip. With foreign statements it also applies the session settings
-/// again, because earlier statements may have changed them.
+/// Begins the transaction in one round trip. For custom code it also applies the session settings again,
+/// because the code may have changed them, and reads the counters that the guard compares later.
 pub(super) async fn begin(
     mut session: Session,
     names: Arc<OwnTableNames>,
@@ -112,6 +131,7 @@ pub(super) async fn begin(
     }
 
     let rows = session.begin(&text).await.map_err(begin_failed)?;
+
     let mut tx = Tx::new(session, names);
     if statements == Statements::Foreign {
         tx.sql.at_start = Some(Counters::read(&rows).map_err(begin_failed)?);
@@ -141,20 +161,29 @@ fn begin_failed(error: sqlx::Error) -> Failure {
 
 #[async_trait]
 impl TransactionProbe for Tx {
-    /// A failed statement may have committed the transaction first, as DDL does. With known statements, that
-    /// is left to the guard, which ends the sink.
+    /// Returns the error of a statement that has failed and that no savepoint has undone.
+    ///
+    /// A statement may commit the transaction before it fails, as DDL does. Its error must then not be blamed
+    /// on a record. Without a [`Guard`], we find that out by rolling back to our savepoint. If the savepoint
+    /// is gone, this returns `None`. The error stays recorded, so [`guard`] ends the sink instead.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
 
+        // A conflict or an outage is not recoverable, and is never blamed on a record.
         if self.guard.is_none() && is_recoverable(&failure) {
-            self.connection().execute(&*format!("ROLLBACK TO {SAVEPOINT}")).await.ok()?;
+            let rollback = self.connection().execute(&*format!("ROLLBACK TO {SAVEPOINT}")).await;
+            if rollback.is_err() {
+                return None;
+            }
         }
         Some(failure)
     }
 
+    /// Fails if custom code has returned an error after its transaction had ended.
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
         match (&self.guard, error) {
-            // The check would have to wait for the abandoned statement, and the record is retried anyway.
+            // The code has left a statement running, for which the check would have to wait. The record is
+            // retried anyway.
             (_, Some(SinkError::Failed(failure)))
                 if self.sql.is_busy() && failure.class != Class::BadRecord =>
             {
@@ -167,8 +196,11 @@ impl TransactionProbe for Tx {
         }
     }
 
+    /// Returns whether the statement itself has caused this error, through its values, its names or a missing
+    /// privilege, as opposed to a conflict or an outage.
     fn is_of_statement(&self, recorded: &Failure) -> bool {
-        // An account sees a table in an unknown database as one for which it has no privilege.
+        // A wrong name can also show as a denial, because that is how the server reports an unknown database
+        // to an ordinary account.
         let is_denied = [
             ER_DBACCESS_DENIED_ERROR,
             ER_TABLEACCESS_DENIED_ERROR,
@@ -192,33 +224,38 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     let failure = tx.sql.unhandled_failure().await;
     let Some(guard) = &tx.guard else { return failure.map_or(Ok(()), Err) };
 
-    // If the code has also committed, a retry finds its partitions stopped.
+    // We need not check here whether the code has also committed. Such a commit has stored the marks, so a
+    // retry would find the partitions paused and write nothing.
     if let Some(failure) = failure {
         return Err(failure.with_source(FailureCause::IgnoredError));
     }
 
+    // A procedure or a trigger may have ignored an error that never reached us.
     if tx.sql.has_hidden_rollbacks().await? {
+        // If the whole transaction has ended, report that instead.
         guard.require_transaction(&mut tx.sql).await?;
         return Err(hidden_error());
     }
     Ok(())
 }
 
-/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
-/// in doubt.
+/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. After any other
+/// failure, the outcome is in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     const ENDED: &str = "the connector ended the transaction by itself (COMMIT, ROLLBACK, or a statement that \
                          commits, as DDL does), or swallowed a deadlock and continued. Anything it committed \
                          that way remains; compare the target with the stored offsets";
 
     if let Some(guard) = &tx.guard {
-        guard.commit(&mut tx.sql, "").await?;
+        let sql_after_commit = "";
+        guard.commit(&mut tx.sql, sql_after_commit).await?;
         return Ok(tx.into_session());
     }
 
     match tx.connection().execute(&*format!("RELEASE {SAVEPOINT}; COMMIT")).await {
         Ok(_) => Ok(tx.into_session()),
         Err(error) if classify::number(&error) == Some(ER_SP_DOES_NOT_EXIST) => {
+            // The savepoint is gone, so our transaction had already ended, and the COMMIT has not run.
             Err(CommitFailure::RolledBack(Failure {
                 class: Class::Fatal,
                 ..Failure::from(error).context(ENDED)
@@ -228,31 +265,44 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     }
 }
 
-/// Rolls back, and sets the flag if the server could not undo everything. The session is returned only if it
-/// replies correctly to a test query, because an interrupted statement may leave an unread reply.
+/// Rolls back, and sets `incomplete_rollback` if the server could not undo everything. The session is
+/// returned only if it replies correctly to a test query, because an interrupted statement may leave an
+/// unread reply.
 pub(super) async fn rollback(mut tx: Tx, incomplete_rollback: &AtomicBool) -> Option<Session> {
     let warnings = tx.connection().fetch_all(&*format!("ROLLBACK; {ROLLBACK_WARNINGS}")).await.ok()?;
     if is_incomplete_rollback(&warnings) {
         incomplete_rollback.store(true, Ordering::Relaxed);
     }
+
     let nonce = Uuid::new_v4();
     let row = tx.connection().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
     let answer: String = row.try_get_unchecked(0).ok()?;
     (answer == nonce.to_string()).then(|| tx.into_session())
 }
 
-/// Reads the warnings of a rollback, and the number of temporary tables that the session has created. MariaDB
-/// gives the same warning for those as for non-transactional tables.
+/// Reads the warnings of a rollback, and the number of temporary tables that the session has created.
 const ROLLBACK_WARNINGS: &str = "SHOW WARNINGS; SHOW SESSION STATUS LIKE 'Com_create_temporary_table'";
 
-/// Returns whether a non-transactional table has kept changes after the rollback.
-fn is_incomplete_rollback(warnings: &[MySqlRow]) -> bool {
-    // A warning has the columns level, code and message. A status row has a name and a value.
-    let second = |row: &MySqlRow| row.try_get_unchecked::<String, _>(1).unwrap_or_default();
-    let warned = warnings
-        .iter()
-        .any(|row| row.len() == 3 && second(row) == ER_WARNING_NOT_COMPLETE_ROLLBACK.to_string());
-    warned && !warnings.iter().any(|row| row.len() == 2 && second(row) != "0")
+/// Returns whether a non-transactional table has kept changes, given the rows of [`ROLLBACK_WARNINGS`].
+/// MariaDB gives the same warning for temporary tables, so it counts only if the session has created none.
+fn is_incomplete_rollback(rows: &[MySqlRow]) -> bool {
+    rows.iter().any(is_incomplete_rollback_warning) && !rows.iter().any(has_created_temporary_tables)
+}
+
+fn is_incomplete_rollback_warning(row: &MySqlRow) -> bool {
+    // A row of SHOW WARNINGS has the three columns level, code and message.
+    let is_warning = row.len() == 3;
+    is_warning && text_at(row, 1) == ER_WARNING_NOT_COMPLETE_ROLLBACK.to_string()
+}
+
+fn has_created_temporary_tables(row: &MySqlRow) -> bool {
+    // A row of SHOW STATUS has the two columns name and value.
+    let is_status = row.len() == 2;
+    is_status && text_at(row, 1) != "0"
+}
+
+fn text_at(row: &MySqlRow, column: usize) -> String {
+    row.try_get_unchecked(column).unwrap_or_default()
 }
 
 /// Returns the failure for an incomplete rollback. It is fatal, because each retry would repeat the write.
@@ -262,22 +312,4 @@ pub(super) fn incomplete_rollback() -> Failure {
          writes remain although the transaction was rolled back, and would be repeated on each attempt. Run \
          ALTER TABLE .. ENGINE = InnoDB for each such table, and check its latest rows",
     )
-}
-
-impl Tx {
-    fn new(Session { connection, id, server, .. }: Session, names: Arc<OwnTableNames>) -> Self {
-        Self {
-            sql: SqlExecutor::new(connection),
-            id,
-            server,
-            names,
-            guard: None,
-            may_commit: false,
-            places: Vec::new(),
-        }
-    }
-
-    fn into_session(self) -> Session {
-        Session::from_parts(self.sql.into_connection(), self.id, self.server)
-    }
 }

@@ -1,11 +1,19 @@
 //! Builds and runs the [`Script`] that writes a batch to MySQL.
 //!
-//! A script is an ordered list of statements. Each statement has a [`Check`] that says what its reply must show,
-//! for example that an UPDATE has matched a row. [`Script::add_batch`] adds the statements for the steps of a
-//! batch, and [`Script::run_batch`] sends them and checks the replies.
+//! A script is an ordered list of statements. Each statement has a [`Check`] that says what its reply must
+//! show, for example that an UPDATE has matched a row. [`Script::add_batch`] adds the statements for the
+//! steps of a batch, each of which applies one operation to rows of one table. [`Script::run_batch`] sends
+//! them and checks the replies.
+//!
+//! The *forecast* says which rows of the batch already exist, according to a locking query that runs before
+//! the script. Upserts rely on it. Our own triggers and cascades can make it wrong, so the replies must
+//! confirm it. If they do not, the batch is rolled back to a savepoint and written again without a forecast.
+//!
+//! A *trial* is an INSERT that is rolled back at once. It lets the table's BEFORE INSERT triggers reject a
+//! row that we are about to write with an UPDATE, which would not fire them.
 //!
 //! The statements for all tables are sent together, up to 1,000 statements or 1 MB in one round trip. Values
-//! appear in them only as numbers and hexadecimal literals. Inserts of 1,000 rows with the same columns, and
+//! appear in them only as numbers and hexadecimal literals. Large inserts of rows with the same columns, and
 //! statements with large values, use bound parameters instead.
 //!
 //! Invariant: no statement exceeds the server's limits.
@@ -29,8 +37,8 @@ use crate::store::{ServerInfo, Tx, ignored};
 
 /// The maximum number of rows in one INSERT.
 pub(super) const INSERT_ROWS: usize = 1000;
-/// An INSERT of this many rows with the same columns stays prepared, because parsing it takes longer than a
-/// round trip.
+/// The row counts for which an INSERT stays prepared, because parsing it takes longer than a round trip. They
+/// are a full INSERT, and what results if [`Script::build`] halves it.
 const PREPARED_ROWS: [usize; 4] = [INSERT_ROWS, INSERT_ROWS / 2, INSERT_ROWS / 4, INSERT_ROWS / 8];
 /// The maximum number of rows whose parameters for a custom statement are in session variables at once.
 const CUSTOM_ROWS: usize = 500;
@@ -51,9 +59,10 @@ pub(super) struct Script<'p> {
     indexed: IndexedOperations,
     /// Which rows existed when they were looked up and locked. The statements rely on this, and confirm it.
     pub(super) forecast: Forecast,
-    /// The number of proposed rows that must meet an existing one. The server counts them in a variable.
+    /// The number of inserted rows that are expected to conflict with an existing row. The server counts the
+    /// actual conflicts in `@oncesink_conflicts`.
     pub(super) expected_conflicts: usize,
-    /// The custom statements that the script has prepared. Their names contain their positions.
+    /// The text of each custom statement that the script prepares. The one at index N is named `oncesink_N`.
     prepared: Vec<String>,
 }
 
@@ -80,6 +89,7 @@ impl<'p> Script<'p> {
 
     /// Adds the statements for all steps of a batch.
     pub(super) fn add_batch(&mut self, steps: &'p [Step<'p>], forecast: Forecast) -> Result<(), Failure> {
+        // Every statement needs a step for its error messages. Those for the whole batch use the first.
         let Some(first) = steps.first() else { return Ok(()) };
         if !forecast.is_empty() {
             self.add(first, Command::new("SAVEPOINT oncesink_forecast"), Check::Nothing);
@@ -90,6 +100,7 @@ impl<'p> Script<'p> {
         steps.iter().try_for_each(|step| self.add_step(step))?;
 
         if self.expected_conflicts > 0 {
+            // This query returns its one row only if the forecast was right about the conflicts.
             let query = format!("SELECT 1 FROM DUAL WHERE @oncesink_conflicts = {}", self.expected_conflicts);
             self.add(first, Command::query(query), Check::ForecastRows(1));
         }
@@ -97,13 +108,16 @@ impl<'p> Script<'p> {
     }
 
     /// Runs the script of [`Self::add_batch`]. If its forecast was wrong, the steps run again without one.
+    /// `missing` collects the rows that a record requires and that do not exist.
     pub(super) async fn run_batch(
         self,
         tx: &mut Tx,
         steps: &'p [Step<'p>],
         missing: &mut Vec<MissingRow>,
     ) -> Result<(), Failure> {
-        if self.expected_replies.iter().any(|expected| matches!(expected.check, Check::NothingHidden)) {
+        let reads_warnings =
+            self.expected_replies.iter().any(|expected| matches!(expected.check, Check::NothingHidden));
+        if reads_warnings {
             tx.sql().keep_warnings().await?;
         }
 
@@ -112,8 +126,8 @@ impl<'p> Script<'p> {
             return replies::check(tx, &self.expected_replies, replies, missing);
         }
 
-        // The forecast was wrong. If a statement has also failed, that error ends the attempt. Rows that seem to
-        // be missing are not reported then, because the wrong forecast may be the only cause.
+        // The forecast was wrong. If a statement has also failed, that error ends the attempt. Rows that seem
+        // to be missing are not reported then, because the wrong forecast may be the only cause.
         if replies.error.is_some() {
             return replies::check(tx, &self.expected_replies, replies, &mut Vec::new());
         }
@@ -134,25 +148,29 @@ impl<'p> Script<'p> {
         }
 
         match operation {
-            Operation::Lock => self.write(step, rows, rows_max, &SqlBuilder::count),
+            // The count is a locking read.
+            Operation::Lock => self.add_unchecked(step, rows, rows_max, &SqlBuilder::count),
             // Use DELETE, because TRUNCATE commits implicitly.
-            Operation::Truncate => {
-                self.write(step, rows, 1, &|sql, _| write!(sql, "DELETE FROM {}", table_changes.table.sql()))
-            }
+            Operation::Truncate => self.add_unchecked(step, rows, 1, &|sql, _| {
+                write!(sql, "DELETE FROM {}", table_changes.table.sql())
+            }),
             Operation::Find => self.add_find(step, rows),
-            Operation::Delete => self.write(step, rows, rows_max, &in_order(step, SqlBuilder::delete)),
+            Operation::Delete => {
+                self.add_unchecked(step, rows, rows_max, &in_order(step, SqlBuilder::delete))
+            }
             Operation::Update => self.add_update(step, rows_max.min(rows.len())),
             Operation::UpdateOrInsert => self.update_or_insert(step),
             Operation::Insert | Operation::Custom => self.insert(step),
         }
     }
 
-    /// Adds the statements that write a step as `UpdateOrInsert`, after the server has rejected it during the
-    /// search for bad records.
+    /// Adds the statements that write a step as `UpdateOrInsert`, after the server has rejected its upsert
+    /// during the search for bad records. An upsert must be valid as a new row even if the row exists, so an
+    /// UPDATE may still succeed.
     pub(super) fn add_fallback(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         if step.needs_trial() {
             self.add(step, Command::new("SAVEPOINT oncesink_trial"), Check::Nothing);
-            self.write(step, &step.rows, 1, &SqlBuilder::trial)?;
+            self.add_unchecked(step, &step.rows, 1, &SqlBuilder::trial)?;
             self.add(step, Command::new("ROLLBACK TO SAVEPOINT oncesink_trial"), Check::Nothing);
         }
         self.update_or_insert(step)
@@ -181,7 +199,8 @@ impl<'p> Script<'p> {
         PartOutcome { reached, result }
     }
 
-    /// Adds queries that show which of these rows exist. Rows that no record requires are left out.
+    /// Adds queries that show which of these rows exist. A row's `sources` are the records that are bad if it
+    /// is missing, so a row without any is left out.
     fn add_find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
         let needed: Vec<StepRow<'p>> = rows.iter().copied().filter(|row| !row.sources.is_empty()).collect();
         let rows_max = self.keys_max(step.table_changes, Operation::Find);
@@ -197,13 +216,14 @@ impl<'p> Script<'p> {
         let (changing, key_only): (Vec<StepRow<'p>>, Vec<StepRow<'p>>) =
             rows.iter().partition(|row| row.has_changes(table_changes));
 
-        // The number of matched rows does not say which of several is missing, or whether a row is newer.
+        // An UPDATE's count of matched rows reveals a missing row only if it has one row and no version
+        // condition. All other rows need a query, as do those that set only their key and get no UPDATE.
         let count_shows_missing_row = rows_max == 1 && table_changes.changes.merge().version.is_none();
         self.add_find(step, if count_shows_missing_row { &key_only } else { rows })?;
 
-        for run in
-            table_changes.compatible_runs(&changing, |column| table_changes.table.omissions.can_keep(column))
-        {
+        // Rows that set different columns share an UPDATE if it can keep the stored values of the others.
+        let can_keep = |column| table_changes.table.omissions.can_keep(column);
+        for run in table_changes.compatible_runs(&changing, can_keep) {
             for (rows, command) in self.build(step, run, rows_max, &in_order(step, SqlBuilder::update))? {
                 let check =
                     if count_shows_missing_row { Check::Matched(rows[0].sources) } else { Check::Nothing };
@@ -220,7 +240,7 @@ impl<'p> Script<'p> {
         let name = self.prepare(step, text);
 
         let set_variables = |sql: &mut SqlBuilder<'p>, rows: &[StepRow<'p>]| {
-            // The statement may have no parameters.
+            // This dummy assignment keeps the SET valid if the statement has no parameters.
             sql.push("SET @oncesink = NULL");
             for (nth, row) in rows.iter().enumerate() {
                 for column in 0..statement.parameters.len() {
@@ -235,6 +255,8 @@ impl<'p> Script<'p> {
             for (nth, row) in rows.iter().enumerate() {
                 let check = if statement.needs_row { Check::Matched(row.sources) } else { Check::Nothing };
                 self.add(step, execute_command(&name, statement, nth), check);
+
+                // IGNORE turns errors into warnings, so those must be read too.
                 if may_hide_errors {
                     self.add(step, Command::query(ignored::COUNT_WARNINGS), Check::Nothing);
                     self.add(step, Command::query(ignored::WARNINGS), Check::NothingHidden);
@@ -266,8 +288,8 @@ impl<'p> Script<'p> {
         }
     }
 
-    /// Adds statements that may match any number of rows.
-    pub(super) fn write(
+    /// Adds the statements of [`Self::build`] without a check, so they may match any number of rows.
+    pub(super) fn add_unchecked(
         &mut self,
         step: &'p Step<'p>,
         rows: &[StepRow<'p>],
@@ -280,8 +302,8 @@ impl<'p> Script<'p> {
         Ok(())
     }
 
-    /// Builds statements for up to `rows_max` rows each, and returns each with its rows. `append` writes the SQL.
-    /// The rows of a statement that would be too large are split in half.
+    /// Builds statements for up to `rows_max` rows each, and returns each with its rows. `append` writes the
+    /// SQL. The rows of a statement that would be too large are split in half.
     pub(super) fn build<'r>(
         &self,
         step: &'p Step<'p>,
@@ -303,7 +325,8 @@ impl<'p> Script<'p> {
 
             if rows.len() == 1 {
                 // Bound values take half the space of hexadecimal ones, so they may still fit.
-                let command = command_if_it_fits(binds_values).or_else(|| command_if_it_fits(true));
+                let with_bound_values = || command_if_it_fits(true);
+                let command = command_if_it_fits(binds_values).or_else(with_bound_values);
                 built.push((rows, command.ok_or_else(|| self.too_large(step.table_changes))?));
             } else if bytes <= STATEMENT_BYTES
                 && let Some(command) = command_if_it_fits(binds_values)
@@ -360,7 +383,7 @@ fn execute_command<'p>(name: &str, statement: &Statement, nth: usize) -> Command
     if statement.verb == "CALL" { Command::call(&text) } else { Command::new(text) }
 }
 
-/// Extends an UPDATE or DELETE, so that it keeps the order of its rows if the step needs that.
+/// Wraps `append`, which writes an UPDATE or DELETE, so that it adds an ORDER BY if the step is ordered.
 pub(super) fn in_order<'p>(
     step: &'p Step<'p>,
     append: fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),

@@ -53,7 +53,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a value to store in a column.
     pub(super) fn cell(&mut self, column: usize, cell: Option<&'p [u8]>) {
-        let value = EncodedParameter { wire: self.table_changes.table.wires[column], cell };
+        let value = EncodedParameter { wire: self.table_changes.table.wire_types[column], cell };
         if self.binds {
             self.push("?");
             self.command.parameters.push(value);
@@ -99,7 +99,7 @@ impl<'p> SqlBuilder<'p> {
         if cast.is_some() {
             self.push("CAST(");
         }
-        let value = EncodedParameter { wire: table.wires[column], cell: row.cell(column) };
+        let value = EncodedParameter { wire: table.wire_types[column], cell: row.cell(column) };
         value.append_literal(&mut self.command.text);
         if let Some(cast) = cast {
             write!(self, " AS {cast})");

@@ -84,7 +84,7 @@ impl<'p> Script<'p> {
     pub(super) fn plain_insert(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
         let runs =
             step.table_changes.compatible_runs(rows, |column| insert::may_omit(step.table_changes, column));
-        runs.into_iter().try_for_each(|run| self.write(step, run, INSERT_ROWS, &SqlBuilder::insert))
+        runs.into_iter().try_for_each(|run| self.add_unchecked(step, run, INSERT_ROWS, &SqlBuilder::insert))
     }
 
     /// Has the effect of [`Self::plain_insert`], but an existing row uses up no ID.
@@ -178,14 +178,14 @@ impl<'p> Script<'p> {
                 entry.insert(id.to_string());
             } else {
                 let variable = entry.insert(format!("@oncesink_id_{nth}"));
-                self.write(step, &[*row], 1, &|sql, row| sql.read_into(variable, column, row))?;
+                self.add_unchecked(step, &[*row], 1, &|sql, row| sql.read_into(variable, column, row))?;
             }
         }
 
         if ids.by_key.is_empty() {
             return self.plain_insert(step, rows);
         }
-        self.write(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
+        self.add_unchecked(step, rows, INSERT_ROWS, &|sql, rows| sql.insert_with_ids(rows, &ids))
     }
 
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
@@ -248,16 +248,16 @@ impl<'p> Script<'p> {
 
     /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.
     fn update_or_insert_one(&mut self, step: &'p Step<'p>, row: StepRow<'p>) -> Result<(), Failure> {
-        self.write(step, &[row], 1, &SqlBuilder::count)?;
+        self.add_unchecked(step, &[row], 1, &SqlBuilder::count)?;
         if step.table_changes.mode == Mode::Upsert && row.has_changes(step.table_changes) {
-            self.write(step, &[row], 1, &|sql, row| {
+            self.add_unchecked(step, &[row], 1, &|sql, row| {
                 sql.update(row);
                 sql.push(" AND @oncesink_count > 0");
             })?;
         }
 
         let is_mariadb = self.is_mariadb;
-        self.write(step, &[row], 1, &|sql, row| sql.insert_if_absent(row[0], is_mariadb))
+        self.add_unchecked(step, &[row], 1, &|sql, row| sql.insert_if_absent(row[0], is_mariadb))
     }
 
     /// Splits rows into runs with the same kind of forecast. Each comes with the forecast for its first row.
