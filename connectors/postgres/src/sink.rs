@@ -1,4 +1,5 @@
-//! The Postgres-specific part of the shared table sink.
+//! The Postgres-specific part of the table sink that all SQL databases share. It implements [`Database`],
+//! whose methods are documented there.
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -40,14 +41,18 @@ impl Database for Postgres {
         section: &str,
         options: &TableMappingSection,
     ) -> Result<Table, SinkError> {
-        let mut table = catalog::read(tx, name, section, RequiredOperations::from_section(options)).await?;
+        let operations = RequiredOperations::from_section(options);
+        let mut table = catalog::read(tx, name, section, operations).await?;
+
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
-        catalog::check_identity(tx, &table, RequiredOperations::from_section(options), key).await?;
+        catalog::check_identity(tx, &table, operations, key).await?;
         if options.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
+
+        // A user's code, such as a trigger, may leave state in a session that other sinks must not see.
         if catalog::runs_user_code(&table, options) {
-            tx.keep_private();
+            tx.stop_sharing_sessions();
         }
         if catalog::may_run_queries(&table) {
             tx.expect_user_queries();
@@ -62,7 +67,8 @@ impl Database for Postgres {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        tx.keep_private();
+        // A custom statement is a user's code too.
+        tx.stop_sharing_sessions();
         tx.disable_jit().await?;
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await

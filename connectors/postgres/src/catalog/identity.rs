@@ -64,7 +64,7 @@ pub(crate) async fn check_identity(
             .fetch_one(tx.sql())
             .await?;
         let (updates, deletes) = (published.try_get("updates")?, published.try_get("deletes")?);
-        if !needs.is_refused(updates, deletes) {
+        if !needs.needs_replica_identity(updates, deletes) {
             continue;
         }
         let identity = match row.try_get::<Option<String>, _>("index")? {

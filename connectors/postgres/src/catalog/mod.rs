@@ -1,8 +1,12 @@
 //! Reads a table's columns, keys and privileges from the Postgres catalog.
 //!
-//! Invariant: each table description has a fingerprint that is checked again in every transaction. The check
-//! runs after the rows were sent, while our lock on the table blocks any ALTER. A binary COPY declares no
-//! types, so without the check an altered column could misinterpret our bytes.
+//! The result is a [`Table`]. A column is identified by its index in `Table::columns`, and a key is a list of
+//! such indexes. The columns from the catalog come first. The parameters of a mapping's SQL expressions may
+//! follow as extra columns.
+//!
+//! Invariant: each `Table` has a *fingerprint*, a summary of its definition that every transaction reads
+//! again. The check runs after the rows were sent, while our lock on the table blocks any ALTER. A binary
+//! COPY declares no types, so without the check an altered column could misinterpret our bytes.
 
 mod behaviour;
 pub(crate) mod declared;
@@ -57,13 +61,20 @@ use crate::value;
 /// their labels, base type or elements do.
 #[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
+    const NO_MODIFIER: i32 = -1;
+
     let user_defined = [
         ("an enum", plan::AcceptedValueKind::Plain),
         ("a domain", plan::AcceptedValueKind::Plain),
         ("an array", plan::AcceptedValueKind::Plain),
     ];
     let built_in = kind::BUILT_IN.iter().filter_map(|(name, oid)| {
-        let kind = if *name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(*oid, -1) };
+        // `citext` comes from an extension, so it has no fixed OID.
+        let kind = if *name == "citext" {
+            Some(ScalarType::Citext)
+        } else {
+            ScalarType::from_oid(*oid, NO_MODIFIER)
+        };
         Some((*name, value::takes_one(kind?)))
     });
     built_in.chain(user_defined)
@@ -77,9 +88,9 @@ pub struct Table {
     pub(crate) name: String,
     /// All columns that have not been dropped, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
-    /// For each column, the type in which its values are sent.
+    /// For each column, the type in which its values are sent, or `None` if the sink cannot write it.
     pub(crate) types: Vec<Option<ColumnType>>,
-    /// For each column in the catalog, what has the same effect as omitting it.
+    /// For each column in the catalog, the SQL that is equivalent to omitting it from an INSERT or UPDATE.
     pub(crate) omissions: Vec<omission::Omission>,
     /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
     /// type, modifier, nullability and generation.
@@ -88,19 +99,23 @@ pub struct Table {
     pub(crate) row_security: bool,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// The objects that can make a copy wrong, or can compute in the wrong time zone.
+    /// The triggers, constraints and similar objects that can make this table differ from a source table that
+    /// it mirrors, or that can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,
+    /// What the table's triggers, constraints and defaults can observe of the statements that write it.
     pub(crate) behaviour: TableBehaviour,
-    /// The ways in which a write can reach unknown code in the triggers of other tables.
+    /// For each trigger of another table that our writes can fire, how they reach it. Triggers that only set
+    /// a timestamp are left out.
     pub(crate) indirect_triggers: Vec<triggers::Route>,
+    /// The columns whose defaults take numbers from a sequence.
     pub(crate) sequences: Vec<SequenceColumn>,
     /// The columns that our role may both read and insert.
     pub(crate) copyable: Vec<usize>,
     /// Whether a write can run a user's code, apart from policies and triggers.
     pub(crate) runs_user_code: bool,
-    /// Whether the database has any publication.
+    /// Whether the database has any publication for logical replication, which could include this table.
     pub(crate) may_be_published: bool,
-    /// Whether our role cannot run a block.
+    /// Whether our role cannot run PL/pgSQL, which we use to send many single-row statements at once.
     pub(crate) lacks_plpgsql: bool,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,
@@ -108,7 +123,8 @@ pub struct Table {
     pub(crate) has_children: bool,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// The lists of columns for which short runs of rows have had their own statements.
+    /// The column lists for which a statement has been built although only a few rows used them. Their number
+    /// is limited, because each adds an entry to the server's statement statistics.
     pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
     /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,
@@ -116,13 +132,13 @@ pub struct Table {
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: oncesink_sql::internal::Partitioning,
-    /// The columns of the partition keys that are a hash of several columns.
+    /// The columns that a hash partitioning combines with other columns.
     pub(crate) composite_hash_columns: Vec<String>,
     /// The number of partitions at all levels when the table was read. It is only an estimate.
     pub(crate) partition_count: usize,
-    /// For a partitioned table, the columns with which an index begins that is not unique.
+    /// The leading column of each non-unique index of a partitioned table.
     pub(crate) indexed_columns: Vec<String>,
-    /// For each column in the catalog, the quoted name of its collation, unless that is the default of its type.
+    /// For each column in the catalog, its quoted collation, unless that is the default of its type.
     pub(crate) collations: Vec<Option<String>>,
     /// The columns with a nondeterministic collation, under which different strings can be equal.
     pub(crate) nondeterministic: Vec<String>,
@@ -138,31 +154,32 @@ impl Table {
         format!("{}.{}", crate::quote::identifier(&self.schema), crate::quote::identifier(&self.name))
     }
 
-    /// Returns the clause that locks the rows that a probe finds, unless the table does not support that.
+    /// Returns the clause with which a SELECT locks the rows that it finds under the table alias `t`. It is
+    /// empty if the table does not support row locks.
     ///
-    /// Without the lock, another transaction can delete a row between the probe and our UPDATE, which leaves
-    /// the table as if the UPDATE had come first.
+    /// Without the lock, another transaction can delete a row between the SELECT and our UPDATE. That is
+    /// harmless, because it leaves the table as if the UPDATE had come first.
     pub(crate) fn row_lock(&self) -> &'static str {
         if self.rejects_row_locks.load(Ordering::Relaxed) { "" } else { " FOR NO KEY UPDATE OF t" }
     }
 
-    /// Returns whether looking up a key scans the table. Under row-level security, the server uses an index only
-    /// for operators that are leakproof. ON CONFLICT is not affected.
+    /// Returns whether a lookup by this key scans the whole table. Under row-level security, the server uses
+    /// an index only if the equality operator of each key column is LEAKPROOF. ON CONFLICT is not affected.
     pub(crate) fn scans_for(&self, key: &[usize]) -> bool {
         use ScalarType::{Citext, Jsonb, Label, Numeric, Parsed};
-        let may_leak = |column_type: &ColumnType| {
+        let lacks_leakproof_equality = |column_type: &ColumnType| {
             column_type.element.is_some()
                 || matches!(column_type.kind, Citext | Jsonb | Label | Numeric(_) | Parsed(_))
         };
-        self.row_security && self.column_types(key).any(may_leak)
+        self.row_security && self.column_types(key).any(lacks_leakproof_equality)
     }
 
-    /// Returns whether the table is partitioned, and a key has its partition and an index to search there.
+    /// Returns whether a lookup by this key can select one partition and use an index in it.
     pub(crate) fn finds_partition_of(&self, key: &[usize]) -> bool {
         !self.partitioning.columns.is_empty() && self.index_within(key).is_some() && !self.scans_for(key)
     }
 
-    /// Returns the columns of a unique index that has only columns of this key.
+    /// Returns the columns of a unique index whose columns are all part of this key.
     pub(crate) fn index_within(&self, key: &[usize]) -> Option<&[String]> {
         let is_in_key = |name: &String| self.names(key).any(|column| column == name);
         self.unique.iter().map(Vec::as_slice).find(|index| index.iter().all(is_in_key))
@@ -183,13 +200,19 @@ impl Table {
     pub(crate) fn variable_type(&self, index: usize) -> Option<String> {
         let column_type = self.column_type(index)?;
         let column = &self.columns[index];
-        let is_custom_array =
-            column_type.element >= Some(types::FIRST_USER_OID) && column.type_name.ends_with("[]");
-        Some(if is_custom_array && index < self.omissions.len() {
-            format!("{}.{}%TYPE", self.sql(), crate::quote::identifier(&column.name))
-        } else {
-            column_type.stored_sql().to_owned()
-        })
+        let is_user_defined_array =
+            column_type.has_user_defined_element() && column.type_name.ends_with("[]");
+
+        if is_user_defined_array && self.is_catalog_column(index) {
+            return Some(format!("{}.{}%TYPE", self.sql(), crate::quote::identifier(&column.name)));
+        }
+        Some(column_type.stored_sql().to_owned())
+    }
+
+    /// Returns whether a column exists in the database, unlike the parameter of an expression.
+    fn is_catalog_column(&self, column: usize) -> bool {
+        // Only the columns from the catalog have an entry in `omissions`.
+        column < self.omissions.len()
     }
 
     /// Returns the type to which the text of a column's values must be cast, if the server parses them.
@@ -258,7 +281,8 @@ impl plan::Table for Table {
     #[inline(always)]
     fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let Some(column_type) = self.column_type(column) else { return false };
-        column_type.element.is_none() && value::typed::encode(&column_type.kind, value, out).is_some()
+        let is_array = column_type.element.is_some();
+        !is_array && value::typed::encode(&column_type.kind, value, out).is_some()
     }
 
     fn detail(&self, column: usize) -> ColumnTypeDetail {
@@ -266,10 +290,9 @@ impl plan::Table for Table {
     }
 
     fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
-        value::non_finite(
-            self.column_type(column).filter(|column_type| column_type.element.is_none())?.kind,
-            value,
-        )
+        let column_type = self.column_type(column)?;
+        let is_array = column_type.element.is_some();
+        if is_array { None } else { value::non_finite(column_type.kind, value) }
     }
 
     fn primary_key(&self) -> Vec<String> {
@@ -277,7 +300,10 @@ impl plan::Table for Table {
     }
 
     fn knows_equal_keys(&self, column: usize) -> bool {
-        !matches!(self.column_type(column), Some(ColumnType { kind: ScalarType::Parsed(parsed), .. }) if !parsed.has_one_spelling())
+        match self.column_type(column) {
+            Some(ColumnType { kind: ScalarType::Parsed(parsed), .. }) => parsed.has_one_spelling(),
+            _ => true,
+        }
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
@@ -300,28 +326,31 @@ impl plan::Table for Table {
             }
         }
 
-        let mut wanted: Vec<&str> = self.names(columns).collect();
-        wanted.sort_unstable();
-        let has_wanted_columns = |index: &Vec<String>| {
+        let mut sorted_key: Vec<&str> = self.names(columns).collect();
+        sorted_key.sort_unstable();
+        let has_key_columns = |index: &Vec<String>| {
             let mut names: Vec<&str> = index.iter().map(String::as_str).collect();
             names.sort_unstable();
-            names == wanted
+            names == sorted_key
         };
-        if self.unique.iter().any(has_wanted_columns) {
+        if self.unique.iter().any(has_key_columns) {
             return Ok(());
         }
 
-        let keys: Vec<_> = self.unique.iter().map(|index| format!("({})", index.join(", "))).collect();
-        let has =
-            if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
+        let indexes: Vec<_> = self.unique.iter().map(|index| format!("({})", index.join(", "))).collect();
+        let existing = if indexes.is_empty() {
+            "it has none".to_owned()
+        } else {
+            format!("it has {}", indexes.join(", "))
+        };
         let key: Vec<&str> = self.names(columns).collect();
         let advice = self.partitioning.unique_index_advice(&key, |columns| {
             format!("CREATE UNIQUE INDEX ON {} ({})", self.sql(), crate::quote::list(columns.iter().copied()))
         });
         Err(format!(
             "key = ({}): table {table} has no unique index on exactly these columns that is neither \
-             deferrable nor partial ({has}). {advice}",
-            wanted.join(", ")
+             deferrable nor partial ({existing}). {advice}",
+            sorted_key.join(", ")
         ))
     }
 

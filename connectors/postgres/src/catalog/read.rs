@@ -1,6 +1,8 @@
 //! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
 //! the fix.
 //!
+//! A word such as `@partitions` in a query is a placeholder, and is replaced with SQL before the query runs.
+//!
 //! The queries use `= ANY (ARRAY(..))` instead of joins. The planner assumes that a function returns 1,000
 //! rows, and would scan a whole catalog table to join them.
 
@@ -21,9 +23,18 @@ use crate::{quote, value};
 
 /// Finds the relation with a given name, together with our privileges on it. Names are bound as parameters.
 /// Without a schema, the session's `search_path` decides. `$3` says whether the store is in replica mode.
+///
+/// The catalog's codes have these meanings:
+/// - `relkind`: `r` is a table, `p` a partitioned table, `v` a view, `m` a materialized view and `f` a
+///   foreign table.
+/// - `relpersistence`: `p` is permanent, `u` unlogged and `t` temporary.
+/// - `confdeltype`: `c`, `n` and `d` are ON DELETE CASCADE, SET NULL and SET DEFAULT. `cascades` is true if a
+///   chain of such foreign keys leads back to this table.
+/// - `tgtype & 7 = 7`: the trigger is BEFORE INSERT FOR EACH ROW, so it can fill in any column.
+/// - `tgenabled`: `A` and `R` are the triggers that fire in replica mode.
 const RELATION: &str = "
     SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, c.relkind::text AS kind, c.relpersistence::text AS persistence,
-           has_schema_privilege(n.oid, 'USAGE') AS reachable,
+           has_schema_privilege(n.oid, 'USAGE') AS may_use_schema,
            has_any_column_privilege(c.oid, 'SELECT') AS may_select, has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
            has_any_column_privilege(c.oid, 'UPDATE') AS may_update, has_table_privilege(c.oid, 'DELETE') AS may_delete,
            has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
@@ -37,7 +48,7 @@ const RELATION: &str = "
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND @is_user_trigger
-                      AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS filled,
+                      AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS has_before_insert_trigger,
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
              WHERE c.relkind = 'p' AND l.oid = ANY (@partitions)
                AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
@@ -47,14 +58,15 @@ const RELATION: &str = "
        AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
 
-/// Lists the columns in the table's order. A domain can have a default and be NOT NULL too.
+/// Lists the columns of the table `$1` in their order. `has_default` and `needs_value` also look at the
+/// column's type, because a domain can have a default and be NOT NULL.
 const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
-           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS filled,
+           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
            a.attnotnull OR t.typnotnull AS needs_value, has_column_privilege(a.attrelid, a.attnum, 'SELECT') AS readable,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
-           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
+           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS is_nondeterministic,
            (SELECT format('%s.%I', c.collnamespace::regnamespace, c.collname) FROM pg_catalog.pg_collation c
              WHERE c.oid = a.attcollation AND c.oid <> t.typcollation) AS own_collation,
            @omission
@@ -62,8 +74,8 @@ const COLUMNS: &str = "
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
      ORDER BY a.attnum";
 
-/// Lists the key columns of the unique indexes of the relation `found` that are not partial, deferrable or on an
-/// expression. INCLUDE columns are left out.
+/// Lists the key columns of each unique index that is not partial, deferrable or on an expression. INCLUDE
+/// columns are left out. It is a subquery of [`relation_query`], where `found` is the row of [`RELATION`].
 const UNIQUE: &str = "
     SELECT ARRAY(SELECT a.attname::text FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, place)
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
@@ -71,8 +83,8 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
-/// The partition columns of a table and of its partitions, whether each is hashed together with others,
-/// and the number of partitions. An expression has no name.
+/// Lists the columns by which the table `$1` and its partitions are partitioned. Each row has the column's
+/// name (NULL for an expression), whether it is hashed together with others, and the number of partitions.
 const PARTITION_COLUMNS: &str = "
     SELECT a.attname::text, bool_or(p.partstrat = 'h' AND p.partnatts > 1), cardinality(@partitions)
       FROM pg_catalog.pg_partitioned_table p
@@ -81,7 +93,7 @@ const PARTITION_COLUMNS: &str = "
      WHERE p.partrelid = ANY ($1::oid || @partitions)
      GROUP BY 1 ORDER BY 1";
 
-/// The first columns of the indexes of a table and of its partitions that are not unique.
+/// Lists the leading column of each non-unique index of the table `$1` and of its partitions.
 const INDEXED_COLUMNS: &str = "
     SELECT DISTINCT (SELECT a.attname::text FROM pg_catalog.pg_attribute a WHERE a.attrelid = i.indrelid AND a.attnum = i.indkey[0])
       FROM pg_catalog.pg_index i
@@ -101,6 +113,25 @@ pub(crate) struct RequiredOperations {
     delete: bool,
     select: bool,
 }
+
+/// What one SQL operation requires of a table.
+struct Requirement {
+    /// The name of the operation, which is also that of its privilege.
+    privilege: &'static str,
+    /// The column of [`RELATION`] that says whether our role has the privilege.
+    granted_column: &'static str,
+    /// The `pg_rewrite.ev_type` of a rule that would rewrite the operation. Only views have rules on SELECT.
+    rule_event: Option<&'static str>,
+}
+
+const SELECT: Requirement =
+    Requirement { privilege: "SELECT", granted_column: "may_select", rule_event: None };
+const INSERT: Requirement =
+    Requirement { privilege: "INSERT", granted_column: "may_insert", rule_event: Some("3") };
+const UPDATE: Requirement =
+    Requirement { privilege: "UPDATE", granted_column: "may_update", rule_event: Some("2") };
+const DELETE: Requirement =
+    Requirement { privilege: "DELETE", granted_column: "may_delete", rule_event: Some("4") };
 
 impl RequiredOperations {
     /// Returns the operations that a section's options require.
@@ -123,23 +154,20 @@ impl RequiredOperations {
         self.update || self.delete
     }
 
-    /// Returns whether an operation needs a replica identity, given whether updates and deletes are
-    /// published.
-    pub(super) const fn is_refused(self, updates: bool, deletes: bool) -> bool {
-        (self.update && updates) || (self.delete && deletes)
+    /// Returns whether the table needs a replica identity, given what its publications include.
+    pub(super) const fn needs_replica_identity(
+        self,
+        publishes_updates: bool,
+        publishes_deletes: bool,
+    ) -> bool {
+        (self.update && publishes_updates) || (self.delete && publishes_deletes)
     }
 
-    /// Returns three values for each required operation: its privilege, the column of [`RELATION`] that says
-    /// whether it is granted, and the `ev_type` of a rule that would rewrite it.
-    fn each(self) -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
-        [
-            (self.select, ("SELECT", "may_select", "")),
-            (self.insert, ("INSERT", "may_insert", "3")),
-            (self.update, ("UPDATE", "may_update", "2")),
-            (self.delete, ("DELETE", "may_delete", "4")),
-        ]
-        .into_iter()
-        .filter_map(|(needed, what)| needed.then_some(what))
+    /// Returns the requirement of each of these operations.
+    fn requirements(self) -> impl Iterator<Item = Requirement> {
+        [(self.select, SELECT), (self.insert, INSERT), (self.update, UPDATE), (self.delete, DELETE)]
+            .into_iter()
+            .filter_map(|(is_needed, requirement)| is_needed.then_some(requirement))
     }
 }
 
@@ -155,24 +183,52 @@ pub(crate) async fn read(
 ) -> Result<Table, SinkError> {
     tx.disable_jit().await?;
 
-    let schema = tx.names().schema.clone();
-    let relation = sqlx::query(&relation_query())
+    let Some(relation) = find_relation(tx, name).await? else {
+        return Err(missing_table_failure(tx, name, section).await?.into());
+    };
+    let mut table = table_from_relation(&relation, tx.is_replica())?;
+    check_relation(&table, &relation, needs)?;
+
+    triggers::add(&mut table, relation.try_get("triggers")?)?;
+    let rules = read_columns(tx, &mut table, relation.try_get("has_before_insert_trigger")?).await?;
+    super::behaviour::read(tx, &mut table, rules).await?;
+    add_unique_indexes(&mut table, relation.try_get("unique_indexes")?)?;
+
+    let is_partitioned = relation.try_get::<String, _>("kind")? == "p";
+    if is_partitioned {
+        read_partitioning(tx, &mut table).await?;
+    }
+
+    // The fingerprint is aggregated over the columns, so a table without columns has none.
+    if table.fingerprint.is_empty() {
+        let problem = format!("has no columns. Add them with ALTER TABLE {} ADD COLUMN ..", table.sql());
+        return Err(table_error(&table, &problem));
+    }
+    Ok(table)
+}
+
+/// Returns the row of [`relation_query`] for a name, or `None` if there is no such relation.
+async fn find_relation(tx: &mut Tx, name: &TableName) -> Result<Option<PgRow>, sqlx::Error> {
+    let own_schema = tx.names().schema.clone();
+    sqlx::query(&relation_query())
         .persistent(!tx.is_pooled())
         .bind(&name.schema)
         .bind(&name.table)
         .bind(tx.is_replica())
-        .bind(schema)
+        .bind(own_schema)
         .fetch_optional(tx.sql())
-        .await?;
-    let Some(relation) = relation else {
-        return Err(missing(tx, name, section).await?.into());
-    };
-    let mut table = Table {
+        .await
+}
+
+/// Returns a description of the table that has no columns, triggers or indexes yet.
+fn table_from_relation(relation: &PgRow, is_replica: bool) -> Result<Table, sqlx::Error> {
+    Ok(Table {
         oid: relation.try_get("oid")?,
         schema: relation.try_get("schema")?,
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
-        cascades: relation.try_get("cascades")? && !tx.is_replica(),
+        // Foreign keys have no effect in replica mode.
+        cascades: relation.try_get("cascades")? && !is_replica,
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
         lacks_plpgsql: relation.try_get("lacks_plpgsql")?,
@@ -180,72 +236,126 @@ pub(crate) async fn read(
         runs_user_code: relation.try_get("runs_user_code")?,
         fingerprint: relation.try_get("fingerprint")?,
         ..Table::default()
-    };
-    refuse_unfit(&table, &relation, needs)?;
-    triggers::add(&mut table, relation.try_get("triggers")?)?;
+    })
+}
 
-    let filled_by_trigger: bool = relation.try_get("filled")?;
-    let columns = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
-    let columns =
-        sqlx::query(&columns).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?;
-    let oids = columns.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
-    let types = TypeCatalog::read(tx, &oids).await?;
+/// Adds the columns to the table, and returns which of them have a default and which need a value.
+async fn read_columns(
+    tx: &mut Tx,
+    table: &mut Table,
+    has_before_insert_trigger: bool,
+) -> Result<NewRowRules, SinkError> {
+    let query = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
+    let rows = sqlx::query(&query).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?;
+
+    let type_oids = rows.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
+    let types = TypeCatalog::read(tx, &type_oids).await?;
+
     let mut rules = NewRowRules::default();
-    for (column, row) in columns.iter().enumerate() {
-        add_column(&mut table, row, &types, filled_by_trigger)?;
-        if row.try_get("filled")? {
+    for (column, row) in rows.iter().enumerate() {
+        add_column(table, row, &types, has_before_insert_trigger)?;
+        if row.try_get("has_default")? {
             rules.with_default.push(column);
         }
         if row.try_get("needs_value")? {
             rules.not_null.push(column);
         }
     }
-    super::behaviour::read(tx, &mut table, rules).await?;
+    Ok(rules)
+}
 
-    let indexes: Vec<(Vec<String>, bool)> = serde_json::from_str(relation.try_get("unique_indexes")?)
-        .map_err(|error| sqlx::Error::Decode(error.into()))?;
+/// Adds the column that a row of [`COLUMNS`] describes. A BEFORE INSERT trigger can fill in any column, so
+/// with such a trigger it is left to the server to reject a missing value.
+fn add_column(
+    table: &mut Table,
+    row: &PgRow,
+    types: &TypeCatalog,
+    has_before_insert_trigger: bool,
+) -> Result<(), sqlx::Error> {
+    let is_generated = !row.try_get::<String, _>("generated")?.is_empty();
+    // `a` stands for GENERATED ALWAYS AS IDENTITY.
+    let is_always_identity = row.try_get::<String, _>("identity")? == "a";
+    let type_oid: Oid = row.try_get("type_oid")?;
+    let column_type = types.resolve(type_oid.0, row.try_get("modifier")?);
+    let takes = match &column_type {
+        _ if is_generated => AcceptedValueKind::Generated,
+        Some(column_type) => value::takes(column_type),
+        None => AcceptedValueKind::Unsupported,
+    };
+    let not_null = row.try_get::<bool, _>("not_null")? && !has_before_insert_trigger;
+    let name: String = row.try_get("name")?;
+
+    if row.try_get("is_nondeterministic")? {
+        table.nondeterministic.push(name.clone());
+    }
+    if row.try_get("readable")? && row.try_get("insertable")? {
+        table.copyable.push(table.columns.len());
+    }
+    table.collations.push(row.try_get("own_collation")?);
+    table.overriding |= is_always_identity;
+    table.omissions.push(Omission::from_row(row)?);
+    table.types.push(column_type);
+
+    table.columns.push(Column {
+        name,
+        type_name: row.try_get("type_name")?,
+        takes,
+        not_null,
+        required: row.try_get("needs_value")?
+            && !has_before_insert_trigger
+            && !is_generated
+            && !row.try_get::<bool, _>("has_default")?,
+        insert_only: is_always_identity,
+        insertable: row.try_get("insertable")?,
+        updatable: row.try_get("updatable")?,
+    });
+    Ok(())
+}
+
+/// Adds the unique indexes and the primary key. `json` has the rows of [`UNIQUE`] as an array of pairs.
+fn add_unique_indexes(table: &mut Table, json: &str) -> Result<(), sqlx::Error> {
+    let indexes: Vec<(Vec<String>, bool)> =
+        serde_json::from_str(json).map_err(|error| sqlx::Error::Decode(error.into()))?;
+
     for (columns, is_primary) in indexes {
         if is_primary {
             table.primary.clone_from(&columns);
         }
         table.unique.push(columns);
     }
-    if relation.try_get::<String, _>("kind")? == "p" {
-        let query = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
-        let columns = sqlx::query_as(&query).persistent(!tx.is_pooled()).bind(table.oid);
-        let columns: Vec<(Option<String>, bool, i32)> = columns.fetch_all(tx.sql()).await?;
-        for (name, is_hashed_with_others, partition_count) in columns {
-            table.partition_count = partition_count as usize;
-            let Some(name) = name else {
-                table.partitioning.forbids_unique_index = true;
-                continue;
-            };
-            if is_hashed_with_others {
-                table.composite_hash_columns.push(name.clone());
-            }
-            table.partitioning.columns.push(name);
-        }
-
-        let query = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
-        let names = sqlx::query_scalar(&query).persistent(!tx.is_pooled()).bind(table.oid);
-        table.indexed_columns = names.fetch_all(tx.sql()).await?;
-    }
-
-    if table.fingerprint.is_empty() {
-        return Err(Failure::fatal(format!(
-            "table {} has no columns. Add them with ALTER TABLE {} ADD COLUMN ..",
-            oncesink_sql::plan::Table::display(&table),
-            table.sql()
-        ))
-        .into());
-    }
-    Ok(table)
+    Ok(())
 }
 
-/// Returns [`RELATION`] with the other facts that need only the table's OID, which saves their round trips.
+/// Adds the partition columns and the non-unique indexes of a partitioned table.
+async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
+    let sql = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
+    let query = sqlx::query_as(&sql).persistent(!tx.is_pooled()).bind(table.oid);
+    let columns: Vec<(Option<String>, bool, i32)> = query.fetch_all(tx.sql()).await?;
+
+    for (name, is_hashed_with_others, partition_count) in columns {
+        table.partition_count = partition_count as usize;
+        let Some(name) = name else {
+            // Postgres allows no unique index on a table that is partitioned by an expression.
+            table.partitioning.forbids_unique_index = true;
+            continue;
+        };
+        if is_hashed_with_others {
+            table.composite_hash_columns.push(name.clone());
+        }
+        table.partitioning.columns.push(name);
+    }
+
+    let sql = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
+    let query = sqlx::query_scalar(&sql).persistent(!tx.is_pooled()).bind(table.oid);
+    table.indexed_columns = query.fetch_all(tx.sql()).await?;
+    Ok(())
+}
+
+/// Returns a query that extends [`RELATION`] with the table's triggers, fingerprint and unique indexes, and
+/// with whether it runs a user's code. This saves round trips. `$4` is the schema of our own tables.
 ///
-/// The fingerprint is thus read before the columns. If the table is altered between the two queries, the first
-/// transaction finds the description outdated.
+/// The fingerprint is read before the columns. If the table is altered between the two queries, the first
+/// transaction therefore notices that the description is outdated, instead of trusting it.
 fn relation_query() -> String {
     let fingerprint = fingerprint::query("ARRAY[found.oid]");
     let relation = RELATION.replace("@partitions", &partitions_of("c.oid"));
@@ -260,24 +370,25 @@ fn relation_query() -> String {
 
 /// Returns the full name that a new table would have, or `None` if the name is taken.
 pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
-    const VACANT: &str = "
+    const SCHEMA_IF_FREE: &str = "
         SELECT COALESCE($1, current_schema()::text)
          WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                             WHERE c.relname = $2::text
                               AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END)";
-    let asked = sqlx::query_scalar(VACANT).persistent(false).bind(&name.schema).bind(&name.table);
-    let schema: Option<String> = asked.fetch_optional(tx.sql()).await?.flatten();
+    let query = sqlx::query_scalar(SCHEMA_IF_FREE).persistent(false).bind(&name.schema).bind(&name.table);
+    let schema: Option<String> = query.fetch_optional(tx.sql()).await?.flatten();
     Ok(schema.map(|schema| TableName { schema: Some(schema), table: name.table.clone() }))
 }
 
 /// Returns the failure for a table that does not exist, with the names of similar ones.
-async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
+async fn missing_table_failure(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
     let row = sqlx::query(SIMILAR).persistent(false).bind(&name.table).fetch_one(tx.sql()).await?;
     let similar: Option<String> = row.try_get(0)?;
-    let path: String = row.try_get(1)?;
+    let search_path: String = row.try_get(1)?;
+
     let searched = match name.schema {
         Some(_) => String::new(),
-        None => format!(" on the search_path ({path})"),
+        None => format!(" on the search_path ({search_path})"),
     };
     let hint = match similar {
         Some(similar) => format!("; there is {similar}: names are compared exactly, including the schema"),
@@ -290,8 +401,8 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
 }
 
 /// Rejects a relation whose rows would not commit and survive a crash together with the offsets, or that our
-/// role cannot write with plain statements.
-fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
+/// role cannot write with plain statements. [`RELATION`] explains the one-letter codes.
+fn check_relation(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
     let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
@@ -315,7 +426,7 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> R
             "has a partition {partition} that is foreign or unlogged: its rows could be lost while the \
              offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it"
         ),
-        _ if !relation.try_get::<bool, _>("reachable")? => {
+        _ if !relation.try_get::<bool, _>("may_use_schema")? => {
             let role: String = relation.try_get("role")?;
             let schema = quote::identifier(&table.schema);
             format!(
@@ -323,31 +434,36 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> R
                 quote::identifier(&role)
             )
         }
-        _ => return refuse_forbidden(table, relation, needs),
+        _ => return check_rules_and_privileges(table, relation, needs),
     };
-    Err(unfit(table, &problem))
+    Err(table_error(table, &problem))
 }
 
-fn unfit(table: &Table, problem: &str) -> SinkError {
+/// Returns a fatal error whose message is the table's name followed by `problem`.
+fn table_error(table: &Table, problem: &str) -> SinkError {
     Failure::fatal(format!("table {} {problem}", oncesink_sql::plan::Table::display(table))).into()
 }
 
 /// Rejects a table that has a rule on one of our operations, because the rule would rewrite it. Otherwise it
 /// reports all missing privileges at once.
-fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
-    let rules: Vec<String> = relation.try_get("rules")?;
+fn check_rules_and_privileges(
+    table: &Table,
+    relation: &PgRow,
+    needs: RequiredOperations,
+) -> Result<(), SinkError> {
+    let rule_events: Vec<String> = relation.try_get("rules")?;
     let role: String = relation.try_get("role")?;
 
     let mut lacking = Vec::new();
-    for (privilege, granted, rule) in needs.each() {
-        if rules.iter().any(|kind| kind == rule) {
+    for Requirement { privilege, granted_column, rule_event } in needs.requirements() {
+        if rule_events.iter().any(|event| Some(event.as_str()) == rule_event) {
             let problem = format!(
                 "has a rule on {privilege}; COPY and ON CONFLICT do not work with rules. Replace it with a \
                  trigger"
             );
-            return Err(unfit(table, &problem));
+            return Err(table_error(table, &problem));
         }
-        if !relation.try_get::<bool, _>(granted)? {
+        if !relation.try_get::<bool, _>(granted_column)? {
             lacking.push(privilege);
         }
     }
@@ -355,61 +471,16 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) 
         return Ok(());
     }
 
-    // Writing may not need SELECT, but the first start does to check for existing rows. Report it now, to
-    // save the operator a second attempt.
+    // Even if writing does not need SELECT, a sink's first start needs it to check for existing rows. Report
+    // it now, to save the operator a second attempt.
     if !lacking.contains(&"SELECT") && !relation.try_get::<bool, _>("may_select")? {
         lacking.push("SELECT");
     }
 
     let privileges = lacking.join(", ");
     let role_sql = quote::identifier(&role);
-    Err(unfit(
+    Err(table_error(
         table,
         &format!("does not let role {role} write. GRANT {privileges} ON {} TO {role_sql}", table.sql()),
     ))
-}
-
-fn add_column(
-    table: &mut Table,
-    row: &PgRow,
-    types: &TypeCatalog,
-    filled_by_trigger: bool,
-) -> Result<(), sqlx::Error> {
-    let generated: String = row.try_get("generated")?;
-    let identity: String = row.try_get("identity")?;
-    let type_oid: Oid = row.try_get("type_oid")?;
-    let column_type = types.resolve(type_oid.0, row.try_get("modifier")?);
-    let takes = match &column_type {
-        _ if !generated.is_empty() => AcceptedValueKind::Generated,
-        Some(column_type) => value::takes(column_type),
-        None => AcceptedValueKind::Unsupported,
-    };
-    let not_null = row.try_get::<bool, _>("not_null")? && !filled_by_trigger;
-    let name: String = row.try_get("name")?;
-
-    if row.try_get("loose")? {
-        table.nondeterministic.push(name.clone());
-    }
-    if row.try_get("readable")? && row.try_get("insertable")? {
-        table.copyable.push(table.columns.len());
-    }
-    table.collations.push(row.try_get("own_collation")?);
-    table.overriding |= identity == "a";
-    table.omissions.push(Omission::from_row(row)?);
-    table.types.push(column_type);
-
-    table.columns.push(Column {
-        name,
-        type_name: row.try_get("type_name")?,
-        takes,
-        not_null,
-        required: row.try_get("needs_value")?
-            && !filled_by_trigger
-            && generated.is_empty()
-            && !row.try_get::<bool, _>("filled")?,
-        insert_only: identity == "a",
-        insertable: row.try_get("insertable")?,
-        updatable: row.try_get("updatable")?,
-    });
-    Ok(())
 }

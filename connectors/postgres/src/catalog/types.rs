@@ -66,6 +66,11 @@ pub(crate) struct TextCast {
 }
 
 impl ColumnType {
+    /// Returns whether this is an array whose elements have a user-defined type.
+    pub(super) fn has_user_defined_element(&self) -> bool {
+        self.element.is_some_and(|oid| oid >= FIRST_USER_OID)
+    }
+
     /// Returns the SQL name of the type that a value has once the server has parsed it.
     pub(crate) fn stored_sql(&self) -> &str {
         self.cast.as_ref().map_or(&self.sql, |cast| &cast.sql)
@@ -103,7 +108,7 @@ struct TypeEntry {
 }
 
 /// The first OID that is assigned to user-defined objects (`FirstNormalObjectId`).
-pub(super) const FIRST_USER_OID: u32 = 16_384;
+const FIRST_USER_OID: u32 = 16_384;
 
 impl TypeEntry {
     /// Returns the SQL name of the type. A user-defined type can be replaced by another with the same name.

@@ -1,8 +1,9 @@
-//! Chooses the statements that write a run, which is a sequence of rows of one step that have the same columns.
+//! Chooses the statements that write a run. A *step* applies one operation, such as an insert, to rows of one
+//! table. A *run* is a sequence of a step's rows that set the same columns.
 //!
-//! [`for_run`] decides whether the whole run can be written at once. Many plain inserts then use binary COPY, and
-//! all other rows are passed as parameters. Otherwise the rows are written one at a time, in a PL/pgSQL block
-//! whose statements come from [`single_row`].
+//! [`for_run`] decides whether the whole run can be written at once. Many plain inserts then use binary COPY,
+//! and all other rows are passed as parameters. Otherwise the rows are written one at a time, in a PL/pgSQL
+//! block whose statements come from [`single_row`].
 //!
 //! Invariants: SQL text contains only quoted table, column and type names, parameter numbers, OIDs and the
 //! expressions from the configuration and the catalog. Existing rows are updated in place and never deleted
@@ -22,6 +23,7 @@ pub(crate) use array::{RowSource, append_cell};
 use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
 
+use crate::catalog::SequenceColumn;
 use crate::sink::{Run, TableChanges};
 
 /// The maximum number of parameters in one statement. The protocol counts them in 16 bits.
@@ -39,7 +41,7 @@ pub(crate) enum WriteStatement {
     /// A query that takes a list of keys, and returns the positions of those that have a row. `sources` pairs
     /// each position with the records that are bad if its row is missing.
     Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)> },
-    /// A query that only parses the values of a column.
+    /// A query that only parses the values of a column, to find out whether the server accepts them.
     Parse { column: usize, query: BoundStatement },
 }
 
@@ -108,7 +110,8 @@ fn must_keep_order(run: &Run<'_>) -> bool {
     run.step.is_ordered && run.rows.len() > 1
 }
 
-/// Returns whether each row needs its own INSERT, because of the table's triggers or because it sets no column.
+/// Returns whether each row needs its own INSERT. That is so if the rows set no column, or if an AFTER
+/// trigger would otherwise see later rows. Rows that may refer to each other stay together despite a trigger.
 fn inserts_need_single_rows(run: &Run<'_>) -> bool {
     let TableChanges { table, mode, changes, .. } = run.step.table_changes;
     let is_needed_by_triggers = must_keep_order(run)
@@ -118,9 +121,10 @@ fn inserts_need_single_rows(run: &Run<'_>) -> bool {
     is_needed_by_triggers || changes.merge().stored_columns(&run.columns).is_empty()
 }
 
-/// Returns whether one statement for all rows could not tell the planner which child tables to skip. That needs
-/// the keys as arrays. Single rows are then better, provided that our role may run a block.
-fn lacks_key_filter(run: &Run<'_>) -> bool {
+/// Returns whether a statement for all rows would have to search every child table. The planner skips a child
+/// only if the keys are passed as arrays, which not all column types allow. Single rows are then faster,
+/// provided that our role may run the PL/pgSQL block for them.
+fn children_need_single_rows(run: &Run<'_>) -> bool {
     let table = &*run.step.table_changes.table;
     table.has_children && !RowSource::uses_arrays(table, &run.columns) && !table.lacks_plpgsql
 }
@@ -128,30 +132,36 @@ fn lacks_key_filter(run: &Run<'_>) -> bool {
 /// Returns the statements that delete all rows of a run, or `None` if they must be deleted one at a time.
 fn deletes(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let table = &*run.step.table_changes.table;
+
+    // Rows that refer to each other are deleted together, unless a trigger could observe their order.
     if is_self_referential(run) && !table.triggers_see_deleted_rows() {
         return Some(by_key::deletes(run));
     }
 
-    // The planner chooses the order in which a join changes its rows.
-    if must_keep_order(run) || lacks_key_filter(run) {
+    // A statement for several rows is a join, which changes them in an order that the planner chooses.
+    if must_keep_order(run) || children_need_single_rows(run) {
         return None;
     }
     Some(by_key::deletes(run))
 }
 
-/// Returns the statements that find the missing rows of a run and update the others, or `None` if the rows must be
-/// updated one at a time.
+/// Returns the statements that find the missing rows of a run and update the others, or `None` if the rows
+/// must be updated one at a time.
 fn updates(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    // The planner chooses the order in which a join changes its rows.
-    if (must_keep_order(run) && !prefers_joined_update(run)) || lacks_key_filter(run) {
+    // A statement for several rows is a join, which changes them in an order that the planner chooses.
+    if (must_keep_order(run) && !prefers_joined_update(run)) || children_need_single_rows(run) {
         return None;
     }
     Some(by_key::probes(run).into_iter().chain(by_key::updates(run)).collect())
 }
 
-/// Returns whether ordered updates of a partitioned table should be one statement, because their order cannot
-/// matter. A generated ID, for example, needs only the order of inserts. For a single row, the planner sees
-/// the value of the partition column, and chooses that column's index if the statistics lack the value.
+/// Returns whether the updates of a partitioned table should be one join, although their step is ordered.
+///
+/// That is safe if nothing can observe the order of the updates. For example, a step may be ordered only so
+/// that its inserts get their IDs in order.
+///
+/// It is also faster. In a single-row UPDATE, the planner sees the value of the partition column. If the
+/// statistics lack that value, it searches that column's index instead of the key's, and reads many rows.
 fn prefers_joined_update(run: &Run<'_>) -> bool {
     let table_changes = run.step.table_changes;
     let table = &*table_changes.table;
@@ -162,17 +172,16 @@ fn prefers_joined_update(run: &Run<'_>) -> bool {
         && !lookup::order_of_updates_matters(run, &stored)
 }
 
-/// Returns statements with the effect of the server's own insert or upsert, or `None` if only single rows will do.
+/// Returns the statements that insert or upsert all rows of a run, or `None` if the rows must be written one
+/// at a time.
 ///
 /// ON CONFLICT draws a number from each sequence even if the row exists, which could use the sequence up. The
-/// statements therefore avoid that if they can.
+/// statements therefore *spare* the sequences if they can, so that only new rows draw numbers.
 fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let table_changes = run.step.table_changes;
     let table = &*table_changes.table;
-    let sequences = lookup::sequences_to_spare(
-        table_changes,
-        &table_changes.changes.merge().stored_columns(&run.columns),
-    );
+    let stored = table_changes.changes.merge().stored_columns(&run.columns);
+    let sequences = lookup::sequences_to_spare(table_changes, &stored);
     if sequences.is_empty() {
         return Some(insert::from_parameters(run));
     }
@@ -188,9 +197,10 @@ fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         return Some(statements);
     }
 
-    // Single rows are slow, so they are used only to spare a sequence that can run out.
-    let single_rows_help = sequences
-        .iter()
-        .any(|sequence| sequence.can_run_out && (may_update || (sequence.may_copy && !table.lacks_plpgsql)));
+    // A single row spares a sequence in the same two ways: by an update, or by reusing its stored ID.
+    let can_be_spared = |sequence: &SequenceColumn| may_update || (sequence.may_copy && !table.lacks_plpgsql);
+
+    // Single rows are slow, so they are used only for a sequence that can run out.
+    let single_rows_help = sequences.iter().any(|sequence| sequence.can_run_out && can_be_spared(sequence));
     if single_rows_help { None } else { Some(insert::from_parameters(run)) }
 }

@@ -65,7 +65,7 @@ pub(super) async fn problem(control: &mut ControlTransaction) -> Result<Option<S
 }
 
 pub(super) async fn migration_text(store: &Postgres) -> Result<String, Failure> {
-    let names = store.resolved().await?;
+    let names = store.resolve_table_names().await?;
     let servers = url::servers(&store.config, store.group())?;
     let role = servers.first().map(|server| server.get_username()).unwrap_or_default();
     Ok(format!("{}\n{};\n", SQL.table.text(&DIALECT, &names), grant(&names, PRIVILEGES, role)))

@@ -1,6 +1,12 @@
 //! The Postgres store. It keeps offsets and claims, and provides the transaction that covers both rows and
 //! offsets.
 //!
+//! A *control transaction* works only on oncesink's own tables, for example to claim a partition. It writes
+//! no rows of a sink.
+//!
+//! A session is *direct* if its connection keeps one server session, and *pooled* if it goes through a
+//! transaction pooler such as PgBouncer. The store switches to pooled mode when it detects a pooler.
+//!
 //! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
 //! connection.
 
@@ -90,22 +96,33 @@ pub use self::storage::storage_of;
 #[doc(hidden)]
 pub use crate::released::store::*;
 
+/// The SQLSTATE for a prepared statement that does not exist.
+const NO_SUCH_PREPARED_STATEMENT: &str = "26000";
+
 /// Stores the offsets of one consumer group in a Postgres database.
 pub struct Postgres {
     config: PostgresConfig,
+    /// The settings for direct sessions.
     settings: SessionSettings,
     /// The settings for pooled sessions. They are present once a pooler is declared or detected.
     pooled_settings: OnceLock<SessionSettings>,
+    /// The configured name of the offsets table, which may lack a schema.
     table: OffsetsTableName,
+    /// The qualified names of oncesink's own tables, once a session has determined their schema.
     names: OnceLock<Arc<OwnTableNames>>,
+    /// Which of the URL's hosts is the primary.
     primary: CurrentPrimary,
     group: Arc<str>,
-    who: Arc<str>,
+    /// See [`Self::acting_as`].
+    event_author: Arc<str>,
+    /// See [`Self::with_replica_mode`].
     is_replica: bool,
     pool: PoolMember<PostgresDriver>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
+    /// See [`Self::sessions_ended`].
     sessions_ended: AtomicU64,
+    /// The cached summaries that `status` and `monitor` show.
     summaries: offsets::Summaries,
 }
 
@@ -153,7 +170,7 @@ impl Postgres {
             names: OnceLock::new(),
             primary: CurrentPrimary::default(),
             group: group.into(),
-            who: names::application_name(group).into(),
+            event_author: names::application_name(group).into(),
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
             has_user_queries: Arc::default(),
@@ -179,8 +196,8 @@ impl Postgres {
 
     /// Sets the name that is recorded as the author of events in `oncesink_events`.
     #[must_use]
-    pub fn acting_as(mut self, who: &str) -> Self {
-        self.who = who.into();
+    pub fn acting_as(mut self, author: &str) -> Self {
+        self.event_author = author.into();
         self
     }
 
@@ -196,7 +213,8 @@ impl Postgres {
         self
     }
 
-    /// Returns the number of frozen sessions that this store has terminated.
+    /// Returns the number of frozen sessions that this store has terminated. A session is frozen if its
+    /// process has stalled while it holds the lock on an offset row.
     pub fn sessions_ended(&self) -> u64 {
         self.sessions_ended.load(Ordering::Relaxed)
     }
@@ -207,17 +225,18 @@ impl Postgres {
     /// # Errors
     /// Fails like [`Store::connect`].
     pub async fn offsets_table(&self) -> Result<String, Failure> {
-        Ok(self.resolved().await?.display())
+        Ok(self.resolve_table_names().await?.display())
     }
 
     /// Returns the names of oncesink's tables. This needs a connection only if no schema is configured.
-    async fn resolved(&self) -> Result<Arc<OwnTableNames>, Failure> {
+    async fn resolve_table_names(&self) -> Result<Arc<OwnTableNames>, Failure> {
         if let Some(names) = self.names.get() {
             return Ok(Arc::clone(names));
         }
         if let Some(schema) = &self.table.schema {
             return Ok(Arc::new(OwnTableNames::new(&DIALECT, schema, &self.table.table)));
         }
+
         let session = self.session(Purpose::Control).await?;
         let names = Arc::clone(&session.names);
         session.close().await;
@@ -237,40 +256,46 @@ impl Postgres {
         bookkeeping::same_group(&self.group, group)
     }
 
-    /// Returns whether a session is on the current primary, and in the current mode.
+    /// Returns whether a session is still usable: it is on the current primary, and it is pooled exactly if
+    /// the store is. `server` is the index of its host in the URL.
     fn is_current(&self, server: usize, id: SessionId) -> bool {
         self.primary.is(server) && id.is_pooled() == self.is_pooled()
     }
 
-    /// Calls `begin` with the statements that `start` returns for the session's mode. If a direct session
-    /// turns out to be shared, the store switches to pooled mode.
-    async fn begin_on<T, Beginning>(
+    /// Begins a transaction of any kind. `begin_sql` builds the BEGIN statement from the direct or the pooled
+    /// settings, and `open_transaction` sends it.
+    ///
+    /// Each direct session has prepared a marker statement, which every BEGIN executes. If the marker is
+    /// missing, a pooler has swapped the server session, and the store switches to pooled mode.
+    async fn begin_on<T, Opening>(
         &self,
         session: Session,
-        start: impl Fn(&SessionSettings) -> String,
-        begin: impl Fn(Session, String) -> Beginning,
+        begin_sql: impl Fn(&SessionSettings) -> String,
+        open_transaction: impl Fn(Session, String) -> Opening,
     ) -> Result<T, Failure>
     where
-        Beginning: Future<Output = Result<T, Failure>>,
+        Opening: Future<Output = Result<T, Failure>>,
     {
-        const SHARED: &str =
+        const POOLER_DETECTED: &str =
             "a pooler has replaced or reset the database session, so oncesink switches to pooled mode";
+
         if session.id.is_pooled() {
-            return begin(session, start(self.enter_pooled_mode()?)).await;
+            return open_transaction(session, begin_sql(self.enter_pooled_mode()?)).await;
         }
 
-        let was_used = session.was_used;
+        let was_used_by_sink = session.was_used;
         let purpose = session.connection.purpose();
-        match begin(session, start(&self.settings)).await {
-            // The statement that marks the session does not exist.
-            Err(failure) if failure.sql_state.as_deref() == Some("26000") => {
-                let settings = self.enter_pooled_mode()?;
-                if was_used {
-                    // The connector must be opened again, because it may rely on temporary tables.
-                    return Err(Failure::new(Class::Transient, SHARED));
+        match open_transaction(session, begin_sql(&self.settings)).await {
+            Err(failure) if failure.sql_state.as_deref() == Some(NO_SUCH_PREPARED_STATEMENT) => {
+                let pooled_settings = self.enter_pooled_mode()?;
+                if was_used_by_sink {
+                    // The sink may rely on temporary tables in the lost session. This failure makes the
+                    // writer open the sink again.
+                    return Err(Failure::new(Class::Transient, POOLER_DETECTED));
                 }
-                tracing::info!("{SHARED}");
-                begin(self.session(purpose).await?, start(settings)).await
+
+                tracing::info!("{POOLER_DETECTED}");
+                open_transaction(self.session(purpose).await?, begin_sql(pooled_settings)).await
             }
             other => other,
         }
@@ -283,12 +308,19 @@ impl Postgres {
         statements: Statements,
         guard: Guard,
     ) -> Result<Tx, Failure> {
-        let is_own = statements == Statements::Known && !self.has_user_queries.load(Ordering::Relaxed);
-        let start = if is_own { SessionSettings::begin_own_rows } else { SessionSettings::begin_rows };
-        let begin = |session, settings| tx::begin_rows(session, settings, guard.clone());
+        // JIT compilation can take seconds for one of our statements that runs in a millisecond, so we turn
+        // it off. That would also affect a user's queries, so those keep the server's setting.
+        let runs_only_our_statements =
+            statements == Statements::Known && !self.has_user_queries.load(Ordering::Relaxed);
+        let begin_sql = if runs_only_our_statements {
+            SessionSettings::begin_rows_without_jit
+        } else {
+            SessionSettings::begin_rows
+        };
+        let open_transaction = |session, sql| tx::begin_rows(session, sql, guard.clone());
 
-        let mut tx = self.begin_on(session, start, begin).await?;
-        tx.is_jit_disabled = is_own;
+        let mut tx = self.begin_on(session, begin_sql, open_transaction).await?;
+        tx.is_jit_disabled = runs_only_our_statements;
         tx.needs_guard = statements == Statements::Foreign;
         tx.session.expect_statements(statements);
         Ok(tx)
@@ -336,17 +368,18 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn verify(&self) -> Result<String, Failure> {
-            let found = self.preflight().await?;
-            if found.problems.is_empty() {
-                if self.is_pooled() && !self.config.pooler {
-                    tracing::info!("detected a pooler in front of the database; working in pooled mode");
-                }
-                for warning in self.advice().await?.warnings {
-                    tracing::warn!("{warning}");
-                }
-                return Ok(found.offsets);
+            let report = self.preflight().await?;
+            if !report.problems.is_empty() {
+                return Err(Failure::fatal(report.problems.join("\n")));
             }
-            Err(Failure::fatal(found.problems.join("\n")))
+
+            if self.is_pooled() && !self.config.pooler {
+                tracing::info!("detected a pooler in front of the database; working in pooled mode");
+            }
+            for warning in self.advice().await?.warnings {
+                tracing::warn!("{warning}");
+            }
+            Ok(report.offsets)
         }
 
         fn session_id(session: &Session) -> SessionId {
@@ -384,7 +417,10 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn rested(&self, mut session: Session) -> Option<Session> {
-            (self.is_current(session.server, session.id) && session.connection.resume()).then_some(session)
+            // While the session was idle, the primary may have changed, or the pool may have taken its
+            // connection.
+            let is_usable = self.is_current(session.server, session.id) && session.connection.resume();
+            is_usable.then_some(session)
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
@@ -396,13 +432,14 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
+            // The sink has promised not to commit, so it needs no guard against that.
             self.begin_rows(session, statements, Guard::default()).await
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
-            let begin = |session, settings| tx::begin_rows(session, settings, Guard::for_custom_code());
+            let open_transaction = |session, sql| tx::begin_rows(session, sql, Guard::for_custom_code());
 
-            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, begin).await?;
+            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, open_transaction).await?;
             tx.is_serializable = true;
             tx.session.expect_statements(Statements::Foreign);
             Ok(tx)

@@ -84,7 +84,7 @@ impl OutboxStore for Postgres {
 
     async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure> {
         // Deleting an event may fire a trigger, and the relay would not notice a new one.
-        tx.keep_private();
+        tx.stop_sharing_sessions();
 
         let name = DIALECT.qualified(schema, table);
         let columns = unnamed::query(COLUMNS).bind(&name).fetch_all(tx.sql()).await?;

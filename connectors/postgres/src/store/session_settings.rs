@@ -96,7 +96,7 @@ impl SessionSettings {
     }
 
     /// Does the same as [`Self::begin_rows`] for a transaction that runs only our own statements.
-    pub(super) fn begin_own_rows(&self) -> String {
+    pub(super) fn begin_rows_without_jit(&self) -> String {
         format!("{}; {DISABLE_JIT}", self.begin_rows())
     }
 

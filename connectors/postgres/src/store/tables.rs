@@ -57,7 +57,7 @@ impl Postgres {
     /// # Errors
     /// Fails if it must connect and cannot.
     pub async fn print(&self) -> Result<String, Failure> {
-        let names = self.resolved().await?;
+        let names = self.resolve_table_names().await?;
         let mut text =
             format!("BEGIN;\n\n{}", offsets::migration_text::<ControlTransaction>(&names, MIGRATIONS));
         let servers = url::servers(&self.config, self.group())?;
@@ -88,7 +88,7 @@ impl SqlStore for Postgres {
     }
 
     fn who(&self) -> &str {
-        &self.who
+        &self.event_author
     }
 
     async fn begin_read(&self) -> Result<ControlTransaction, Failure> {

@@ -1,6 +1,9 @@
 //! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit. It wraps
 //! the connection and offers a connector no way to commit.
 //!
+//! [`advance`] moves the stored offsets. [`guard`] checks before the commit that the connector's statements
+//! have neither failed nor ended the transaction.
+//!
 //! Invariants: the driver sees this transaction as the outermost, so one that a connector begins becomes a
 //! savepoint. COMMIT is sent once, only by [`commit`], and only after the guard has passed.
 
@@ -26,15 +29,20 @@ use super::session_settings::DISABLE_JIT;
 
 type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
-/// How long the check after a failed call may wait behind a statement that the call has abandoned.
-const CHECK_MAX: Duration = Duration::from_secs(2);
+/// The time limit for checking the transaction after custom code has failed. The code may have left a
+/// statement running, for which the check would have to wait.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+
+const NESTED_TRANSACTION_LEFT_OPEN: &str =
+    "the connector left a transaction of its own open inside the sink's transaction";
 
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
 pub struct Tx {
     pub(super) session: Session,
-    /// Whether a statement may have failed, ended the transaction or deferred a check. Every use of the
-    /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
+    /// Whether [`guard`] must ask the server, because a statement may have failed, ended the transaction or
+    /// deferred a constraint check. [`Self::sql`] always sets this. Code that knows all effects of its
+    /// statements may restore the earlier value, which saves that round trip.
     pub(crate) needs_guard: bool,
     pub(super) guard: Guard,
     pub(super) is_serializable: bool,
@@ -62,12 +70,13 @@ impl Tx {
         self.session.id
     }
 
-    /// Keeps the store's sessions from other sinks, because a user's code may run in them.
-    pub(crate) fn keep_private(&self) {
+    /// Stops sharing the store's sessions with other sinks, because a user's code may leave state in them.
+    pub(crate) fn stop_sharing_sessions(&self) {
         self.session.connection.restrict(SessionSharing::Sink);
     }
 
-    /// Leaves the server's JIT setting in place in the store's later transactions.
+    /// Notes that a table may run a user's queries, as in a trigger. The store's later transactions then keep
+    /// the server's JIT setting, instead of turning JIT compilation off.
     pub(crate) fn expect_user_queries(&self) {
         self.session.has_user_queries.store(true, Ordering::Relaxed);
     }
@@ -86,10 +95,13 @@ impl Tx {
         self.session.is_replica
     }
 
+    /// Returns the names of oncesink's own tables.
     pub(crate) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.session.names)
     }
 
+    /// Returns how many transactions the driver considers open. It is 1 for ours alone, 0 if ours has ended,
+    /// and more if a nested one is open.
     fn depth(&self) -> usize {
         SqlxTransactionManager::get_transaction_depth(&self.session.connection)
     }
@@ -105,7 +117,7 @@ impl TransactionProbe for Tx {
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
         let checking = self.guard.check_after_call(&mut self.session, error);
         match error {
-            Some(_) => tokio::time::timeout(CHECK_MAX, checking).await.unwrap_or(Ok(())),
+            Some(_) => tokio::time::timeout(CHECK_TIMEOUT, checking).await.unwrap_or(Ok(())),
             None => checking.await,
         }
     }
@@ -118,49 +130,56 @@ impl ScriptConnection for Session {
         Ok(())
     }
 
-    /// If a nested `begin()` fails or is cancelled, sqlx rolls back the transaction around it.
+    /// Returns whether our transaction is still open. sqlx rolls it back if a nested `begin()` fails or is
+    /// cancelled.
     fn is_open(&mut self) -> bool {
         SqlxTransactionManager::get_transaction_depth(&self.connection) > 0
     }
 }
 
-/// Deallocates the statements that other clients of a pool have left under the names that the driver will
-/// use. Those clients cannot rely on them, because they may get another session at any time.
+/// Deallocates the prepared statements that other clients of a pooler have left in the session. sqlx names
+/// its statements alike on every connection, so theirs would clash with ours. Those clients cannot rely on
+/// them anyway, because they may get another session at any time.
 const FREE_STATEMENT_NAMES: &str = "; DO $$ DECLARE taken text; BEGIN
     FOR taken IN SELECT name FROM pg_catalog.pg_prepared_statements WHERE starts_with(name, 'sqlx_s_') LOOP
         EXECUTE format('DEALLOCATE %I', taken);
     END LOOP; END $$";
 
-/// Begins the transaction in one round trip. It applies the session settings.
-pub(super) async fn begin(session: Session, settings: String) -> Result<Tx, Failure> {
-    begin_with(session, settings, Guard::default()).await
+/// Begins a transaction whose statements cannot end it. `begin_sql` is BEGIN with the session settings.
+pub(super) async fn begin(session: Session, begin_sql: String) -> Result<Tx, Failure> {
+    begin_with_guard(session, begin_sql, Guard::default()).await
 }
 
-async fn begin_with(mut session: Session, settings: String, guard: Guard) -> Result<Tx, Failure> {
+/// Begins the transaction and sets up its guard, in one round trip.
+async fn begin_with_guard(mut session: Session, begin_sql: String, guard: Guard) -> Result<Tx, Failure> {
+    // This SQL proves that a direct session is still ours, or lets us find a pooled one on the server.
+    let identify_session = session.id.mark();
     let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
-    let begin = format!("{settings}{}{free_names}; {}", session.id.mark(), guard.start());
+    let script = format!("{begin_sql}{identify_session}{free_names}; {}", guard.start());
+
     session.was_used = true;
-    SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
+    SqlxTransactionManager::begin(&mut session.connection, Some(script.into()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
+
     Ok(Tx {
         session,
         needs_guard: true,
         guard,
         is_serializable: false,
         is_jit_disabled: false,
-        begin_text: settings,
+        begin_text: begin_sql,
     })
 }
 
 /// Begins a transaction that writes a sink's rows, in replica mode if the store has it.
-pub(super) async fn begin_rows(session: Session, settings: String, guard: Guard) -> Result<Tx, Failure> {
-    let settings = settings + session.replica_setting();
-    begin_with(session, settings, guard).await
+pub(super) async fn begin_rows(session: Session, begin_sql: String, guard: Guard) -> Result<Tx, Failure> {
+    let begin_sql = begin_sql + session.replica_setting();
+    begin_with_guard(session, begin_sql, guard).await
 }
 
-/// Returns the statement that advances all offsets. A row is updated only if it has our fence and the expected
-/// offset, and is not paused. `returned` is the select list for the updated rows `o`.
+/// Returns the statement that advances all offsets. A row is updated only if it has the epoch and the token
+/// of our claim, has the expected offset, and is not paused. `returned` is the RETURNING list.
 pub(super) fn advance_statement(table: &str, returned: &str) -> String {
     format!(
         "UPDATE {table} AS o
@@ -181,12 +200,13 @@ pub(super) fn advance_statement(table: &str, returned: &str) -> String {
     )
 }
 
-/// Advances all offsets in one statement.
+/// Advances all offsets in one statement, and returns for each step whether its offset was advanced.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-    let needed_guard = tx.needs_guard;
+    let needed_guard_before = tx.needs_guard;
+
     let statement = advance_statement(&tx.names().offsets, "o.topic, o.partition_id");
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
-    let moved = sqlx::query(&statement)
+    let updated_rows = sqlx::query(&statement)
         .persistent(!tx.is_pooled())
         .bind(group)
         .bind(&places.topics)
@@ -200,33 +220,33 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         .fetch_all(tx.sql())
         .await
         .map_err(|error| Failure::from(error).context("advance"))?;
-    tx.needs_guard = needed_guard;
-    let mut matched = by_partition(&moved, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
-    Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
+
+    // This statement is ours and has succeeded, so it does not make the guard necessary.
+    tx.needs_guard = needed_guard_before;
+
+    // Only the topic and the partition matter, so the map has no values.
+    let mut advanced = by_partition(&updated_rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
+    Ok(steps.iter().map(|step| advanced.remove(&step.place).is_some()).collect())
 }
 
-/// Converts `w.milliseconds` to a `timestamptz`. Postgres multiplies an interval in floating point, so a single
-/// product would not be exact for distant years.
+/// Converts `w.milliseconds` to a `timestamptz`. Seconds and milliseconds are added separately, because
+/// Postgres multiplies an interval in floating point. A single product would not be exact for distant years.
 pub(super) const RECORD_TIMESTAMP: &str = "TIMESTAMPTZ 'epoch' + w.milliseconds / 1000 * INTERVAL '1 second' \
                                            + w.milliseconds % 1000 * INTERVAL '1 millisecond'";
 
-/// Returns a record's timestamp if it is between 4713 BC, where `timestamptz` begins, and the last days of the
+/// Returns a record's timestamp if it is between 4713 BC, where `timestamptz` begins, and the end of the
 /// year 9999, where `jiff::Timestamp` ends. Producers can write any number, and that must not prevent an
 /// offset from advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<i64> {
     (-210_866_803_200_000..253_402_207_200_000).contains(&milliseconds).then_some(milliseconds)
 }
 
-/// See [`Guard::check`].
+/// Checks that the transaction is still ours and can be committed. See [`Guard::check`].
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     match tx.depth() {
         0 => return Err(tx.guard.ended()),
         1 => {}
-        _ => {
-            return Err(Failure::fatal(
-                "the connector left a transaction of its own open inside the sink's transaction",
-            ));
-        }
+        _ => return Err(Failure::fatal(NESTED_TRANSACTION_LEFT_OPEN)),
     }
     if !tx.needs_guard {
         return Ok(());
@@ -236,18 +256,18 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     Ok(tx.session.clear_statements().await?)
 }
 
-/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
-/// in doubt.
+/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. After any other
+/// failure, the outcome is in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     if tx.depth() != 1 {
-        let failure =
-            Failure::fatal("the connector left a transaction of its own open inside the sink's transaction");
-        return Err(CommitFailure::InDoubt(failure));
+        return Err(CommitFailure::InDoubt(Failure::fatal(NESTED_TRANSACTION_LEFT_OPEN)));
     }
+
     tx.guard.allow_commit(&mut tx.session).await.map_err(CommitFailure::RolledBack)?;
     if let Err(error) = tx.session.clear_statements().await {
         return Err(CommitFailure::RolledBack(Failure::from(error).context("commit")));
     }
+
     match SqlxTransactionManager::commit(tx.sql()).await {
         Ok(()) => Ok(tx.session),
         Err(error) => Err(commit_failure(error.into())),
@@ -265,7 +285,8 @@ pub(super) fn commit_failure(failure: Failure) -> CommitFailure {
     }
 }
 
-/// Returns whether a SQLSTATE in the reply to COMMIT proves that the server rolled back.
+/// Returns whether a SQLSTATE in the reply to COMMIT proves that the server rolled back. These are a
+/// constraint violation (class 23), a serialization failure, a deadlock, and an exception from a trigger.
 fn is_rollback(state: &str) -> bool {
     state.starts_with("23") || matches!(state, "40001" | "40P01" | "P0001")
 }
@@ -276,8 +297,10 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     if tx.depth() != 1 {
         return None;
     }
+
     tx.session.clear_statements().await.ok()?;
     SqlxTransactionManager::rollback(tx.sql()).await.ok()?;
+
     let nonce = Uuid::new_v4();
     let row = tx.sql().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
     let answer: String = row.try_get(0).ok()?;
