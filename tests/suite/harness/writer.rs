@@ -80,10 +80,7 @@ impl Writer {
         let url = settings.url;
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
-            // Some tests hold a lock until they see that the writer waits for it.
-            let mut config = mysql_config(url);
-            config.timeouts.lock = Duration::from_secs(20);
-            let store = Mysql::new(config, &group).unwrap();
+            let store = Mysql::new(mysql_config(url), &group).unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
@@ -267,14 +264,14 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Connector for Claimed<S, K> {
             gate: Arc::default(),
             policy: OnBadRecord::DeadLetter,
             inbox: None,
-            reread,
+            must_reopen_sink: reread,
             call_max: Duration::from_secs(300),
-            next_number: 0,
+            next_sink_number: 0,
             sink: None,
             took: PhaseDurations::default(),
         };
-        let (_, connection, outcome) = attempt.run(self.connection.take()).await;
-        self.connection = connection;
-        outcome
+        let ended = attempt.run(self.connection.take()).await;
+        self.connection = ended.connection;
+        ended.outcome
     }
 }

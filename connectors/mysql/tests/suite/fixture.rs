@@ -134,10 +134,11 @@ async fn begin(store: &Mysql) -> Tx {
     store.begin(store.connect().await.unwrap(), oncesink::Statements::Known).await.unwrap()
 }
 
-/// On a busy machine, connecting or encoding a large batch can outlast the default timeouts.
+/// On a busy machine, connecting, another writer or the encoding of a batch can outlast the default timeouts.
 fn store(url: &str) -> Mysql {
     let mut config = MysqlConfig::new(url);
     config.timeouts.connect = std::time::Duration::from_secs(120);
+    config.timeouts.lock = std::time::Duration::from_secs(120);
     config.timeouts.idle = std::time::Duration::from_secs(120);
     Mysql::new(config, "sink-tests").unwrap()
 }

@@ -133,10 +133,11 @@ impl Fixture {
     }
 }
 
-/// On a busy machine, connecting or encoding a large batch can outlast the default timeouts.
+/// On a busy machine, connecting, another writer or the encoding of a batch can outlast the default timeouts.
 fn store(url: &str) -> Postgres {
     let mut config = PostgresConfig::new(url);
     config.timeouts.connect = std::time::Duration::from_secs(120);
+    config.timeouts.lock = std::time::Duration::from_secs(120);
     config.timeouts.idle_in_transaction = std::time::Duration::from_secs(120);
     Postgres::new(config, "sink-tests").unwrap()
 }

@@ -162,8 +162,9 @@ impl Table {
         let daily_rows = self.insert(1..=20_000, "(id - 1) / 1000");
         let unique_rows_and_import = self.insert(10_001..=20_000, "least(id, 19001)");
         let import = self.insert(10_001..=20_000, "1");
-        // A hash can send these rows to an empty partition, so they must make a large one by themselves. Postgres
-        // 18 charges only one search for an index of up to three pages, however many values it is given.
+        // A hash can send these rows to an empty partition, so they must make a large one by themselves.
+        // Postgres 18 charges only one search for an index of up to three pages, however many values it is
+        // given.
         let second_import = self.insert(20_001..=26_000, "20001");
 
         let mut states = vec![

@@ -365,6 +365,7 @@ async fn rows_are_locked_in_the_order_of_their_keys_on_mysql() {
     let mut descending = batch(&[5, 4, 3, 2, 1].map(|id| format!(r#"{{"id":{id},"a":1}}"#)));
     descending.set_encoded(sink.encode(&descending).unwrap());
     let mut tx = fixture.begin().await;
+    tx.sql().execute("SET SESSION innodb_lock_wait_timeout = 1").await.unwrap();
     let failure = failure(sink.write(&mut tx, &descending).await.unwrap_err());
     assert!(failure.message.contains("error 1205"), "{failure}");
     assert_eq!(fixture.rows("SELECT id FROM t ORDER BY id FOR UPDATE SKIP LOCKED").await, ["4", "5"]);

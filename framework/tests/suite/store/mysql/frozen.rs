@@ -35,7 +35,7 @@ async fn claim_terminates_a_frozen_session_of_its_group() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("frozen_own", 1).await;
         let frozen = fixture.store();
-        let claimer = fixture.store();
+        let claimer = fixture.impatient_store();
         let mut tx = fixture.begin_and_advance(&frozen, statements).await;
         tx.sql().execute("INSERT INTO items VALUES (10), (11)").await.unwrap();
 
@@ -62,7 +62,7 @@ async fn server_timeout_releases_the_locks_of_a_frozen_client() {
         let fixture = StoreFixture::with_rows("frozen_pin", 1).await;
         let proxy = Proxy::start(fixture.schema.url());
         let frozen = store_with_idle(&fixture, proxy.url(), 3);
-        let claimer = fixture.store();
+        let claimer = fixture.impatient_store();
         let fence = fixture.claim(&fixture.store(), 0).await.fence;
         let mut tx = frozen.begin(frozen.connect().await.unwrap(), Statements::Known).await.unwrap();
         frozen.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap();
@@ -86,7 +86,7 @@ async fn server_timeout_releases_the_locks_of_a_frozen_client() {
 #[tokio::test]
 async fn session_abandoned_during_a_statement_is_terminated_by_id() {
     let fixture = StoreFixture::registered("frozen_abandoned", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
 
     let session = store.connect().await.unwrap();
     let id = Mysql::session_id(&session);
@@ -115,7 +115,7 @@ async fn session_abandoned_during_a_statement_is_terminated_by_id() {
 async fn claim_terminates_a_session_frozen_during_a_statement() {
     let fixture = StoreFixture::registered("frozen_statement", 1).await;
     let frozen = fixture.store();
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
 
     let mut tx = fixture.begin_and_advance(&frozen, Statements::Foreign).await;
     let statement =
@@ -130,7 +130,7 @@ async fn claim_terminates_a_session_frozen_during_a_statement() {
 #[ignore = "slow"]
 async fn claim_never_terminates_an_unrelated_session() {
     let fixture = StoreFixture::registered("frozen_foreign", 1).await;
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
     let other = StoreFixture { schema: fixture.schema.clone(), group: "another group".into() };
 
     // The row is locked by a SELECT or an UPDATE, first from an operator's session and then from the store of
@@ -166,7 +166,7 @@ async fn assert_claim_only_waits(fixture: &StoreFixture, claimer: &Mysql) {
 async fn claim_does_not_terminate_a_session_that_makes_progress() {
     let fixture = StoreFixture::registered("frozen_busy", 1).await;
     let busy = fixture.store();
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
     let identity = fixture.identity("next");
 
     let request = wanted("t", 0);
@@ -202,7 +202,7 @@ async fn the_server_itself_looks_up_the_session_to_terminate() {
         proxy.arm(Point::Statement(format!("KILL {digit}")), Action::CutBefore);
     }
 
-    let store = fixture.store_at(proxy.url());
+    let store = fixture.impatient_store_at(proxy.url());
     let session = store.connect().await.unwrap();
     assert!(store.end_session(session.id()).await.unwrap());
 

@@ -190,7 +190,7 @@ async fn lock_timeout_ignored_by_connector_or_procedure_prevents_commit() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("guard_timeout", 1).await;
         let _holder = lock_second_row(&fixture).await;
-        let store = fixture.store();
+        let store = fixture.impatient_store();
         let mut tx = fixture.begin_and_advance(&store, statements).await;
         tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap();
         let error = tx.sql().execute("UPDATE held SET n = 1 WHERE id = 2").await.unwrap_err();
@@ -202,7 +202,7 @@ async fn lock_timeout_ignored_by_connector_or_procedure_prevents_commit() {
 
     let fixture = StoreFixture::with_rows("guard_timeout_within", 1).await;
     let _holder = lock_second_row(&fixture).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
     tx.sql().execute("CALL touches(2)").await.unwrap();
     assert_commit_refused(&fixture, &store, tx, "swallowed an error of one of its statements").await;
@@ -222,13 +222,6 @@ async fn lock_timeout_ignored_by_connector_or_procedure_prevents_commit() {
 
     guard_and_commit(&store, tx).await.map_err(|(failure, _)| failure).unwrap();
     assert_eq!(fixture.offset_and_row_count().await, (12, 2));
-}
-
-/// Returns a store whose lock timeout is long enough for the test to see a session waiting.
-fn store_with_long_lock_timeout(fixture: &StoreFixture) -> Mysql {
-    let mut config = super::config(fixture.schema.url());
-    config.timeouts.lock = DEADLINE;
-    Mysql::new(config, &fixture.group).unwrap()
 }
 
 /// Causes a deadlock in which `tx` is the victim. `sql` waits for row 2, which another session has locked.
@@ -255,7 +248,7 @@ async fn deadlock_ignored_by_connector_or_procedure_prevents_commit() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("guard_deadlock", 1).await;
         fixture.schema.execute("CREATE TABLE heavy (n int) ENGINE = InnoDB").await;
-        let store = store_with_long_lock_timeout(&fixture);
+        let store = fixture.store();
         let mut tx = fixture.begin_and_advance(&store, statements).await;
         tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap();
         let error =
@@ -270,7 +263,7 @@ async fn deadlock_ignored_by_connector_or_procedure_prevents_commit() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::with_rows("guard_deadlock_within", 1).await;
         fixture.schema.execute("CREATE TABLE heavy (n int) ENGINE = InnoDB").await;
-        let store = store_with_long_lock_timeout(&fixture);
+        let store = fixture.store();
         let mut tx = fixture.begin_and_advance(&store, statements).await;
         let called = lose_a_deadlock(&fixture, &mut tx, "CALL touches(2)").await;
         called.unwrap();

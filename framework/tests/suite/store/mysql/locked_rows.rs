@@ -17,7 +17,7 @@ use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 async fn claims_on_a_small_table_ignore_locks_of_other_partitions() {
     let fixture = StoreFixture::registered("claim_fresh", 12).await;
     let first = fixture.store();
-    let second = fixture.store();
+    let second = fixture.impatient_store();
     let fence = fixture.claim(&first, 7).await.fence;
 
     let mut tx = first.begin(first.connect().await.unwrap(), Statements::Known).await.unwrap();
@@ -59,7 +59,7 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     for statements in [Statements::Known, Statements::Foreign] {
         let fixture = StoreFixture::registered("claim_waits", 1).await;
         let first = fixture.store();
-        let second = fixture.store();
+        let second = fixture.impatient_store();
         let mut tx = fixture.begin_and_advance(&first, statements).await;
         first.guard(&mut tx).await.unwrap();
         let identity = fixture.identity("b");
@@ -118,7 +118,7 @@ async fn settling_first_terminates_the_session_with_the_unanswered_commit() {
 #[tokio::test]
 async fn settling_terminates_a_frozen_old_session() {
     let fixture = StoreFixture::with_rows("settle_frozen", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
 
@@ -143,7 +143,7 @@ async fn lock_timeout_rolls_back_the_batch_and_retry_succeeds() {
 
     let mut holder = fixture.schema.connection().await;
     holder.execute(sqlx::raw_sql("BEGIN; DELETE FROM items WHERE n = 2")).await.unwrap();
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let mut session = store.connect().await.unwrap();
     let mut failures = 0;

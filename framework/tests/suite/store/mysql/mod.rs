@@ -33,7 +33,7 @@ mod sessions;
 mod settle;
 mod tls;
 
-use oncesink::mysql::{Mysql, MysqlConfig, Tx};
+use oncesink::mysql::{Mysql, MysqlConfig, Timeouts, Tx};
 use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database;
@@ -49,10 +49,11 @@ const OFFSETS_NAME_FORM: &str = "database.table";
 /// The table that [`StoreFixture::with_rows`] creates.
 const ROWS_TABLE: &str = "items";
 
-/// Returns a configuration whose connect and idle timeouts a busy machine does not reach.
+/// Returns a configuration whose connect, lock and idle timeouts a busy machine does not reach.
 fn config(url: &str) -> MysqlConfig {
     let mut config = MysqlConfig::new(url);
     config.timeouts.connect = DEADLINE;
+    config.timeouts.lock = DEADLINE;
     config.timeouts.idle = IDLE_TIMEOUT;
     config
 }
@@ -98,12 +99,18 @@ impl StoreFixture {
         self.store_at(self.schema.url())
     }
 
-    /// Returns a store whose lock timeout is long enough for many concurrent callers.
-    fn patient_store(&self) -> Mysql {
-        self.store()
+    /// Returns a store with the default lock timeout, for a test that waits for it to expire.
+    fn impatient_store(&self) -> Mysql {
+        self.impatient_store_at(self.schema.url())
     }
 
-    fn store_with_default_idle_timeout(&self) -> Mysql {
+    fn impatient_store_at(&self, url: &str) -> Mysql {
+        let mut config = config(url);
+        config.timeouts.lock = Timeouts::default().lock;
+        Mysql::new(config, &self.group).unwrap()
+    }
+
+    fn store_with_default_timeouts(&self) -> Mysql {
         let mut config = MysqlConfig::new(self.schema.url());
         config.timeouts.connect = DEADLINE;
         Mysql::new(config, &self.group).unwrap()

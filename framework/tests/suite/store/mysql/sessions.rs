@@ -72,7 +72,7 @@ async fn every_session_has_the_required_settings() {
     let fixture = StoreFixture::new("session_pins").await;
 
     for statements in [Statements::Known, Statements::Foreign] {
-        assert_session_settings(&fixture.store_with_default_idle_timeout(), statements).await;
+        assert_session_settings(&fixture.store_with_default_timeouts(), statements).await;
     }
 }
 
@@ -84,7 +84,7 @@ async fn unsafe_server_defaults_are_overridden() {
 
     // These settings cannot be given as startup options.
     fixture.schema.execute_as_root("SET GLOBAL foreign_key_checks = 0; SET GLOBAL unique_checks = 0; SET GLOBAL sql_select_limit = 1; SET GLOBAL sql_safe_updates = 1").await;
-    let store = fixture.store_with_default_idle_timeout();
+    let store = fixture.store_with_default_timeouts();
     store.apply(None).await.unwrap();
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     assert_session_settings(&store, Statements::Known).await;

@@ -15,7 +15,7 @@ const TABLES: &str = "
 
 /// Runs `sql`, which must fail and leave its session usable, and returns the failure.
 async fn failure_of(fixture: &StoreFixture, sql: &str) -> Failure {
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}");

@@ -12,7 +12,7 @@ use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 async fn claim_terminates_a_frozen_session_of_its_group() {
     let fixture = StoreFixture::registered("frozen_own", 1).await;
     let frozen = fixture.store();
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
     let fence = fixture.claim(&frozen, 0).await.fence;
 
     let mut tx = frozen.begin(frozen.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
@@ -38,7 +38,7 @@ async fn claim_terminates_a_frozen_session_of_its_group() {
 #[tokio::test]
 async fn claim_never_terminates_an_unrelated_session() {
     let fixture = StoreFixture::registered("frozen_foreign", 1).await;
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
 
     // One session has the application name of another consumer group. The other has our application name, but
     // a different role.
@@ -68,7 +68,7 @@ async fn claim_never_terminates_an_unrelated_session() {
 #[tokio::test]
 async fn abandoned_session_is_terminated_by_id() {
     let fixture = StoreFixture::registered("frozen_abandoned", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
 
     let session = store.connect().await.unwrap();
     let id = oncesink::postgres::Postgres::session_id(&session);
@@ -100,7 +100,7 @@ async fn claim_does_not_terminate_a_session_that_makes_progress() {
     let (claim, sessions_ended) = eventually(DEADLINE, || async {
         let fixture = StoreFixture::registered("frozen_busy", 1).await;
         let busy = fixture.store();
-        let claimer = fixture.store();
+        let claimer = fixture.impatient_store();
         let fence = fixture.claim(&busy, 0).await.fence;
 
         let session = busy.connect().await.unwrap();
@@ -137,7 +137,7 @@ async fn claim_does_not_terminate_a_session_that_makes_progress() {
 async fn claim_terminates_a_session_frozen_during_copy() {
     let fixture = StoreFixture::with_rows("frozen_copy", 1).await;
     let frozen = fixture.store();
-    let claimer = fixture.store();
+    let claimer = fixture.impatient_store();
     let fence = fixture.claim(&frozen, 0).await.fence;
 
     let mut tx = frozen.begin(frozen.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();

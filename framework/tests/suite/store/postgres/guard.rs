@@ -124,7 +124,7 @@ async fn session_is_discarded_or_usable_after_an_abandoned_copy() {
 #[tokio::test]
 async fn transaction_has_required_settings_and_session_is_reusable() {
     let fixture = StoreFixture::with_rows("guard_pins", 1).await;
-    let store = fixture.store_with_default_idle_timeout();
+    let store = fixture.store_with_default_timeouts();
 
     let show = "SELECT concat_ws(' ', current_setting('timezone'), current_setting('lock_timeout'), current_setting('statement_timeout'),
                 current_setting('idle_in_transaction_session_timeout'), current_setting('transaction_isolation'), current_setting('synchronous_commit'))";

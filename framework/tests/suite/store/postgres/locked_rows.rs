@@ -10,7 +10,7 @@ use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     let fixture = StoreFixture::registered("claim_waits", 1).await;
     let first = fixture.store();
-    let second = fixture.store();
+    let second = fixture.impatient_store();
     let owner = fixture.claim(&first, 0).await;
 
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
@@ -39,7 +39,7 @@ async fn claim_waits_for_open_transaction_and_returns_its_offset() {
 #[tokio::test]
 async fn settling_terminates_a_frozen_old_session() {
     let fixture = StoreFixture::with_rows("settle_frozen", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
 

@@ -35,7 +35,7 @@ mod settle;
 mod survey;
 mod timestamps;
 
-use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::postgres::{Postgres, PostgresConfig, Timeouts};
 use oncesink::store::Store;
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
@@ -51,10 +51,11 @@ const OFFSETS_NAME_FORM: &str = "schema.table";
 /// The table that [`StoreFixture::with_rows`] creates.
 const ROWS_TABLE: &str = "rows";
 
-/// Returns a configuration whose connect and idle timeouts a busy machine does not reach.
+/// Returns a configuration whose connect, lock and idle timeouts a busy machine does not reach.
 fn config(url: &str) -> PostgresConfig {
     let mut config = PostgresConfig::new(url);
     config.timeouts.connect = DEADLINE;
+    config.timeouts.lock = DEADLINE;
     config.timeouts.idle_in_transaction = IDLE_TIMEOUT;
     config
 }
@@ -105,12 +106,18 @@ impl StoreFixture {
         self.store_at(self.schema.url())
     }
 
-    /// Returns a store whose lock timeout is long enough for many concurrent callers.
-    fn patient_store(&self) -> Postgres {
-        self.store()
+    /// Returns a store with the default lock timeout, for a test that waits for it to expire.
+    fn impatient_store(&self) -> Postgres {
+        self.impatient_store_at(self.schema.url())
     }
 
-    fn store_with_default_idle_timeout(&self) -> Postgres {
+    fn impatient_store_at(&self, url: &str) -> Postgres {
+        let mut config = config(url);
+        config.timeouts.lock = Timeouts::default().lock;
+        Postgres::new(config, &self.group).unwrap()
+    }
+
+    fn store_with_default_timeouts(&self) -> Postgres {
         let mut config = PostgresConfig::new(self.schema.url());
         config.timeouts.connect = DEADLINE;
         Postgres::new(config, &self.group).unwrap()

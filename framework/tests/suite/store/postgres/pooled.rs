@@ -136,7 +136,7 @@ async fn a_direct_session_whose_statements_were_replaced_is_not_used_again() {
 async fn another_client_that_has_inherited_our_application_name_is_not_terminated() {
     let fixture = StoreFixture::with_rows("pooled_inherited", 1).await;
     let (url, _pooler) = tolerant_pooler(&fixture, 4).await;
-    let store = fixture.store_at(&url);
+    let store = fixture.impatient_store_at(&url);
 
     let idle = store.connect().await.unwrap();
     let mut other = PgConnection::connect(&url).await.unwrap();

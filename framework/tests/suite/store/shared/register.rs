@@ -70,7 +70,7 @@ async fn concurrent_registrations_agree_on_the_initial_offsets() {
     let fixture = StoreFixture::new("register_race").await;
 
     let racers = (0..8).map(|racer| {
-        let store = fixture.patient_store();
+        let store = fixture.store();
         let identity = fixture.identity(&racer.to_string());
         tokio::spawn(async move { store.register(&identity, &starts("t", 50, 1000 + racer)).await })
     });

@@ -13,7 +13,7 @@ use super::{DEADLINE, Db, ROWS_TABLE, StoreFixture, expect_claimed, is_lock_time
 #[tokio::test]
 async fn locked_row_is_busy_while_other_rows_are_claimed() {
     let fixture = StoreFixture::registered("claim_busy", 3).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
 
     let mut holder = fixture.schema.connection().await;
     holder
@@ -38,7 +38,7 @@ async fn locked_row_is_busy_while_other_rows_are_claimed() {
 #[tokio::test]
 async fn locked_rows_are_detected_without_keeping_any_lock() {
     let fixture = StoreFixture::registered("session_locked", 3).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let mut steps = Vec::new();
 
     for partition in 0..3 {
@@ -90,7 +90,7 @@ async fn commit_in_doubt_is_settled_whether_applied_or_not() {
 #[tokio::test]
 async fn settling_waits_for_the_old_session_and_sees_its_commit() {
     let fixture = StoreFixture::with_rows("settle_waits", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
 

@@ -12,7 +12,7 @@ use super::{StoreFixture, expect_claimed, starts, step, topic_names, wanted};
 #[tokio::test]
 async fn write_lock_blocks_claims_and_writes_but_not_reads() {
     let fixture = StoreFixture::registered("busy_held", 2).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN IMMEDIATE").await.unwrap();
@@ -66,7 +66,7 @@ async fn write_lock_blocks_claims_and_writes_but_not_reads() {
 async fn claim_waits_for_open_transaction_and_returns_its_offset() {
     let fixture = StoreFixture::registered("busy_waits", 1).await;
     let first = fixture.store();
-    let second = fixture.patient_store();
+    let second = fixture.store();
     let owner = fixture.claim(&first, 0).await;
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     first.advance(&mut tx, &[step(0, owner.fence, 10, 15)]).await.unwrap();
@@ -93,7 +93,7 @@ async fn concurrent_writers_in_one_process_all_commit() {
     fixture.schema.execute("CREATE TABLE copies (n bigint)").await;
 
     let writers = (0..8).map(|partition| {
-        let store = fixture.patient_store();
+        let store = fixture.store();
         let identity = fixture.identity("w");
         let request = wanted("t", partition);
         tokio::spawn(async move {

@@ -66,7 +66,7 @@ async fn cancelled_commit_is_settled_from_the_stored_offset() {
 #[tokio::test]
 async fn settle_waits_for_old_transaction_and_sees_its_commit() {
     let fixture = StoreFixture::with_rows("doubt_waits", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
     let tx = begin_with_two_rows(&store, fence, 10).await;

@@ -68,14 +68,15 @@ impl StoreFixture {
         fixture
     }
 
+    /// Returns a store whose lock timeout a busy machine does not reach.
     fn store(&self) -> Sqlite {
-        Sqlite::new(SqliteConfig::new(self.schema.url()), &self.group).unwrap()
-    }
-
-    /// Returns a store whose lock timeout is long enough for many concurrent callers.
-    fn patient_store(&self) -> Sqlite {
         let mut config = SqliteConfig::new(self.schema.url());
         config.lock = DEADLINE;
         Sqlite::new(config, &self.group).unwrap()
+    }
+
+    /// Returns a store with the default lock timeout, for a test that waits for it to expire.
+    fn impatient_store(&self) -> Sqlite {
+        Sqlite::new(SqliteConfig::new(self.schema.url()), &self.group).unwrap()
     }
 }

@@ -174,7 +174,7 @@ fn event() -> EventRow {
 #[tokio::test]
 async fn waiting_transaction_begins_before_previous_writer_begins_again() {
     let fixture = StoreFixture::registered("processes_turns", 1).await;
-    let store = fixture.patient_store();
+    let store = fixture.store();
     let begin = |session| Box::pin(store.begin(session, oncesink::Statements::Foreign));
     let first = begin(store.connect().await.unwrap()).await.unwrap();
     let mut waiting = begin(store.connect().await.unwrap());
@@ -192,7 +192,7 @@ async fn waiting_transaction_begins_before_previous_writer_begins_again() {
 async fn continuous_writer_does_not_starve_other_writes() {
     let fixture = StoreFixture::registered("processes_starve", 1).await;
     fixture.schema.execute("CREATE TABLE copies (n bigint)").await;
-    let store = Arc::new(fixture.patient_store());
+    let store = Arc::new(fixture.store());
     let fence = fixture.claim(&store, 0).await.fence;
     let done = Arc::new(AtomicBool::new(false));
 
@@ -240,7 +240,7 @@ async fn transaction_of_killed_process_is_rolled_back() {
     let child = ChildProcess::start(&fixture, "writes");
 
     // While the child holds the write lock, the error of a blocked write names its process ID.
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let failure =
         store.note_state(&wanted("t", 0).place, stored_fence(&store).await, "stopped", None, None).await;
     let failure = failure.unwrap_err();
@@ -337,7 +337,7 @@ async fn stale_lock_file_does_not_block_a_new_process() {
 #[tokio::test]
 async fn status_shows_write_failure_until_a_write_succeeds() {
     let fixture = StoreFixture::registered("processes_unwritten", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
     let fence = fixture.claim(&store, 0).await.fence;
     let partition = wanted("t", 0).place;
     let store_state = async || store.note_state(&partition, fence, "blocked", Some("no table"), None).await;
