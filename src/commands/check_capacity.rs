@@ -7,7 +7,7 @@ use std::time::Duration;
 use oncesink::config::SinkSection;
 use oncesink::internal::entries::EventIdCapacity;
 
-use super::check::CheckFinding;
+use super::check_report::CheckFinding;
 use super::{CommandContext, cluster, store_result};
 use crate::exit::CliError;
 use crate::output::now_ms;

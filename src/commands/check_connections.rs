@@ -7,7 +7,7 @@ use oncesink::internal::store::{
     ConnectionBudget, ConnectionDemand, ConnectionLimit, ServerCapacity, SessionSharing,
 };
 
-use super::check::CheckFinding;
+use super::check_report::CheckFinding;
 use crate::output::counted;
 
 /// Besides its writer, a relay has one connection that scans the outbox and one that measures its backlog.

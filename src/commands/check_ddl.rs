@@ -7,7 +7,7 @@ use oncesink::internal::offline::DdlPlan;
 use oncesink::{Part, Record};
 use serde::Serialize;
 
-use super::check::CheckFinding;
+use super::check_report::CheckFinding;
 use super::sample::TopicSample;
 use super::{CommandContext, cluster};
 use crate::output::counted;

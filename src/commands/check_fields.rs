@@ -8,8 +8,8 @@ use oncesink::config::SinkSection;
 use oncesink::internal::offline::{DdlPlan, FieldSurvey};
 use oncesink::{Part, command_hints};
 
-use super::check::{CheckFinding, CheckReport};
 use super::check_ddl::NeededDdl;
+use super::check_report::{CheckFinding, CheckReport};
 use super::{CommandContext, cluster, sample, tables};
 
 /// How long a mere list of names may wait for its table, which may be locked.

@@ -8,7 +8,8 @@ use oncesink::internal::offline::without_advice;
 use oncesink::plan::{Account, FieldPathMatch, Preview};
 use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
-use super::check::{CheckFinding, SAMPLED};
+use super::check::SAMPLED;
+use super::check_report::CheckFinding;
 use super::sample::{self, TopicSample};
 use super::{CommandContext, cluster};
 use crate::exit::CliError;
@@ -17,12 +18,22 @@ use crate::output::counted;
 const NO_FIELD: &str = "the mapping uses no field of the sampled values. Unless it is meant to store only keys and \
                         metadata, compare the names of its columns with those of the fields";
 
+/// Which records of each partition a sample has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SampleExtent {
+    /// The records that the sink reads next, or the newest ones if none is waiting.
+    Next,
+    NextAndNewest,
+}
+
+/// Returns `None` if the topic does not exist.
 pub(super) async fn read_sample(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
-    with_newest: bool,
+    extent: SampleExtent,
 ) -> Result<Option<TopicSample>, CliError> {
+    let with_newest = extent == SampleExtent::NextAndNewest;
     let monitor = cluster::monitor(&context.config.kafka)?;
     let mut sample = TopicSample::read(context, &monitor, sink, topic, SAMPLED, with_newest).await?;
     if let Some(sample) = &mut sample {
@@ -38,7 +49,7 @@ pub(super) async fn event_ids(
     topic: &str,
 ) -> Option<CheckFinding> {
     let dedupe = sink.dedupe.as_ref()?;
-    let sample = match read_sample(context, sink, topic, false).await {
+    let sample = match read_sample(context, sink, topic, SampleExtent::Next).await {
         Ok(sample) => sample?,
         Err(failed) => return Some(CheckFinding::new("dedupe", topic, Err(failed.message))),
     };
@@ -72,7 +83,7 @@ pub(super) async fn ids_shared_by_topics(
     let mut samples = Vec::new();
     for topic in topics {
         // The mapping check reports why a topic cannot be read.
-        samples.extend(read_sample(context, sink, topic, false).await.ok().flatten());
+        samples.extend(read_sample(context, sink, topic, SampleExtent::Next).await.ok().flatten());
     }
     let samples: Vec<Vec<Record<'_>>> = samples.iter().map(|sample| sample.records(SAMPLED)).collect();
     let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
@@ -181,7 +192,8 @@ pub(super) async fn mapping(
     )
 }
 
-/// Returns whether a column takes its data from the sampled values by this path, which may lead outside the row.
+/// Returns whether a column takes its data from the sampled values by this path, which may lead outside the
+/// row.
 fn reads_value(path: &FieldPathMatch) -> bool {
     path.found > 0 && !path.column.is_empty() && path.path.starts_with("value")
 }

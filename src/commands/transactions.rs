@@ -14,7 +14,7 @@ use oncesink::internal::kafka::{
     TransactionalIdResponse, dead_letter_topic, target_topics, transactional_prefix,
 };
 
-use super::check::CheckFinding;
+use super::check_report::CheckFinding;
 
 const SUBJECT: &str = "transactions";
 const TRANSACTION_LOG: &str = "__transaction_state";

@@ -10,8 +10,8 @@ use oncesink::internal::store::StoredState;
 use oncesink::relay::OutboxSnapshot;
 
 use super::{OutboxBacklog, ledger_topic};
-use crate::commands::check::{CheckFinding, CheckReport};
 use crate::commands::check_connections::ServerUsers;
+use crate::commands::check_report::{CheckFinding, CheckReport};
 use crate::commands::cluster::{self, StoredTopicStatus};
 use crate::commands::other_log::describe_other_cluster;
 use crate::commands::{CommandContext, obstacles, transactions};
@@ -75,7 +75,7 @@ pub(crate) async fn check(
     }
 
     if let (true, Ok(outbox)) = (found.ok(), outbox) {
-        found.promises.push(promise(relay, &outbox.table));
+        found.guarantees.push(promise(relay, &outbox.table));
     }
     Ok(found)
 }
