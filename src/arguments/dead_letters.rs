@@ -58,8 +58,8 @@ pub(crate) enum DeadLettersCommand {
         #[arg(long)]
         force: bool,
 
-        /// With --force, check for newer records all the same, and leave the dead letters that are known to be
-        /// superseded. Those that are `log_gone` or `maybe_superseded` are written
+        /// With --force, check for newer records all the same, and leave the dead letters that are known to
+        /// be superseded. Those that are `log_gone` or `maybe_superseded` are written
         #[arg(long, requires = "force")]
         except_superseded: bool,
 

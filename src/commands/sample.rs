@@ -104,8 +104,8 @@ impl TopicSample {
         Ok(Some(Self { next, newest, gaps, positioned, stored, ..Self::default() }))
     }
 
-    /// Reads what `skip` and `resume --dead-letter` have decided about the records. If the events cannot be read,
-    /// the records are judged by the configuration alone.
+    /// Reads what `skip` and `resume --dead-letter` have decided about the records. If the events cannot be
+    /// read, the records are judged by the configuration alone.
     pub(crate) async fn read_operator_decisions(
         &mut self,
         context: &CommandContext,

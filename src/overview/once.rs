@@ -105,8 +105,8 @@ async fn observe<'c>(
     (seen, unread)
 }
 
-/// Adds the partition counts of the topics that a pattern matches, and whose rows were moved or deleted. Their
-/// names are known only after the brokers have answered.
+/// Adds the partition counts of the topics that a pattern matches, and whose rows were moved or deleted.
+/// Their names are known only after the brokers have answered.
 async fn add_matches_without_rows(
     context: &CommandContext,
     stores: &PolledStores,

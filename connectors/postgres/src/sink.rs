@@ -62,6 +62,7 @@ impl Database for Postgres {
         catalog::with_time_zone(tx, table).await
     }
 
+    /// Returns the full name that a new table would get, or `None` if the name is taken.
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
         Ok(catalog::free_table_name(tx, name).await?)
     }
@@ -74,6 +75,7 @@ impl Database for Postgres {
         catalog::with_time_zone(tx, table).await
     }
 
+    /// Returns the offset rows of all consumer groups.
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let query =
             format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
@@ -115,6 +117,7 @@ impl Database for Postgres {
         mappings: &TopicMappings<Table>,
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
+        // After a failure, write the batch in a way that finds its bad records.
         if batch.has_failed_before() {
             return search::write_again(tx, batch, mappings, plan).await;
         }

@@ -34,7 +34,7 @@ pub(crate) async fn write(
     // Splitting a batch costs no round trips, so only a record that is alone needs a search, for its fallback.
     let may_search = batch.is_suspected()
         && batch.len() == 1
-        && plan.table_changes.iter().any(TableChanges::may_meet_own_row);
+        && plan.table_changes.iter().any(TableChanges::may_conflict_on_key);
     if may_search {
         tx.sql().execute(SAVEPOINT).await?;
     }

@@ -314,7 +314,7 @@ impl<'b> ExtractedRow<'_, 'b> {
         let extract = |(name, raw): (Cow<'b, str>, &'b str)| {
             let schema = schema.and_then(|schema| schema.field(&name));
             let field = FieldValue { value: json::parse_value(raw), schema };
-            if mapping.is_left_out(&field.value, arena) {
+            if mapping.is_omission_placeholder(&field.value, arena) {
                 return Ok((name, Extracted::Missing));
             }
             match self.bytes_of(converter.convert(&field, ConversionContext { source, arena }), converter) {

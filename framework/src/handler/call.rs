@@ -1,7 +1,7 @@
 //! Makes one call of a handler, and decides what its error means for the writer.
 //!
-//! The engine's [`CallSupervisor`] applies the time limit and catches a panic or a stray COMMIT, as it does for a
-//! custom sink. Unlike a custom sink, a handler does not classify its errors, so this module does.
+//! The engine's [`CallSupervisor`] applies the time limit and catches a panic or a stray COMMIT, as it does
+//! for a custom sink. Unlike a custom sink, a handler does not classify its errors, so this module does.
 
 use std::sync::Arc;
 
@@ -15,8 +15,9 @@ use super::route::{Inputs, Route};
 /// A handler with its topic or pattern.
 pub(super) struct TopicHandler<D: HandlerDatabase> {
     pub(super) topics: Topics,
-    pub(super) route: Arc<dyn Route<D::Connection>>,
-    pub(super) calls: CallSupervisor,
+    /// The handler function, with the decoder of its input.
+    pub(super) function: Arc<dyn Route<D::Connection>>,
+    pub(super) supervisor: CallSupervisor,
 }
 
 impl<D: HandlerDatabase> TopicHandler<D> {
@@ -28,10 +29,12 @@ impl<D: HandlerDatabase> TopicHandler<D> {
         records: &[Record<'_>],
     ) -> Result<(), SinkError> {
         let call = async {
-            self.route.call_next(D::connection(tx), inputs).await.map_err(HandlerError::into_sink_error)
+            self.function.call_next(D::connection(tx), inputs).await.map_err(HandlerError::into_sink_error)
         };
-        let ended = self.calls.run(records, call).await;
-        let Err(error) = self.calls.examine(ended, records, D::probe(tx)).await else { return Ok(()) };
+        let ended = self.supervisor.run(records, call).await;
+
+        // Even a call that has succeeded may have ended the transaction, or have ignored a database error.
+        let Err(error) = self.supervisor.examine(ended, records, D::probe(tx)).await else { return Ok(()) };
 
         let error = reclassify::<D>(tx, error).await;
         match records {
@@ -41,8 +44,8 @@ impl<D: HandlerDatabase> TopicHandler<D> {
     }
 }
 
-/// Turns the errors that should make a record wait, instead of failing it or its whole transaction, into such a
-/// wait. Returns all other errors unchanged.
+/// Returns an error that makes only this record wait, if the cause is neither its data nor the sink's
+/// connection. Returns other errors unchanged.
 async fn reclassify<D: HandlerDatabase>(tx: &mut D::Tx, error: SinkError) -> SinkError {
     if let SinkError::Failed(failure) = &error
         && affects_only_this_call::<D>(tx, failure).await

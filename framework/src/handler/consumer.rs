@@ -19,14 +19,24 @@ use super::function::Handler;
 use super::health::Health;
 use super::options::ConsumerOptions;
 use super::relay::{RelayDatabase, RelaySupport, SqlRelay};
-use super::route::{Route, TypedRoute};
+use super::route::{PER_BATCH, PER_RECORD, Route, TypedRoute};
 use super::sink::{HandlerSink, KIND};
 
 /// A topic or a pattern, and its handler.
 type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);
 
-/// Creates a store, and has the parameters of [`OperableStore::of`](crate::OperableStore::of).
+/// Creates a store from the sink's section, the consumer group, and the name under which its actions are
+/// logged. See [`OperableStore::of`](crate::OperableStore::of).
 pub type StoreSource<S> = Arc<dyn Fn(&SinkSection, &str, &str) -> Result<S, Failure> + Send + Sync>;
+
+/// The settings that the test kit takes from a consumer.
+#[cfg(feature = "testing")]
+pub(crate) struct KitDefaults<'c> {
+    /// The first topic that is not a pattern.
+    pub(crate) topic: Option<&'c Arc<str>>,
+    /// The largest number of records in a batch, if it is known.
+    pub(crate) batch_rows: Option<usize>,
+}
 
 /// Reads topics and passes their records to handlers, which write to the database `D`. `S` is the state that
 /// they receive.
@@ -85,8 +95,8 @@ impl<D: Driver> Consumer<DriverStore<D>> {
     /// the pool leads to another database.
     pub fn with_driver(name: &str, brokers: &str, url: &str, driver: D) -> Self {
         let driver = Arc::new(driver);
-        let stores: StoreSource<_> = Arc::new(move |section, group, who| {
-            let database = crate::OperableStore::of(section, group, who)?;
+        let stores: StoreSource<_> = Arc::new(move |section, group, event_author| {
+            let database = crate::OperableStore::of(section, group, event_author)?;
             Ok(DriverStore::new(database, Arc::clone(&driver)))
         });
         Self { stores, ..Self::new(name, brokers, url) }
@@ -126,6 +136,9 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Calls the handler for each record of a topic, in the order of its partition. A topic that begins with
     /// `^` is a regular expression. A name takes precedence over a pattern, and an earlier pattern over a
     /// later one.
+    ///
+    /// The compiler infers `Format`, which is how `T` is decoded, and `Shape`, which is the list of the
+    /// handler's parameters.
     pub fn on<T, Format: 'static, Shape: 'static>(
         self,
         topic: &str,
@@ -134,7 +147,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     where
         T: FromRecord<Format>,
     {
-        let route = TypedRoute::<_, S, (T, Format, Shape), false>::new(handler, &self.state);
+        let route = TypedRoute::<_, S, (T, Format, Shape), PER_RECORD>::new(handler, &self.state);
         self.route(topic, Arc::new(route))
     }
 
@@ -148,7 +161,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     where
         T: FromRecord<Format>,
     {
-        let route = TypedRoute::<_, S, (T, Format, Shape), true>::new(handler, &self.state);
+        let route = TypedRoute::<_, S, (T, Format, Shape), PER_BATCH>::new(handler, &self.state);
         self.route(topic, Arc::new(route))
     }
 
@@ -231,7 +244,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     #[doc(hidden)]
     pub fn config_text(&self) -> Result<String, ConsumerError> {
         self.config()?;
-        self.options.text(Self::database())
+        self.options.text(Self::url_scheme())
     }
 
     /// Returns the function that creates the consumer's store.
@@ -245,10 +258,10 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     pub fn handlers(&self) -> ConfigSource<HandlerSink<D>> {
         // Invalid options are reported when the consumer runs. The conformance kit does not use them.
         let timeout = self.config().map_or(DEFAULT_TIMEOUT, |config| config.sinks[0].timeout);
-        let handlers = self.routes.iter().cloned().map(|(topics, route)| TopicHandler {
+        let handlers = self.routes.iter().cloned().map(|(topics, function)| TopicHandler {
             topics,
-            route,
-            calls: CallSupervisor::new("the handler", timeout),
+            function,
+            supervisor: CallSupervisor::new("the handler", timeout),
         });
         let sink = HandlerSink {
             handlers: handlers.collect(),
@@ -259,22 +272,23 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     }
 
     pub(crate) fn config(&self) -> Result<Config, ConsumerError> {
-        self.options.parse(SinkKind::of::<D, HandlerSink<D>>(), Self::database())
+        self.options.parse(SinkKind::of::<D, HandlerSink<D>>(), Self::url_scheme())
     }
 
-    /// Returns the first topic that is not a pattern, and the largest number of records in a batch, if known.
+    /// Returns the settings that the test kit takes from this consumer.
     #[cfg(feature = "testing")]
-    pub(crate) fn kit_defaults(&self) -> (Option<&Arc<str>>, Option<usize>) {
+    pub(crate) fn kit_defaults(&self) -> KitDefaults<'_> {
         /// The kit does not size its transactions by time, so record handlers need a fixed limit.
         const RECORD_HANDLER_ROWS: usize = 500;
+
         let topic = self.routes.iter().find_map(|(topics, _)| topics.names().first());
         let has_record_handler = self.routes.iter().any(|(_, route)| !route.is_batch());
         let configured =
             self.options.of_sink("batch.rows").and_then(|rows| rows.as_integer()?.try_into().ok());
-        (topic, configured.or(has_record_handler.then_some(RECORD_HANDLER_ROWS)))
+        KitDefaults { topic, batch_rows: configured.or(has_record_handler.then_some(RECORD_HANDLER_ROWS)) }
     }
 
-    fn database() -> &'static str {
+    fn url_scheme() -> &'static str {
         D::SCHEMES.first().copied().unwrap_or_default()
     }
 }

@@ -32,7 +32,7 @@ pub trait HandlerDatabase: OperableStore {
     /// Returns whether a failed call has found the transaction ended, which an earlier call may have done.
     /// After a restart of the transaction, each call is then checked.
     #[doc(hidden)]
-    fn suspects_earlier_call(_tx: &Self::Tx) -> bool {
+    fn may_have_ended_transaction(_tx: &Self::Tx) -> bool {
         false
     }
 
@@ -62,7 +62,7 @@ impl HandlerDatabase for crate::postgres::Postgres {
         Ok(true)
     }
 
-    fn suspects_earlier_call(tx: &Self::Tx) -> bool {
+    fn may_have_ended_transaction(tx: &Self::Tx) -> bool {
         tx.suspects_earlier_call()
     }
 }

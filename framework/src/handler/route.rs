@@ -28,6 +28,10 @@ pub(super) trait Route<C>: Send + Sync {
     async fn call_next(&self, connection: &mut C, inputs: &mut Inputs) -> HandlerResult;
 }
 
+/// The values of a [`TypedRoute`]'s parameter `IS_BATCH`.
+pub(super) const PER_RECORD: bool = false;
+pub(super) const PER_BATCH: bool = true;
+
 /// A handler with its state. `Types` are its input, the input's format and the shape of its signature.
 pub(super) struct TypedRoute<F, S, Types, const IS_BATCH: bool> {
     handler: F,
@@ -42,7 +46,7 @@ impl<F, S, Types, const IS_BATCH: bool> TypedRoute<F, S, Types, IS_BATCH> {
 }
 
 #[async_trait]
-impl<C, F, S, T, Format, Shape> Route<C> for TypedRoute<F, S, (T, Format, Shape), false>
+impl<C, F, S, T, Format, Shape> Route<C> for TypedRoute<F, S, (T, Format, Shape), PER_RECORD>
 where
     C: Send + 'static,
     F: for<'a> Handler<'a, C, T, S, Shape>,
@@ -64,7 +68,7 @@ where
 }
 
 #[async_trait]
-impl<C, F, S, T, Format, Shape> Route<C> for TypedRoute<F, S, (T, Format, Shape), true>
+impl<C, F, S, T, Format, Shape> Route<C> for TypedRoute<F, S, (T, Format, Shape), PER_BATCH>
 where
     C: Send + 'static,
     F: for<'a> Handler<'a, C, Vec<T>, S, Shape>,

@@ -1,7 +1,11 @@
 //! The [`Sink`] that calls handlers.
 //!
-//! A batch is decoded first, and its handlers are then called inside the writer's transaction. A handler can hide
-//! a database error and reject its record instead. A rejection is therefore confirmed by calling the handler again.
+//! A batch is decoded first, and its handlers are then called inside the writer's transaction.
+//!
+//! A handler *rejects* a record by returning an error that makes it a bad record. It can also ask for a
+//! *limited retry*, with `retry_for`, which becomes a rejection when its time is up. Either may hide a
+//! deadlock or a serialization failure that had nothing to do with the record. Both are therefore confirmed
+//! by calling the handler again where no such conflict can occur.
 //!
 //! Invariant: handlers see the records in the order of the batch, on which the writer's rules for rejected
 //! records rely.
@@ -23,8 +27,8 @@ use super::route::Inputs;
 /// The kind of the sink, and its default target. Both are stored.
 pub(super) const KIND: &str = "handler";
 
-/// The time that the confirmation of a rejection may wait for locks. It is shorter than the second after
-/// which Postgres ends a deadlock with an error that the handler could hide again.
+/// The time that the confirmation of a rejection may wait for locks. Postgres reports a deadlock after one
+/// second, and the handler could hide that error again, so this is shorter.
 const CONFIRMATION_WAIT: Duration = Duration::from_millis(750);
 const SERIALIZATION_FAILURE: &str = "40001";
 
@@ -44,7 +48,8 @@ struct DecodedParts {
     inputs: Inputs,
 }
 
-/// Handlers consume their inputs, so a batch that is written again is also decoded again.
+/// The inputs that `encode` leaves for `write`. Handlers consume them, so a batch that is written again is
+/// also decoded again.
 type DecodedBatch = Mutex<Option<Vec<DecodedParts>>>;
 
 impl<D: HandlerDatabase> HandlerSink<D> {
@@ -69,7 +74,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
             let parts = next_part..next_part + same_handler.len();
             next_part = parts.end;
 
-            let inputs = self.handlers[handler].route.decode(&batch.parts()[parts.clone()], &mut bad)?;
+            let inputs = self.handlers[handler].function.decode(&batch.parts()[parts.clone()], &mut bad)?;
             decoded.push(DecodedParts { handler, parts, inputs });
         }
 
@@ -78,10 +83,11 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 
     /// Returns whether one of the handlers takes a single record in each call, instead of a batch.
     fn has_record_handler(&self, decoded: &[DecodedParts]) -> bool {
-        decoded.iter().any(|parts| !self.handlers[parts.handler].route.is_batch())
+        decoded.iter().any(|parts| !self.handlers[parts.handler].function.is_batch())
     }
 
-    /// Calls the handlers in the order of the batch. Returns the futures that they have registered for after the commit.
+    /// Calls the handlers in the order of the batch. Returns the futures that they have registered to run
+    /// after the commit.
     async fn call_handlers(
         &self,
         tx: &mut D::Tx,
@@ -93,7 +99,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
             for DecodedParts { handler, parts, mut inputs } in decoded {
                 let handler = &self.handlers[handler];
                 let records: Vec<_> = batch.parts()[parts].iter().flat_map(Part::records).collect();
-                let per_call = if handler.route.is_batch() { usize::MAX } else { 1 };
+                let per_call = if handler.function.is_batch() { usize::MAX } else { 1 };
 
                 for records in records.chunks(per_call) {
                     handler.call(tx, &mut inputs, records).await?;
@@ -105,8 +111,8 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         context::run_calls(outbox, calls).await
     }
 
-    /// Finds out whether a handler has ended the transaction with its own COMMIT or ROLLBACK, although its call
-    /// succeeded. The later calls have then committed their rows, so the writer must not retry them.
+    /// Finds out whether a handler has ended the transaction with its own COMMIT or ROLLBACK, although its
+    /// call succeeded. The later calls have then committed their rows, so the writer must not retry them.
     ///
     /// The calls are repeated in a transaction that cannot commit. `took` is the time that they took before.
     async fn find_stray_commit(
@@ -115,7 +121,8 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         batch: &Batch,
         took: Duration,
     ) -> Result<(), SinkError> {
-        D::restart_without_conflicts(tx, 2 * took + CONFIRMATION_WAIT).await?;
+        // The result is always true for a database that can report an ended transaction.
+        D::restart_without_conflicts(tx, repetition_time_limit(took)).await?;
 
         match self.call_handlers(tx, batch, self.decode(batch)?).await {
             // Neither a stray commit nor a cancelled call leaves a usable session.
@@ -126,8 +133,6 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 
     /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
     /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
-    ///
-    /// A limited retry is checked as well, because any of its attempts may become a rejection.
     async fn confirm_rejection(
         &self,
         tx: &mut D::Tx,
@@ -136,22 +141,25 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         took: Duration,
     ) -> SinkError {
         let Some(first) = batch.records().next() else { return rejection };
-        let only_first = custom_sink::first_record_alone(batch);
-        let batch = if matches!(&rejection, SinkError::Bad(records) if records.len() > 1) {
-            batch
-        } else if is_about(&rejection, &first) {
-            &only_first
-        } else {
-            // The writer has this record judged again when it is the first of its transaction.
+        let rejects_several = matches!(&rejection, SinkError::Bad(records) if records.len() > 1);
+        if !rejects_several && !names_record(&rejection, &first) {
+            // The writer first commits the earlier records. This record is then the first of the next
+            // transaction, and is confirmed there.
             return rejection;
-        };
+        }
 
-        let time_limit = 2 * took + CONFIRMATION_WAIT;
-        match D::restart_without_conflicts(tx, time_limit).await {
-            Ok(true) => {}
-            // This database cannot hide a conflict from us, so the rejection stands.
-            Ok(false) => return rejection,
+        // Only a batch handler rejects several records at once, and it needs the whole batch to do so again.
+        let only_first = custom_sink::first_record_alone(batch);
+        let batch = if rejects_several { batch } else { &only_first };
+
+        let time_limit = repetition_time_limit(took);
+        let has_restarted = match D::restart_without_conflicts(tx, time_limit).await {
+            Ok(has_restarted) => has_restarted,
             Err(failure) => return failure.into(),
+        };
+        if !has_restarted {
+            // On this database, a handler cannot hide a conflict, so the rejection stands.
+            return rejection;
         }
 
         let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
@@ -168,8 +176,17 @@ impl<D: HandlerDatabase> HandlerSink<D> {
     }
 }
 
+/// Returns how long it may take to repeat calls that took `took` the first time.
+fn repetition_time_limit(took: Duration) -> Duration {
+    2 * took + CONFIRMATION_WAIT
+}
+
+fn is_rejection_or_limited_retry(error: &SinkError) -> bool {
+    custom_sink::is_rejection(error) || custom_sink::record_with_retry_limit(error).is_some()
+}
+
 /// Returns whether a rejection or a limited retry names this record.
-fn is_about(error: &SinkError, record: &Record<'_>) -> bool {
+fn names_record(error: &SinkError, record: &Record<'_>) -> bool {
     let place = record.topic_partition();
     let offset = record.offset();
 
@@ -189,11 +206,15 @@ fn hidden_conflict() -> Failure {
 #[async_trait]
 impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     const KIND: &'static str = KIND;
+    // `TopicHandler::call` applies the time limit and catches panics for each call.
     const NEEDS_SUPERVISOR: bool = false;
     type Config = Self;
 
     async fn open(config: Self, topics: &[String], _: &mut D::Tx) -> Result<Self, SinkError> {
-        topics.iter().try_for_each(|topic| config.handler_index(topic).map(drop))?;
+        // Every topic needs a handler.
+        for topic in topics {
+            config.handler_index(topic)?;
+        }
         Ok(config)
     }
 
@@ -209,13 +230,19 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         let decoded = self.decode(batch)?;
         let has_record_handler = self.has_record_handler(&decoded);
         let encoded = Encoded::new(DecodedBatch::new(Some(decoded)));
+
+        // The writer keeps its transactions short if a handler is called for each record.
         Ok(if has_record_handler { custom_sink::for_record_handler(encoded) } else { encoded })
     }
 
     async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        let decoded = batch.encoded::<DecodedBatch>().and_then(|decoded| decoded.lock().ok()?.take());
-        let decoded = decoded.map_or_else(|| self.decode(batch), Ok)?;
+        let unused_inputs = batch.encoded::<DecodedBatch>().and_then(|decoded| decoded.lock().ok()?.take());
+        let decoded = match unused_inputs {
+            Some(decoded) => decoded,
+            None => self.decode(batch)?,
+        };
 
+        // The transaction keeps the locks of all its calls, which makes a deadlock more likely.
         if batch.len() > 1 && self.has_record_handler(&decoded) {
             D::shorten_lock_waits(tx).await?;
         }
@@ -224,7 +251,7 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         let called = self.call_handlers(tx, batch, decoded).await;
         let took = began.elapsed();
 
-        if D::suspects_earlier_call(tx) {
+        if D::may_have_ended_transaction(tx) {
             self.find_stray_commit(tx, batch, took).await?;
         }
 
@@ -233,10 +260,7 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
                 batch.replace_after_commit(after_commit);
                 Ok(Written::records(batch.len()))
             }
-            Err(error)
-                if custom_sink::is_rejection(&error)
-                    || custom_sink::record_with_retry_limit(&error).is_some() =>
-            {
+            Err(error) if is_rejection_or_limited_retry(&error) => {
                 Err(self.confirm_rejection(tx, batch, error, took).await)
             }
             Err(error) => Err(error),

@@ -182,7 +182,9 @@ impl<T: Target> Kit<T> {
     where
         T::Store: crate::handler::HandlerDatabase,
     {
-        let (topic, batch_rows) = consumer.kit_defaults();
+        let defaults = consumer.kit_defaults();
+        let topic = defaults.topic;
+        let batch_rows = defaults.batch_rows;
         if let Some(topic) = topic.filter(|_| *self.inputs.topic == *TOPIC) {
             self = self.topic(topic);
         }

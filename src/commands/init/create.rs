@@ -69,8 +69,8 @@ pub(crate) trait TableCreator: Send + Sync {
     /// See [`SqlStore::other_time_zone`].
     async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure>;
 
-    /// Returns whether a table exists and has rows, and fails if some rows may be hidden from the sink's user. The
-    /// name must be quoted, and consist of letters, digits and underscores.
+    /// Returns whether a table exists and has rows, and fails if some rows may be hidden from the sink's
+    /// user. The name must be quoted, and consist of letters, digits and underscores.
     async fn has_rows(&self, sink: &SinkSection, table: &str) -> Result<bool, Failure>;
 
     /// Creates the internal tables and runs the scripts. Returns one line of text for each change.

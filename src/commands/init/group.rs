@@ -85,8 +85,8 @@ fn stored_name(sink: &SinkSection, rows: &[StatusRow]) -> Option<String> {
     generated.max_by_key(|row| row.updated_at).map(|row| row.group.clone())
 }
 
-/// Returns a hint for each topic that the group has already read. Also returns the command that reads them again,
-/// if some of their tables are missing or empty.
+/// Returns a hint for each topic that the group has already read. Also returns the command that reads them
+/// again, if some of their tables are missing or empty.
 pub(super) async fn describe_progress(
     registry: &ConnectorRegistry,
     sink: &SinkSection,

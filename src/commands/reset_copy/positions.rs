@@ -56,7 +56,8 @@ impl Findings {
 }
 
 /// Finds the positions by comparing the records of both clusters. The copy must have been opened before, so
-/// that the original has all of its records. Refuses defects that the sink would read, unless `write_again` is set.
+/// that the original has all of its records. Refuses defects that the sink would read, unless `write_again`
+/// is set.
 pub(super) async fn by_records(
     sink: &SinkSection,
     pair: &TopicPair,

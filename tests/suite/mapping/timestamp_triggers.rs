@@ -1,5 +1,5 @@
-//! A table with only timestamp triggers gets the statements of a table without triggers, and the same rows are
-//! stamped as if it were written in the order of its records.
+//! A table with only timestamp triggers gets the statements of a table without triggers, and the same rows
+//! are stamped as if it were written in the order of its records.
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::production::TableStatistics;
@@ -152,8 +152,8 @@ async fn rows_are_written_in_the_order_of_their_keys_on_sqlite() {
     assert_eq!(fixture.query("SELECT ext, at IS NOT NULL FROM t ORDER BY ext").await, "1 1 2 0 4 1");
 }
 
-/// The first row of a key is not postponed in a table with a second unique column, so its update is a write of
-/// its own. A row that is deleted and created again is new.
+/// The first row of a key is not postponed in a table with a second unique column, so its update is a write
+/// of its own. A row that is deleted and created again is new.
 #[tokio::test]
 async fn a_row_that_is_created_and_later_changed_is_stamped_if_it_has_a_unique_column() {
     const TABLE: &str = "CREATE TABLE t (ext int PRIMARY KEY, code int UNIQUE, n int, at timestamp NULL);

@@ -3,9 +3,9 @@
 //! We replace the driver's transaction with one that has a [`Guard`]. We do not see the errors of the
 //! handler's statements, so the server's counters must show whether it has rolled back a statement.
 //!
-//! After a deadlock, sqlx fails to begin a nested transaction, and each failure costs it one level. It ends up
-//! sending a real ROLLBACK, and then real BEGINs. Spare levels would cost a round trip each. We make the session
-//! read-only instead, which applies only to the transactions that follow ours.
+//! After a deadlock, sqlx fails to begin a nested transaction, and each failure costs it one level. It ends
+//! up sending a real ROLLBACK, and then real BEGINs. Spare levels would cost a round trip each. We make the
+//! session read-only instead, which applies only to the transactions that follow ours.
 //!
 //! Invariants: the session variables that we change are restored before the connection returns to its pool.
 //! Nothing is committed after a lock timeout that the handler may have hidden.
@@ -271,8 +271,8 @@ impl DriverSession for PoolSession {
             self.saved_variables().map(|name| format!("@oncesink_{name} = @@session.{name}")).join(", ");
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
 
-        // The query makes InnoDB join the transaction. Only then are rollbacks to savepoints counted. A chained
-        // transaction would not be read-only.
+        // The query makes InnoDB join the transaction. Only then are rollbacks to savepoints counted. A
+        // chained transaction would not be read-only.
         let script = format!(
             "{ROLLBACK}; SET {saved}; SET SESSION autocommit = 0, completion_type = NO_CHAIN, \
              wait_timeout = {idle}, net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, \

@@ -138,8 +138,8 @@ impl Guard {
         let is_stored =
             db.holds(&format!("@@autocommit OR {}", self.has_mark.as_deref().unwrap_or("false"))).await?;
 
-        // The driver sends one ROLLBACK before its first BEGIN, so all its transactions were read-only. Without
-        // that ROLLBACK, its COMMIT would store the statements that have followed the deadlock.
+        // The driver sends one ROLLBACK before its first BEGIN, so all its transactions were read-only.
+        // Without that ROLLBACK, its COMMIT would store the statements that have followed the deadlock.
         if !is_stored && db.may_have_lost_nesting().await? {
             if commits > 0 {
                 return Ok(commit_after_deadlock());
@@ -201,8 +201,9 @@ pub(super) fn conflict(message: &str) -> Failure {
     Failure { message: message.to_owned(), ..classify::classify_error(ER_LOCK_DEADLOCK, "40001", "") }
 }
 
-/// Returns the failure for a transaction that the driver has probably rolled back after a deadlock. It is not a
-/// conflict, because a ROLLBACK in the handler looks the same, and would then hold up all partitions for good.
+/// Returns the failure for a transaction that the driver has probably rolled back after a deadlock. It is not
+/// a conflict, because a ROLLBACK in the handler looks the same, and would then hold up all partitions for
+/// good.
 fn rollback_after_deadlock() -> Failure {
     custom_sink::unavailable(
         "the transaction was rolled back, probably by a deadlock, and the handler has continued with a nested \

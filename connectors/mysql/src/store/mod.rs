@@ -101,7 +101,8 @@ pub use crate::released::store::*;
 pub struct Mysql {
     config: MysqlConfig,
     timeouts: Timeouts,
-    /// The same with the sink's `timeout`, if that replaces the default statement timeout.
+    /// `timeouts` with the sink's option `timeout` as the statement timeout. It is set only if the statement
+    /// timeout had its default.
     timeouts_of_sink: OnceLock<Timeouts>,
     names: Arc<OwnTableNames>,
     primary: CurrentPrimary,
@@ -111,17 +112,19 @@ pub struct Mysql {
     is_replica: bool,
     time_zone: Option<SessionZone>,
     pool: PoolMember<MysqlDriver>,
-    /// The sessions that sent COMMIT and got no reply, with their partitions. A settlement terminates them
-    /// first.
+    /// The sessions that sent COMMIT and got no reply, with their partitions. `Store::settle` terminates them
+    /// before it reads the offsets.
     unanswered: Mutex<HashMap<SessionId, Vec<TopicPartition>>>,
+    /// The transactions that have been seen locking an offset row. A claim terminates one that is frozen.
     lock_holders: RowLockHolders,
     sessions_ended: AtomicU64,
     summaries: offsets::Summaries,
     /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
     /// that.
     incomplete_rollback: AtomicBool,
+    /// When a handler last may have ignored a lock timeout.
     suspected_lock_timeout: SuspectedLockTimeout,
-    /// Set once the server has refused to list its prepared transactions.
+    /// Set once the server has refused to list its prepared XA transactions.
     hides_prepared: AtomicBool,
 }
 
@@ -276,8 +279,9 @@ impl Mysql {
     /// Returns the sessions with an unanswered COMMIT for any of these partitions.
     fn unanswered_of(&self, steps: &[Step]) -> Vec<SessionId> {
         let unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
-        let moved = |places: &[TopicPartition]| steps.iter().any(|step| places.contains(&step.place));
-        unanswered.iter().filter(|(_, places)| moved(places)).map(|(id, _)| id.clone()).collect()
+        let overlaps_steps =
+            |places: &[TopicPartition]| steps.iter().any(|step| places.contains(&step.place));
+        unanswered.iter().filter(|(_, places)| overlaps_steps(places)).map(|(id, _)| id.clone()).collect()
     }
 
     /// Forgets the unanswered commits of these partitions. We have just locked their rows, so those
@@ -285,7 +289,7 @@ impl Mysql {
     fn forget_unanswered<'a>(&self, places: impl Iterator<Item = &'a TopicPartition>) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         for place in places {
-            unanswered.retain(|_, moved| !moved.contains(place));
+            unanswered.retain(|_, session_places| !session_places.contains(place));
         }
     }
 }

@@ -40,7 +40,7 @@ pub struct SqlExecutor {
     tracker: StatementTracker,
     savepoints: Savepoints,
     /// The server's counters when the transaction began, if its statements are arbitrary.
-    pub(super) at_start: Option<Counters>,
+    pub(super) counters_at_start: Option<Counters>,
     pub(super) nested_depth: usize,
     /// The savepoint of a nested transaction that was dropped, and has not been rolled back yet.
     pub(super) pending_rollback: Option<String>,
@@ -71,7 +71,7 @@ impl SqlExecutor {
             connection,
             tracker: StatementTracker::default(),
             savepoints: Savepoints::default(),
-            at_start: None,
+            counters_at_start: None,
             nested_depth: 0,
             pending_rollback: None,
         }
@@ -132,9 +132,9 @@ impl SqlExecutor {
         query: E,
     ) -> BoxStream<'e, QueryResultOrRow> {
         self.savepoints.note_other_statement(query.sql());
-        let SqlExecutor { connection, tracker, at_start, .. } = self;
+        let SqlExecutor { connection, tracker, counters_at_start, .. } = self;
         tracker.open = true;
-        let answer = if at_start.is_some() && refused::ends_transaction(query.sql()) {
+        let answer = if counters_at_start.is_some() && refused::ends_transaction(query.sql()) {
             connection.fetch_many(refused::REFUSAL)
         } else if ignored::may_hide(query.sql()) {
             run_with_ignore(connection, query).flatten_stream().boxed()

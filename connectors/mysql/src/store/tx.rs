@@ -44,7 +44,7 @@ pub struct Tx {
     server: Arc<ServerInfo>,
     pub(crate) names: Arc<OwnTableNames>,
     /// Only a transaction with arbitrary statements has a guard.
-    guard: Option<Guard>,
+    custom_code_guard: Option<Guard>,
     /// Whether custom code could send a COMMIT. If so, the guard marks the offset rows as paused.
     pub(super) may_commit: bool,
     /// The partitions whose offsets this transaction advances.
@@ -58,7 +58,7 @@ impl Tx {
             id,
             server,
             names,
-            guard: None,
+            custom_code_guard: None,
             may_commit: false,
             places: Vec::new(),
         }
@@ -102,7 +102,7 @@ impl Tx {
 
     /// Returns the guard that marks the offset rows as paused, or `None` if no custom code could commit.
     pub(super) fn marking_guard(&mut self) -> Option<&mut Guard> {
-        if self.may_commit { self.guard.as_mut() } else { None }
+        if self.may_commit { self.custom_code_guard.as_mut() } else { None }
     }
 
     /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
@@ -134,8 +134,8 @@ pub(super) async fn begin(
 
     let mut tx = Tx::new(session, names);
     if statements == Statements::Foreign {
-        tx.sql.at_start = Some(Counters::read(&rows).map_err(begin_failed)?);
-        tx.guard = Some(Guard::default());
+        tx.sql.counters_at_start = Some(Counters::read(&rows).map_err(begin_failed)?);
+        tx.custom_code_guard = Some(Guard::default());
         tx.may_commit = true;
     }
     Ok(tx)
@@ -165,12 +165,12 @@ impl TransactionProbe for Tx {
     ///
     /// A statement may commit the transaction before it fails, as DDL does. Its error must then not be blamed
     /// on a record. Without a [`Guard`], we find that out by rolling back to our savepoint. If the savepoint
-    /// is gone, this returns `None`. The error stays recorded, so [`guard`] ends the sink instead.
+    /// is gone, this returns `None`. The error stays recorded, so the check before COMMIT ends the sink.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
 
         // A conflict or an outage is not recoverable, and is never blamed on a record.
-        if self.guard.is_none() && is_recoverable(&failure) {
+        if self.custom_code_guard.is_none() && is_recoverable(&failure) {
             let rollback = self.connection().execute(&*format!("ROLLBACK TO {SAVEPOINT}")).await;
             if rollback.is_err() {
                 return None;
@@ -181,7 +181,7 @@ impl TransactionProbe for Tx {
 
     /// Fails if custom code has returned an error after its transaction had ended.
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
-        match (&self.guard, error) {
+        match (&self.custom_code_guard, error) {
             // The code has left a statement running, for which the check would have to wait. The record is
             // retried anyway.
             (_, Some(SinkError::Failed(failure)))
@@ -221,8 +221,9 @@ impl TransactionProbe for Tx {
 /// Checks that no statement has failed. [`commit`] checks that this is still the transaction that [`begin`]
 /// opened.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
+    // This covers an error that no savepoint has undone, and also a result that was left unread.
     let failure = tx.sql.unhandled_failure().await;
-    let Some(guard) = &tx.guard else { return failure.map_or(Ok(()), Err) };
+    let Some(guard) = &tx.custom_code_guard else { return failure.map_or(Ok(()), Err) };
 
     // We need not check here whether the code has also committed. Such a commit has stored the marks, so a
     // retry would find the partitions paused and write nothing.
@@ -246,7 +247,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
                          commits, as DDL does), or swallowed a deadlock and continued. Anything it committed \
                          that way remains; compare the target with the stored offsets";
 
-    if let Some(guard) = &tx.guard {
+    if let Some(guard) = &tx.custom_code_guard {
         let sql_after_commit = "";
         guard.commit(&mut tx.sql, sql_after_commit).await?;
         return Ok(tx.into_session());
@@ -255,7 +256,8 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     match tx.connection().execute(&*format!("RELEASE {SAVEPOINT}; COMMIT")).await {
         Ok(_) => Ok(tx.into_session()),
         Err(error) if classify::number(&error) == Some(ER_SP_DOES_NOT_EXIST) => {
-            // The savepoint is gone, so our transaction had already ended, and the COMMIT has not run.
+            // MySQL uses this error number for a missing savepoint too. Our transaction had therefore already
+            // ended, and the COMMIT has not run.
             Err(CommitFailure::RolledBack(Failure {
                 class: Class::Fatal,
                 ..Failure::from(error).context(ENDED)

@@ -26,7 +26,7 @@ pub(super) enum Check<'p> {
     /// The rows contain every position in this list, which has the records that need each row.
     Found(Vec<&'p [RecordPosition]>),
     /// The rows are the warnings of a custom statement with IGNORE. The previous reply has their number.
-    NothingHidden,
+    NoIgnoredErrors,
     /// The statement matched this many rows, unless the forecast was wrong.
     ForecastMatches(usize),
     /// The query returned this many rows, unless the forecast was wrong.
@@ -63,7 +63,7 @@ pub(super) fn check(
                 let absent = needed.iter().zip(0..).filter(|(_, nth)| !found.contains(nth));
                 absent.for_each(|(records, _)| report(records));
             }
-            Check::NothingHidden => {
+            Check::NoIgnoredErrors => {
                 if let Err(error) = ignored::find_hidden(&succeeded[at - 1].rows, &reply.rows) {
                     // A row that IGNORE has skipped may look as if it were missing.
                     missing.clear();

@@ -116,7 +116,7 @@ impl<'p> Script<'p> {
         missing: &mut Vec<MissingRow>,
     ) -> Result<(), Failure> {
         let reads_warnings =
-            self.expected_replies.iter().any(|expected| matches!(expected.check, Check::NothingHidden));
+            self.expected_replies.iter().any(|expected| matches!(expected.check, Check::NoIgnoredErrors));
         if reads_warnings {
             tx.sql().keep_warnings().await?;
         }
@@ -148,7 +148,7 @@ impl<'p> Script<'p> {
         }
 
         match operation {
-            // The count is a locking read.
+            // Lock the rows with a locking query that only counts them.
             Operation::Lock => self.add_unchecked(step, rows, rows_max, &SqlBuilder::count),
             // Use DELETE, because TRUNCATE commits implicitly.
             Operation::Truncate => self.add_unchecked(step, rows, 1, &|sql, _| {
@@ -159,8 +159,9 @@ impl<'p> Script<'p> {
                 self.add_unchecked(step, rows, rows_max, &in_order(step, SqlBuilder::delete))
             }
             Operation::Update => self.add_update(step, rows_max.min(rows.len())),
-            Operation::UpdateOrInsert => self.update_or_insert(step),
-            Operation::Insert | Operation::Custom => self.insert(step),
+            Operation::UpdateOrInsert => self.add_update_or_insert(step),
+            // A step with `Custom` has a statement, and was handled above.
+            Operation::Insert | Operation::Custom => self.add_insert(step),
         }
     }
 
@@ -173,7 +174,7 @@ impl<'p> Script<'p> {
             self.add_unchecked(step, &step.rows, 1, &SqlBuilder::trial)?;
             self.add(step, Command::new("ROLLBACK TO SAVEPOINT oncesink_trial"), Check::Nothing);
         }
-        self.update_or_insert(step)
+        self.add_update_or_insert(step)
     }
 
     /// Returns the number of statements.
@@ -259,7 +260,7 @@ impl<'p> Script<'p> {
                 // IGNORE turns errors into warnings, so those must be read too.
                 if may_hide_errors {
                     self.add(step, Command::query(ignored::COUNT_WARNINGS), Check::Nothing);
-                    self.add(step, Command::query(ignored::WARNINGS), Check::NothingHidden);
+                    self.add(step, Command::query(ignored::WARNINGS), Check::NoIgnoredErrors);
                 }
             }
         }
@@ -279,7 +280,8 @@ impl<'p> Script<'p> {
         name
     }
 
-    /// Returns how many keys one statement may have. It is 1 unless the server would use an index for several.
+    /// Returns how many keys one statement may have. It is 1 unless the server would use an index for
+    /// several.
     pub(super) fn keys_max(&self, table_changes: &TableChanges, operation: Operation) -> usize {
         if self.indexed.contains(&(table_changes.target, operation)) {
             by_key::keys_max(table_changes, operation)

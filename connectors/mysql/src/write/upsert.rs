@@ -41,7 +41,7 @@ pub(super) fn id_to_spare(table_changes: &TableChanges, row: &StepRow<'_>) -> Op
 /// Returns whether some rows of an `Insert` should propose their stored IDs.
 pub(super) fn spares_ids(step: &Step<'_>) -> bool {
     let table_changes = step.table_changes;
-    if !table_changes.may_meet_own_row() {
+    if !table_changes.may_conflict_on_key() {
         return false;
     }
     let Some(id) = step.rows.iter().find_map(|row| id_to_spare(table_changes, row)) else { return false };
@@ -88,7 +88,7 @@ impl<'p> Script<'p> {
     }
 
     /// Has the effect of [`Self::plain_insert`], but an existing row uses up no ID.
-    pub(super) fn insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+    pub(super) fn add_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         let table_changes = step.table_changes;
         if !spares_ids(step) {
             return self.plain_insert(step, &step.rows);
@@ -189,7 +189,7 @@ impl<'p> Script<'p> {
     }
 
     /// Updates the rows that exist, or leaves them alone, and inserts the others.
-    pub(super) fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+    pub(super) fn add_update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         // A missing row cannot be locked. Writers may share the keys of an unordered step or of totals, and
         // would often create each other's rows. With a timestamp trigger, even complete records can need a
         // lookup, and writing each new row singly would be much slower than the server's upsert.

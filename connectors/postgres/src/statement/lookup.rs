@@ -22,7 +22,7 @@ pub(super) fn sequences_to_spare<'w>(
     stored: &[usize],
 ) -> Vec<&'w SequenceColumn> {
     let is_spared = |sequence: &&SequenceColumn| {
-        table_changes.may_meet_own_row()
+        table_changes.may_conflict_on_key()
             && !stored.contains(&sequence.column)
             && (sequence.can_run_out || !table_changes.table.scans_for(&table_changes.key))
     };

@@ -68,8 +68,8 @@ pub(super) fn same_key(
 ///   value, as after an import. Listing the value twice makes the planner expect two rows from that index.
 ///
 /// The server cannot combine an array with another column to choose a partition. With a hash of several
-/// columns, it searches all of them. A subquery has no join to rule out, so it lists such a column only for the
-/// second reason.
+/// columns, it searches all of them. A subquery has no join to rule out, so it lists such a column only for
+/// the second reason.
 fn equalities(table_changes: &TableChanges, partition_columns: &[usize], form: LookupForm) -> Vec<String> {
     let table = &*table_changes.table;
     let name = |column: usize| &table.columns[column].name;
@@ -114,8 +114,8 @@ fn cost_for_each_row(column: &str) -> String {
 ///
 /// The condition has three branches, so that no index on its column competes with the index of the key. Such
 /// an index can look empty for values that are newer than the statistics. It needs a search for each branch,
-/// whereas the key's index is charged at most two, for the repeated value in [`equalities`]. One branch has an
-/// array of one value, because Postgres 18 would merge two plain comparisons.
+/// whereas the key's index is charged at most two, for the repeated value in [`equalities`]. One branch has
+/// an array of one value, because Postgres 18 would merge two plain comparisons.
 fn has_value_of(
     table: &Table,
     column: usize,

@@ -20,8 +20,8 @@ const SESSION: &str = "
            CASE WHEN s.ssl THEN s.version WHEN inet_client_addr() IS NULL THEN 'local socket' ELSE 'not encrypted' END
     FROM (SELECT bool_or(ssl) AS ssl, max(version) AS version FROM pg_stat_ssl WHERE pid = pg_backend_pid()) AS s";
 
-/// A query for those of some tables in which row-level security hides every row from the current role. The role 0
-/// is PUBLIC.
+/// A query for those of some tables in which row-level security hides every row from the current role. The
+/// role 0 is PUBLIC.
 const WITHOUT_POLICY: &str = "
     SELECT c.relname::text
       FROM pg_catalog.pg_class AS c
@@ -103,8 +103,9 @@ impl Postgres {
     }
 }
 
-/// Returns the problem if row-level security hides the offsets or the versions, which then seem to be missing. A
-/// sink can run without the other tables for a long time, so they alone are no reason to refuse it.
+/// Returns the problem if row-level security hides the offsets or the versions, which then seem to be
+/// missing. A sink can run without the other tables for a long time, so they alone are no reason to refuse
+/// it.
 async fn hidden_rows_problem(
     connection: &mut PgConnection,
     names: &OwnTableNames,

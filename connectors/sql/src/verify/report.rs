@@ -241,7 +241,8 @@ pub struct SinkReport {
     pub tables: Vec<TableReport>,
     /// The partitions that have stopped, as `TOPIC/PARTITION`.
     pub stopped_partitions: Vec<String>,
-    /// Whether the expected rows come from unwrapped envelopes, although the table may be meant to keep them whole.
+    /// Whether the expected rows come from unwrapped envelopes, although the table may be meant to keep them
+    /// whole.
     #[serde(skip)]
     pub unwraps_possible_archive: bool,
     /// The consumer group that has written the tables, if that is not the sink's own.

@@ -141,8 +141,8 @@ const FORCED: [(&str, &str); 15] = [
     ("queued.max.messages.kbytes", "the sink's option memory limits how much is prefetched"),
 ];
 
-/// The forced properties that checklists tell users to set, each with the spellings of the sink's own value. As
-/// in librdkafka, their case does not matter.
+/// The forced properties that checklists tell users to set, each with the spellings of the sink's own value.
+/// As in librdkafka, their case does not matter.
 const RESTATED: [(&str, &[&str]); 3] = [
     ("enable.auto.commit", &["false", "f", "0"]),
     ("auto.commit.enable", &["false", "f", "0"]),

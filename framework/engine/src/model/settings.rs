@@ -115,12 +115,12 @@ impl SinkSettings {
     }
 
     /// Prefixes a target with the sink's name, which gives the form that offset rows store.
-    pub(crate) fn with_name(&self, target: &str) -> Arc<str> {
+    pub(crate) fn stored_target_name(&self, target: &str) -> Arc<str> {
         StoredSinkName::new(&self.name, target).to_string().into()
     }
 
     /// Removes the sink's name from a stored target, for use in messages.
-    pub(crate) fn without_name<'t>(&self, identity: &'t str) -> &'t str {
+    pub(crate) fn displayed_target_name<'t>(&self, identity: &'t str) -> &'t str {
         StoredSinkName::without_name(identity, &self.name)
     }
 

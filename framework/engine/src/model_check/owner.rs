@@ -128,8 +128,11 @@ impl ModelProcess {
         let place = place(partition);
         self.consumer.fetching[partition] =
             Some(if is_record { crate::model::position::after(offset) } else { offset });
-        let taken =
-            if is_record { self.writer.take(&place, offset) } else { self.writer.pass(&place, offset) };
+        let taken = if is_record {
+            self.writer.accept_record(&place, offset)
+        } else {
+            self.writer.advance_to_end(&place, offset)
+        };
         let RecordAcceptance::From(from) = taken else { return };
         let gathered = self.gathering[partition].get_or_insert_with(|| ReadRecords {
             from,
@@ -155,7 +158,7 @@ impl ModelProcess {
             Some(Part::whole(Arc::new(builder.build())))
         });
         let parts = parts.collect();
-        self.write(writing::WriterEvent::Gathered { parts }, loop_bugs)
+        self.write(writing::WriterEvent::BatchClosed { parts }, loop_bugs)
     }
 
     /// Sends an event to the partition state machine.
@@ -237,21 +240,21 @@ impl ModelProcess {
         match effect {
             partitions::PartitionEffect::Claim { place, claim, .. } => self.claims[at(&place)] = Some(claim),
             partitions::PartitionEffect::HandOver { place, claim, fence, start, is_isolated, .. } => {
-                let (start, waited) = (start.offset, 0);
+                let start = start.offset;
                 to_writer.push_back(writing::WriterEvent::HandedOver {
                     place,
                     claim,
                     fence,
                     start,
                     is_isolated,
-                    waited,
+                    foreign_key_waited_until: 0,
                     dead_letter_until: 0,
                 });
             }
             partitions::PartitionEffect::Release { place, claim, finish, .. } => {
                 to_writer.push_back(writing::WriterEvent::Released { place, claim, finish });
             }
-            partitions::PartitionEffect::Assign { place, tenure, claim, start, .. } => {
+            partitions::PartitionEffect::Assign { place, assignment_epoch: tenure, claim, start, .. } => {
                 to_consumer.push_back(ConsumerCommand::Assign { place, tenure, claim, offset: start.offset });
             }
             partitions::PartitionEffect::Unassign { place } => {
@@ -308,7 +311,7 @@ impl ModelProcess {
                 return None;
             }
             writing::WriterEffect::Examine { .. } => unreachable!("the model has no suspicious errors"),
-            writing::WriterEffect::Reopen | writing::WriterEffect::Reread => return None,
+            writing::WriterEffect::Reconnect | writing::WriterEffect::ReopenSink => return None,
             writing::WriterEffect::Withdraw => {
                 if let Some(flight) = &mut self.flight {
                     flight.withdrawn = true;
@@ -387,7 +390,7 @@ impl ModelProcess {
         loop_bugs: LoopBugs,
     ) -> Vec<ProcessOutput> {
         let place = place(partition);
-        self.machine.learn(&place, claim, found);
+        self.machine.record_claim_finding(&place, claim, found);
         self.send_event(partitions::PartitionEvent::ClaimHalted { place, claim, halt }, loop_bugs)
     }
 }

@@ -33,10 +33,14 @@ impl RowSelection {
 /// One of the sets of rows that [`Changes`] has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RowSet {
+    /// The keys of deletes whose rows must exist, because a record has updated them before the delete.
     ChangedBeforeDeletes,
+    /// The keys of the rows to delete.
     Deletes,
-    Updates,
-    Groups,
+    /// The rows that update an existing row and are never inserted, whatever the mode is.
+    UpdateOnly,
+    /// The rows that are written as the mode says.
+    Writes,
 }
 
 /// The `nth` row that a set has selected from a group, with its sequence in the batch.
@@ -174,8 +178,8 @@ impl Changes {
         let selection = match set {
             RowSet::ChangedBeforeDeletes => &mut self.before,
             RowSet::Deletes => &mut self.deletes,
-            RowSet::Updates => &mut self.updates[group],
-            RowSet::Groups => &mut self.rows[group],
+            RowSet::UpdateOnly => &mut self.updates[group],
+            RowSet::Writes => &mut self.rows[group],
         };
         self.order.push(SequencedRow::new(set, group, selection.rows.len(), sequence));
         selection.rows.push(row);
@@ -188,8 +192,8 @@ impl Changes {
         match set {
             RowSet::ChangedBeforeDeletes => self.changed_before_deletes(),
             RowSet::Deletes => self.deletes(),
-            RowSet::Updates => self.updates[group].in_group(&self.groups.groups()[group]),
-            RowSet::Groups => self.rows[group].in_group(&self.groups.groups()[group]),
+            RowSet::UpdateOnly => self.updates[group].in_group(&self.groups.groups()[group]),
+            RowSet::Writes => self.rows[group].in_group(&self.groups.groups()[group]),
         }
     }
 

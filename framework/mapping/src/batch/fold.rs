@@ -19,6 +19,10 @@
 //! - A write *can be postponed* if nothing depends on when it happens. That may not hold for the first write
 //!   of a key, which may draw an ID or create a row that others refer to. If the table can tell the
 //!   difference, such a write is written alone, and the later writes of its key are folded in the next pass.
+//!
+//! The encoded rows are kept in *groups*, each of which has the same columns. The result of a fold is a
+//! *selection* from each group for each [`RowSet`], which lists the rows that belong to that set. Its
+//! `sources` are the records that become bad if a row does not exist.
 
 mod overwrite;
 mod totals;
@@ -79,7 +83,7 @@ pub(crate) struct FoldInput<'e, 'b, T> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FoldOutcome {
     /// The step is now a part of this pass.
-    Merged,
+    Accepted,
     /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
     /// later pass. The fold is unchanged.
     NeedsNextPass,
@@ -129,9 +133,9 @@ struct PendingWrite {
 #[derive(Debug, Default)]
 struct NetChangeExtras {
     /// The records in `write` that are bad records if the row does not exist.
-    sources: Vec<RecordPosition>,
+    records_requiring_row: Vec<RecordPosition>,
     /// The records that updated the row before it was deleted. They also require the row to have existed.
-    sources_before_delete: Vec<RecordPosition>,
+    records_requiring_deleted_row: Vec<RecordPosition>,
     /// The value that `write` has in the column of the option `newer`.
     version: Option<RowVersion>,
     /// One total for each `add` column.
@@ -233,7 +237,7 @@ impl KeyFolder {
             (FoldRule::First, Some(_)) => collapse(counts, input.counted),
             (FoldRule::Last, Some(earlier)) => {
                 let outcome = change.overwrite(earlier, write, input, groups, counts);
-                if outcome != FoldOutcome::Merged {
+                if outcome != FoldOutcome::Accepted {
                     return outcome;
                 }
             }
@@ -242,9 +246,9 @@ impl KeyFolder {
         // Remember a record that is bad if its row is missing, unless an earlier record has created the row.
         change.is_created |= if_missing == MissingRowAction::Insert;
         if if_missing == MissingRowAction::Reject && !change.is_created {
-            change.extras().sources.push(input.from);
+            change.extras().records_requiring_row.push(input.from);
         }
-        FoldOutcome::Merged
+        FoldOutcome::Accepted
     }
 
     /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
@@ -276,7 +280,7 @@ impl KeyFolder {
             let has_version = input.row.version.is_some();
             change.delete = Some(PendingDelete { row, has_version, sequence: input.sequence });
         }
-        FoldOutcome::Merged
+        FoldOutcome::Accepted
     }
 
     /// Returns the net changes. They are sorted by key, so that transactions that write the same keys lock
@@ -337,27 +341,28 @@ impl NetChange {
         let mut extras = self.extras.map(|extras| *extras).unwrap_or_default();
 
         if let Some(PendingDelete { row, sequence, .. }) = self.delete {
-            if !extras.sources_before_delete.is_empty() {
+            if !extras.records_requiring_deleted_row.is_empty() {
                 let selection = changes.select(RowSet::ChangedBeforeDeletes, DELETES_GROUP, row, sequence);
-                selection.sources.push(std::mem::take(&mut extras.sources_before_delete));
+                selection.sources.push(std::mem::take(&mut extras.records_requiring_deleted_row));
             }
             changes.select(RowSet::Deletes, DELETES_GROUP, row, sequence);
         }
 
         for (encoded, sequence) in &extras.rows {
-            changes.select(RowSet::Groups, encoded.group, encoded.row, *sequence);
+            changes.select(RowSet::Writes, encoded.group, encoded.row, *sequence);
         }
 
         let Some(PendingWrite { row, if_missing, .. }) = self.write else { return };
         let encoded = extras.final_row(row, mapping, changes);
 
-        // `Groups` is written as the mode says. `Updates` is never inserted, whatever the mode.
+        // A row that must not be inserted needs its own set, unless the mode never inserts anyway.
         let may_insert = if_missing == MissingRowAction::Insert;
-        let set = if may_insert || mapping.mode == Mode::Update { RowSet::Groups } else { RowSet::Updates };
+        let set =
+            if may_insert || mapping.mode == Mode::Update { RowSet::Writes } else { RowSet::UpdateOnly };
 
         let selection = changes.select(set, encoded.group, encoded.row, self.sequence);
         if !may_insert {
-            selection.sources.push(extras.sources);
+            selection.sources.push(extras.records_requiring_row);
         }
     }
 
@@ -374,6 +379,7 @@ impl NetChange {
             return false;
         }
 
+        // If no other change lies between the write and the delete, nothing can depend on the write.
         let must_keep_write = self.must_be_written_alone(input) || self.would_delete_too_late(input);
         !must_keep_write || self.is_directly_before(input)
     }
@@ -395,9 +401,9 @@ impl NetChange {
         }
 
         if let Some(extras) = &mut self.extras {
-            let mut sources_before_delete = std::mem::take(&mut extras.sources_before_delete);
-            sources_before_delete.append(&mut extras.sources);
-            **extras = NetChangeExtras { sources_before_delete, ..NetChangeExtras::default() };
+            let mut records_requiring_deleted_row = std::mem::take(&mut extras.records_requiring_deleted_row);
+            records_requiring_deleted_row.append(&mut extras.records_requiring_row);
+            **extras = NetChangeExtras { records_requiring_deleted_row, ..NetChangeExtras::default() };
         }
 
         self.is_created = false;
@@ -409,7 +415,7 @@ impl NetChange {
 
     /// Returns whether no other change lies between `write` and this step.
     fn is_directly_before<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        self.sequence.change + 1 == input.sequence.change
+        self.sequence.change_number + 1 == input.sequence.change_number
     }
 
     /// Returns whether `write` must not be merged, because other records or a trigger may depend on it.

@@ -14,14 +14,14 @@ use crate::table::column::Table;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ChangeSequence {
     /// The number of the record value, counted from 1. Each object in an array of values has its own.
-    pub(crate) value: u32,
+    pub(crate) value_number: u32,
     /// The number of the change, counted over all values.
-    pub(crate) change: u32,
+    pub(crate) change_number: u32,
 }
 
 impl ChangeSequence {
     /// Precedes every change of a batch.
-    pub(crate) const BEFORE_ALL: Self = Self { value: 0, change: 0 };
+    pub(crate) const BEFORE_ALL: Self = Self { value_number: 0, change_number: 0 };
 }
 
 /// The order in which the changes of a stage are written.

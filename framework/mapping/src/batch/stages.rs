@@ -6,6 +6,8 @@
 //! - To [*fold*](super::fold) steps is to merge those with the same key into one net change.
 //! - A *pass* holds the folded steps of one target. Most batches have one stage, with one pass for each
 //!   target.
+//! - A write *can be postponed* if nothing depends on when it happens, so that it may be merged with a later
+//!   write of its key. The first write of a key may draw an ID, for example, and then cannot be postponed.
 //!
 //! Invariant: the tables end up as if the records were applied one by one. Within a stage, the steps of each
 //! target are folded, deletes run before writes, and targets are written in the order of their table
@@ -82,8 +84,8 @@ pub(crate) struct StageBuilder<'m, T> {
     sequence: ChangeSequence,
     /// A buffer for the key of the current step.
     key: Vec<u8>,
-    /// The size of the batch, until the first pass has reserved memory for it. That is usually the only pass.
-    unreserved_bytes: usize,
+    /// The bytes that the first pass reserves, which is usually the only pass. It is zero afterwards.
+    first_pass_capacity: usize,
 
     /// The record counts of each batch part.
     counts: Vec<Counts>,
@@ -109,7 +111,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             ordered_topic: None,
             finished: Vec::new(),
             equal_keys,
-            unreserved_bytes: batch.bytes(),
+            first_pass_capacity: batch.bytes(),
             counts: vec![Counts::default(); parts],
             rows: vec![0; parts],
             has_multi_step_record: false,
@@ -164,9 +166,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 // A record can hold several values, such as the lines of a CSV text.
                 if current_value != Some(step.input.nth) {
                     current_value = Some(step.input.nth);
-                    self.sequence.value += 1;
+                    self.sequence.value_number += 1;
                 }
-                self.sequence.change += 1;
+                self.sequence.change_number += 1;
 
                 self.add_step(topic, step, row, from)?;
                 steps += 1;
@@ -302,7 +304,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 return Ok(());
             }
 
-            // Only the first write of a key has to stay where it is, and the step now follows that write.
+            // Only the first write of a key must keep its position. That write stays in this pass, so this
+            // step may be merged with later ones in the next pass.
             can_be_postponed |= outcome == FoldOutcome::EarlierRowNotPostponable;
             pass_index += 1;
             self.move_key_to_pass(target, pass_index);
@@ -362,18 +365,18 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             self.used_targets.push(target);
             TargetStage::new(OrderRules::new(topic, mapping))
         });
-        stage.open_pass(pass_index, pending, &mut self.unreserved_bytes);
+        stage.open_pass(pass_index, pending, &mut self.first_pass_capacity);
         let pass = &mut stage.passes[pass_index];
 
         // A truncation needs no folding, and neither does a mapping that does not write by key.
         if step.action == RowAction::Truncate {
             pass.truncate = Some((from, self.sequence));
-            return Ok(FoldOutcome::Merged);
+            return Ok(FoldOutcome::Accepted);
         }
         let encoded = if is_delete { None } else { Some(row.encode(step, &mut pass.groups)?) };
         let Some(fold) = &mut pass.fold else {
             pass.append(encoded, from, self.sequence);
-            return Ok(FoldOutcome::Merged);
+            return Ok(FoldOutcome::Accepted);
         };
 
         match encoded {
@@ -405,7 +408,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         pending: &PendingStep<'_, '_, 'm, T>,
     ) -> Result<Placement, Box<BadRecord>> {
         match outcome {
-            FoldOutcome::Merged => Ok(Placement::Done),
+            FoldOutcome::Accepted => Ok(Placement::Done),
             FoldOutcome::NeedsNextPass | FoldOutcome::EarlierRowNotPostponable => Ok(Placement::NextPass),
             FoldOutcome::RowDeleted if self.leaves_missing_rows_to_database => Ok(Placement::NextPass),
             // The delete may come from a bad record. The batch fails anyway, and is encoded again without it.

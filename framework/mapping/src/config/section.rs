@@ -216,7 +216,7 @@ impl TableMappingSection {
     }
 
     /// Returns whether the mapping uses only options that a [`TableConfig`] can express.
-    pub(crate) fn is_plain(&self) -> bool {
+    pub(crate) fn fits_table_config(&self) -> bool {
         let more = [
             self.is_debezium,
             self.rows.is_some(),
@@ -276,7 +276,7 @@ impl TryFrom<TableMappingSection> for TableConfig {
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()
             && section.routers.is_empty());
-        if !section.is_plain() || section.naming != FieldNaming::Exact || has_lists {
+        if !section.fits_table_config() || section.naming != FieldNaming::Exact || has_lists {
             return Err(
                 "this connector does not support format, rows, flatten, when, delete_when, times, newer, \
                  sql, create, names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \

@@ -59,8 +59,8 @@ impl ColumnConverter {
         }
     }
 
-    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`. Returns `None`
-    /// if there are no such spaces.
+    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`. Returns
+    /// `None` if there are no such spaces.
     #[inline]
     pub(crate) fn unpadded_text<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Option<String> {
         let raw = arena.json(value);

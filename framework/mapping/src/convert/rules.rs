@@ -1,7 +1,7 @@
 //! The rules that convert one value, in the order in which they take precedence.
 //!
-//! The column's options come first, then the value's schema, and then what the source is known to send without
-//! a schema. The rules for particular sources and types are in the neighbouring modules.
+//! The column's options come first, then the value's schema, and then what the source is known to send
+//! without a schema. The rules for particular sources and types are in the neighbouring modules.
 
 use oncesink_engine::Reason;
 

@@ -206,7 +206,7 @@ impl<T: Table> TopicRoutes<T> {
         if mapping.absent.is_some() {
             return Some(RequiredTableLayout { mapping, layout: inputs.table(), warning: None });
         }
-        let columns = inputs.added(mapping.table.columns(), &|name| step.is_taken(name));
+        let columns = inputs.added(mapping.table.columns(), &|name| step.is_field_used_elsewhere(name));
         let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
         let warning = columns.as_ref().ok().and_then(|columns| new_columns::warning(step, columns));
         let layout = columns.map(|columns| TableLayout { columns, ..TableLayout::default() });

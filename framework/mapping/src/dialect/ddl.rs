@@ -102,7 +102,8 @@ pub struct ColumnChange<'c> {
 pub struct ColumnAttributes {
     /// The collation with which the values compare as before, unless `changes_keys` is set.
     pub collation: Option<String>,
-    /// Whether the user must confirm that collation, because it changes which keys of a unique index are equal.
+    /// Whether the user must confirm that collation, because it changes which keys of a unique index are
+    /// equal.
     pub changes_keys: bool,
     /// The SQL of NOT NULL, the default and other attributes, each after a space, if they are known.
     pub others: Option<String>,

@@ -14,7 +14,7 @@ use crate::value::Value;
 impl<T: Table> Mapping<T> {
     /// Returns whether a value is the placeholder, so that its column must keep its current value.
     #[inline(always)]
-    pub(crate) fn is_left_out<'b>(&self, value: &Value<'b>, arena: &'b RecordArena) -> bool {
+    pub(crate) fn is_omission_placeholder<'b>(&self, value: &Value<'b>, arena: &'b RecordArena) -> bool {
         // The quick test does not know all forms that the placeholder takes in an array or a map.
         let may_be = match self.section.is_debezium {
             true => matches!(value, Value::Json(_)) || may_be_unavailable(value),
@@ -27,7 +27,7 @@ impl<T: Table> Mapping<T> {
     /// flattened event if the table has a column for its field `__deleted`.
     pub(crate) fn stores_delete_mark(&self, value: &Document<'_>, row: RowLocation<'_>) -> bool {
         let has_column = || {
-            self.deleted_field.is_some_and(|slot| self.has(&ColumnSource::Field(slot)))
+            self.delete_marker_slot.is_some_and(|slot| self.has(&ColumnSource::Field(slot)))
                 || self.has(&ColumnSource::Value(vec![DELETED.to_owned()]))
         };
         self.section.soft.is_none()

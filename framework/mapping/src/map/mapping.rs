@@ -43,9 +43,9 @@ pub struct Mapping<T> {
     by_field: HashMap<String, usize>,
     pub(crate) matcher: NameMatcher,
     /// The slot of the field `__deleted`, if that field marks deleted rows.
-    pub(crate) deleted_field: Option<usize>,
+    pub(crate) delete_marker_slot: Option<usize>,
     /// Change events delete the row whose key columns are in their field `before`.
-    pub(crate) deletes_by_before: bool,
+    pub(crate) takes_delete_key_from_before: bool,
     pub(crate) flatten: Option<RowFlattener>,
     /// The source of each column's values, or `None` if nothing fills the column.
     pub(crate) sources: Vec<Option<ColumnSource>>,
@@ -66,7 +66,7 @@ pub struct Mapping<T> {
     /// The slots of which only nested fields are read, each with these fields.
     pub(crate) projections: Vec<(usize, Projection)>,
     /// The columns whose configured field paths a record may lack, each with these paths.
-    pub(crate) places: Vec<(usize, Vec<FieldPath>)>,
+    pub(crate) column_paths: Vec<(usize, Vec<FieldPath>)>,
     /// Whether `unknown_fields` also applies to nested fields.
     pub(crate) checks_nested_fields: bool,
     /// The key columns that come from outside the row but have a field of their name in it, each with the
@@ -141,7 +141,7 @@ impl<T: Table> Mapping<T> {
         mapping.check_sources()?;
 
         mapping.apply_value_options()?;
-        mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
+        mapping.takes_delete_key_from_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
                 .key
                 .iter()
@@ -189,8 +189,8 @@ impl<T: Table> Mapping<T> {
             slots: Vec::new(),
             by_field: HashMap::new(),
             matcher: NameMatcher::default(),
-            deleted_field: None,
-            deletes_by_before: false,
+            delete_marker_slot: None,
+            takes_delete_key_from_before: false,
             flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
@@ -203,7 +203,7 @@ impl<T: Table> Mapping<T> {
             identity: None,
             outer_keys: Vec::new(),
             projections: Vec::new(),
-            places: Vec::new(),
+            column_paths: Vec::new(),
             checks_nested_fields: section.unknown_fields_is_set
                 || config.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
@@ -269,7 +269,7 @@ impl<T: Table> Mapping<T> {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium
             && (self.section.when.reads_value()
-                || self.deletes_by_before
+                || self.takes_delete_key_from_before
                 || version.is_some_and(|source| !source.is_outside_value()))
     }
 

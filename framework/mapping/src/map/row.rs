@@ -189,7 +189,9 @@ impl<'b> RowBuilder<'b> {
 
         // The option `flatten` turns the fields of nested objects into fields of the row.
         if let Some(flattener) = &mapping.flatten {
-            flattener.spread(self.schema, &mut self.fields, self.arena, &|name| step.is_taken(name))?;
+            flattener.spread(self.schema, &mut self.fields, self.arena, &|name| {
+                step.is_field_used_elsewhere(name)
+            })?;
         }
         Ok(())
     }
@@ -246,13 +248,14 @@ impl<'b> RowBuilder<'b> {
         let may_copy = is_write && mapping.section.text.is_none();
         for (column, (source, converter)) in mapping.sources.iter().zip(&mapping.converters).enumerate() {
             // Fast path: most columns take a top-level field as it is. Copying it directly is much cheaper
-            // than returning it from `field_cell`, whose special cases the last two conditions rule out.
+            // than calling `field_cell`. Only the marker `__deleted` and a placeholder for an omitted value
+            // need that function.
             if may_copy
                 && let Some(ColumnSource::Field(slot)) = source
                 && let Some(field) = &self.fields.values[*slot]
                 && converter.leaves_unchanged(field, context.source)
-                && mapping.deleted_field != Some(*slot)
-                && !mapping.is_left_out(&field.value, self.arena)
+                && mapping.delete_marker_slot != Some(*slot)
+                && !mapping.is_omission_placeholder(&field.value, self.arena)
             {
                 self.cells[column] = Some(field.value);
                 continue;
@@ -325,7 +328,8 @@ impl<'b> RowBuilder<'b> {
         }
 
         // If a partial row changes a stored one, a null would overwrite the value that was left out.
-        let keeps_stored_values = self.is_partial && mapping.mode.folds();
+        let updates_by_key = mapping.mode.folds();
+        let keeps_stored_values = self.is_partial && updates_by_key;
         if !keeps_stored_values {
             for column in &mapping.optional {
                 self.cells[*column].get_or_insert(Value::Null);
@@ -357,7 +361,7 @@ impl<'b> RowBuilder<'b> {
     /// Removes from the unmapped fields those that something else uses, such as another table mapping. Then
     /// appends the unmapped outer fields.
     fn collect_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
-        self.fields.unmapped.retain(|(name, _)| !step.is_taken(name));
+        self.fields.unmapped.retain(|(name, _)| !step.is_field_used_elsewhere(name));
         if !checks_outer_fields(step.mapping) {
             return Ok(());
         }
@@ -481,7 +485,7 @@ fn needs_fields<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
     let mapping = step.mapping;
     step.action == RowAction::Write
         || mapping.merge.version.is_some()
-        || mapping.deletes_by_before
+        || mapping.takes_delete_key_from_before
         || mapping.section.delete_when.is_some()
 }
 

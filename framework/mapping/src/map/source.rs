@@ -184,7 +184,7 @@ impl<T: Table> Mapping<T> {
             && section.naming == FieldNaming::Exact
             && section.flatten.is_none()
         {
-            self.places.push((index, vec![FieldPath::Row(vec![field.clone()])]));
+            self.column_paths.push((index, vec![FieldPath::Row(vec![field.clone()])]));
         }
 
         if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
@@ -231,12 +231,12 @@ impl<T: Table> Mapping<T> {
         let is_marked_by_field =
             |column: usize| section.naming.matches(DELETED, &self.table.columns()[column].name);
         if !section.is_debezium && soft_column.is_some_and(is_marked_by_field) {
-            self.deleted_field = Some(self.slot_of(DELETED));
+            self.delete_marker_slot = Some(self.slot_of(DELETED));
         }
 
         self.matcher = NameMatcher::new(section.naming, &self.slots, &named_slots);
         if section.is_debezium {
-            self.deleted_field = self.slot_for(DELETED);
+            self.delete_marker_slot = self.slot_for(DELETED);
         }
     }
 
@@ -373,7 +373,7 @@ impl<T: Table> Mapping<T> {
             place => matches!(place, FieldPath::Record(Path::Header(_))),
         };
         if keys.from.iter().all(may_lack) && !keys.optional {
-            self.places.push((index, keys.from.clone()));
+            self.column_paths.push((index, keys.from.clone()));
         }
 
         let takes_bytes = self.table.columns()[index].takes == AcceptedValueKind::Bytes;
@@ -470,7 +470,7 @@ impl<T: Table> Mapping<T> {
             && section.rows.is_none()
             && section.unwraps_value != Some(true)
             && section.text.is_none()
-            && self.deleted_field.is_none()
+            && self.delete_marker_slot.is_none()
             && !matches!(self.unknown, UnknownFieldPolicy::Column(_))
     }
 

@@ -53,7 +53,7 @@ impl<T: Table> Mapping<T> {
         event: &Document<'b>,
         after: JsonNode<'b>,
     ) -> Option<JsonNode<'b>> {
-        if !self.deletes_by_before {
+        if !self.takes_delete_key_from_before {
             return None;
         }
         let before = event.field("before").ok()??;
@@ -74,7 +74,7 @@ impl<T: Table> RowStep<'_, '_, T> {
             .key
             .as_ref()
             .ok()
-            .filter(|key| self.mapping.deletes_by_before && key.as_object().is_some());
+            .filter(|key| self.mapping.takes_delete_key_from_before && key.as_object().is_some());
         let Some((row, key)) = key.and_then(|key| Some((self.row()?, key))) else { return false };
         let is_doubtful = |(name, raw): &(String, Option<&str>)| {
             raw.is_some_and(|raw| PLACEHOLDERS.contains(&raw)) && !key.has_field(name)

@@ -54,7 +54,10 @@ impl<T: Table> RowStep<'_, '_, T> {
         let members = json::fields(self.row()?.raw).ok()?;
         let mut objects = Vec::new();
         for (name, raw) in &members {
-            if mapping.slot_for(name).is_none() && !mapping.flattens(name) && !self.is_taken(name) {
+            if mapping.slot_for(name).is_none()
+                && !mapping.flattens(name)
+                && !self.is_field_used_elsewhere(name)
+            {
                 collect_objects(vec![name.to_string()], raw, &mut objects);
             }
         }
@@ -84,7 +87,8 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-/// Collects the objects at and below a path that `rows` can name. An array is represented by its first element.
+/// Collects the objects at and below a path that `rows` can name. An array is represented by its first
+/// element.
 fn collect_objects<'b>(path: Vec<String>, raw: &'b str, found: &mut Vec<(Vec<String>, json::Members<'b>)>) {
     if raw.starts_with('[') {
         let elements = json::elements(raw).unwrap_or_default();

@@ -111,7 +111,8 @@ impl<T: Table> TopicMappings<T> {
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
 
-        // `Account` is public API, which represents the counts and the warnings as pairs.
+        // `Account` is public API, which represents the counts and the warnings as pairs. Its field `misread`
+        // has all warnings about the mappings, and `unmet` lists the mappings whose `when` matched no record.
         let mut report = Account::new(path_matches, sample.dropped_fields);
         report.fields = Some((used_field_count, total_field_count));
         report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();
@@ -164,8 +165,9 @@ impl<'r> TopicSample<'r> {
         };
 
         // A field path or a condition may apply only to rare records, so all records are examined for those.
-        let needs_all_records =
-            topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
+        let needs_all_records = topic
+            .mappings()
+            .any(|mapping| !mapping.column_paths.is_empty() || !mapping.section.fits_table_config());
         let record_limit = if needs_all_records { records.len() } else { SMALL_SAMPLE };
 
         let mut router = RecordRouter::new(topic, arena);
@@ -201,7 +203,7 @@ impl<'r> TopicSample<'r> {
 
         for (name, _value) in fields(row.raw)? {
             let has_column = mapping.slot_for(&name).is_some() || mapping.flattens(&name);
-            let is_used = stores_all_fields || has_column || step.is_taken(&name);
+            let is_used = stores_all_fields || has_column || step.is_field_used_elsewhere(&name);
 
             let key = FieldKey { rows_path: mapping.section.rows.clone(), name };
             *self.is_field_used.entry(key).or_default() |= is_used;
@@ -265,7 +267,7 @@ fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let mut dropped = Vec::new();
     for (slot, projection) in &mapping.projections {
         let name = &mapping.slots[*slot];
-        if step.is_taken(name) || mapping.flattens(name) {
+        if step.is_field_used_elsewhere(name) || mapping.flattens(name) {
             continue;
         }
 
@@ -417,7 +419,7 @@ impl<'r> MappingSample<'r> {
             matches.push(self.count_matches(mapping, NO_COLUMN, &rows_path));
         }
 
-        for (column, alternative_paths) in &mapping.places {
+        for (column, alternative_paths) in &mapping.column_paths {
             let column_name = &mapping.table.columns()[*column].name;
             let counts = alternative_paths.iter().map(|path| self.count_matches(mapping, column_name, path));
 

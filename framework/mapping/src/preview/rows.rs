@@ -68,8 +68,8 @@ impl<T: Table> TopicMappings<T> {
         outcome.map(|()| sums).unwrap_or_default()
     }
 
-    /// Returns whether a mapping that may be an archive unwraps the envelope of one of these records of a topic,
-    /// although no option says so.
+    /// Returns whether a mapping that may be an archive unwraps the envelope of one of these records of a
+    /// topic, although no option says so.
     #[doc(hidden)]
     pub fn unwraps_possible_archive(&self, topic: &str, records: &[Record<'_>]) -> bool {
         let Ok(topic) = self.topic(topic) else { return false };

@@ -20,7 +20,7 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns the only mapping of the topic, if it is of the kind that can imply a closed envelope.
     fn plain_mapping(&self) -> Option<&Mapping<T>> {
         let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return None };
-        (mapping.section.is_plain() && !mapping.is_selection()).then_some(&**mapping)
+        (mapping.section.fits_table_config() && !mapping.is_selection()).then_some(&**mapping)
     }
 
     /// Returns false if `unwrap_value` is turned off. See [`Self::envelope_choice`] for the other exception.
@@ -45,7 +45,8 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns whether a field path names a member of the envelope around the key, or else around the value.
     /// Unwrapping that envelope would leave the path without a value.
     pub(crate) fn has_path_into_envelope(&self, of_key: bool) -> bool {
-        let mut paths = self.mappings().flat_map(|mapping| &mapping.places).flat_map(|(_, paths)| paths);
+        let mut paths =
+            self.mappings().flat_map(|mapping| &mapping.column_paths).flat_map(|(_, paths)| paths);
         paths.any(|path| match (path, of_key) {
             (FieldPath::Record(Path::Key(names)), true)
             | (FieldPath::Record(Path::Value(names)) | FieldPath::Row(names), false) => {

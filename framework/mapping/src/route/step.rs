@@ -381,7 +381,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         self.input.nth.is_none()
             && self.element.is_none()
             && !self.mapping.replaces()
-            && !self.mapping.deletes_by_before
+            && !self.mapping.takes_delete_key_from_before
             && !self.input.is_shared()
     }
 
@@ -418,7 +418,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
     }
 
     /// Returns whether something else uses a field of the row for which this mapping has no column.
-    pub(crate) fn is_taken(&self, field: &str) -> bool {
+    pub(crate) fn is_field_used_elsewhere(&self, field: &str) -> bool {
         let own = &self.mapping.section;
         let takes = |(section, other): (usize, &Mapping<T>)| {
             section != self.section

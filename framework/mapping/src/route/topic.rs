@@ -208,6 +208,8 @@ impl<T: Table> TopicRoutes<T> {
         // A condition that cannot be evaluated does not rule its mapping out.
         let may_match = |section: &&TableRoute<T>| section.when().fits(input) != Ok(false);
 
+        // Skip the record only if the first mapping that may match is a skip, and its condition certainly
+        // holds without the value.
         match self.sections.iter().find(may_match) {
             Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input).is_ok() => Ok(()),
             _ => Err(self.reject(record, error)),
@@ -312,10 +314,12 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         // An unreadable key is an error only for the mappings and conditions that need it.
         let key = self.decode_key(record);
         let decoded = self.decode_value(record);
+        // Only a value that was split has an index among its parts.
+        let no_index = None;
         let value = match &decoded {
             Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
             Some(Ok(value)) if !value.is_null() => value,
-            _tombstone => return self.route_value(record, None, &key, None, on_step),
+            _tombstone => return self.route_value(record, None, &key, no_index, on_step),
         };
 
         if self.splits_values && value.starts_with(b'[') {
@@ -327,7 +331,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
 
         // Concatenated objects first fail as invalid JSON, before any step is emitted. They are split only
         // after that failure, so ordinary records pay nothing.
-        match self.route_value(record, Some(value), &key, None, on_step) {
+        match self.route_value(record, Some(value), &key, no_index, on_step) {
             Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
                 let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
                 let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
@@ -338,6 +342,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     }
 
     /// Calls `on_step` with a delete for each mapping, as if the record had no value and met all conditions.
+    /// A replay uses this to find the rows that a record may concern if its value cannot be read.
     pub(crate) fn route_key(
         &mut self,
         record: &Record<'b>,

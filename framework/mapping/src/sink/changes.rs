@@ -76,7 +76,7 @@ impl<T: Table> BatchChanges<T> {
 
 impl<T: Table> TableChanges<T> {
     /// Returns whether an insert expects that a row with its key may exist.
-    pub fn may_meet_own_row(&self) -> bool {
+    pub fn may_conflict_on_key(&self) -> bool {
         matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
             && !self.key.is_empty()
             && !self.changes.is_statement

@@ -80,7 +80,7 @@ impl<T: Table> Search<T> {
             let table_changes = step.table_changes;
             for row in &step.rows {
                 let has_fallback = step.operation == Operation::Insert
-                    && table_changes.may_meet_own_row()
+                    && table_changes.may_conflict_on_key()
                     && (table_changes.may_ignore_rows()
                         || !table_changes.omitted_columns(&row.columns(table_changes)).is_empty());
                 steps.push(Step { rows: vec![*row], has_fallback, ..step });

@@ -10,8 +10,8 @@
 //! - A connector runs the steps in order, and decides only how to send them.
 //! - A record with all columns has the effect of the server's own upsert.
 //! - A record that omits columns is checked together with the stored row. The server's upsert would give
-//!   constraints and triggers the defaults of those columns instead, so the row is looked up first if they
-//!   care.
+//!   constraints and triggers the defaults of those columns instead, so the row is looked up first if a
+//!   constraint or a trigger reads an omitted column.
 
 use std::borrow::Cow;
 
@@ -165,7 +165,7 @@ struct PendingRow<'p> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct RecordOrder {
     /// The number of the record value that the row comes from.
-    value: u32,
+    value_number: u32,
     phase: Phase,
     changes_index: usize,
     operation: Operation,
@@ -175,14 +175,15 @@ struct RecordOrder {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     Deleting,
-    Writing { change: u32 },
+    Writing { change_number: u32 },
 }
 
 impl PendingRow<'_> {
     fn record_order(&self) -> RecordOrder {
-        let ChangeSequence { value, change } = self.sequence;
-        let phase = if self.operation.writes_rows() { Phase::Writing { change } } else { Phase::Deleting };
-        RecordOrder { value, phase, changes_index: self.changes_index, operation: self.operation }
+        let ChangeSequence { value_number, change_number } = self.sequence;
+        let phase =
+            if self.operation.writes_rows() { Phase::Writing { change_number } } else { Phase::Deleting };
+        RecordOrder { value_number, phase, changes_index: self.changes_index, operation: self.operation }
     }
 
     fn can_share_step(&self, next: &Self) -> bool {
@@ -264,8 +265,8 @@ impl<T: Table> BatchChanges<T> {
             let operation = match row.set {
                 RowSet::ChangedBeforeDeletes => Operation::Find,
                 RowSet::Deletes => Operation::Delete,
-                RowSet::Updates => Operation::Update,
-                RowSet::Groups => operation_of_group[row.group],
+                RowSet::UpdateOnly => Operation::Update,
+                RowSet::Writes => operation_of_group[row.group],
             };
             pending(operation, row.sequence, step_row(table_changes, row))
         }));
@@ -294,9 +295,7 @@ impl<T: Table> BatchChanges<T> {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
-                && last.table_changes.changes.record == table_changes.changes.record
-                && last.table_changes.target == table_changes.target
-                && last.table_changes.changes.merge.version == table_changes.changes.merge.version
+                && have_same_target_record_and_version(last.table_changes, table_changes)
         };
 
         match steps.last_mut() {
@@ -313,12 +312,19 @@ impl<T: Table> BatchChanges<T> {
     }
 }
 
+fn have_same_target_record_and_version<T>(one: &TableChanges<T>, other: &TableChanges<T>) -> bool {
+    one.changes.record == other.changes.record
+        && one.target == other.target
+        && one.changes.merge.version == other.changes.merge.version
+}
+
 /// Returns whether the rows of two consecutive changes are sorted together, so that their steps may
 /// alternate.
 fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
     one.changes.stage == next.changes.stage
         && match (one.changes.write_order, next.changes.write_order) {
             (WriteOrder::AllByRecord, WriteOrder::AllByRecord) => true,
+            // This order holds only within one target, all of whose changes have the same order.
             (WriteOrder::RowsByRecord, _) => one.target == next.target,
             _ => false,
         }
@@ -363,8 +369,7 @@ fn write_operation<T>(table_changes: &TableChanges<T>) -> Operation {
 /// Returns the operation that writes the rows of each group.
 fn write_operations<T: Table>(table_changes: &TableChanges<T>) -> Vec<Operation> {
     let groups = table_changes.changes.groups.groups();
-    let may_conflict_on_key = table_changes.may_meet_own_row();
-    if !may_conflict_on_key {
+    if !table_changes.may_conflict_on_key() {
         return vec![write_operation(table_changes); groups.len()];
     }
 
@@ -399,8 +404,9 @@ fn needs_lookup_with_insert_triggers<T: Table>(
         return true;
     }
 
-    // A trigger would take a default or an amount for the row's value. An update avoids that, but is used
-    // only if it runs the same triggers. A record that has only its key causes no UPDATE, and would run none.
+    // A BEFORE INSERT trigger would see the default of an omitted column, or the amount to add, instead of
+    // the column's final value. An update avoids that, but is used only if it runs the same triggers. A
+    // record that has only its key causes no UPDATE, and would run none.
     let update_runs_triggers = table_changes.mode == Mode::Upsert && triggers.insert_only.is_empty();
     let has_changes = group.columns.len() > table_changes.key.len();
     update_runs_triggers && has_changes && lacks_final_value(table_changes, &written, &triggers.read_columns)

@@ -81,7 +81,7 @@ impl<T: Table> DestinationTable<T> {
 
         // A change event that changes a key deletes one row and writes another.
         let rows_of_topic = |mappings: &[(&str, &Mapping<T>)]| {
-            mappings.iter().map(|(_, mapping)| 1 + u64::from(mapping.deletes_by_before)).sum()
+            mappings.iter().map(|(_, mapping)| 1 + u64::from(mapping.takes_delete_key_from_before)).sum()
         };
         let most_rows = mappings.chunk_by(|one, next| one.0 == next.0).map(rows_of_topic).max();
         // If mappings share a column, one that merges decides how it is compared.

@@ -31,7 +31,7 @@ pub fn inserts(rows: &[EncodedRow], columns: usize) -> Changes {
         let cells = row.cells().enumerate().filter(|(_, cell)| *cell != EncodedCell::Omitted);
         let index = groups.index_for(columns, cells.clone().map(|(column, _)| column));
         let group = groups.group_mut(index);
-        order.push(SequencedRow::new(RowSet::Groups, index, group.len(), ChangeSequence::default()));
+        order.push(SequencedRow::new(RowSet::Writes, index, group.len(), ChangeSequence::default()));
         group.begin_row();
         cells.for_each(|(_, cell)| group.cell(cell.value()));
     }

@@ -59,7 +59,8 @@ pub trait Driver: Send + Sync + 'static {
     ) -> Result<Vec<String>, BoxError>;
 
     /// Returns false if the driver knows that its transaction has ended, as sqlx does after a nested `begin`
-    /// has failed or was cancelled. That keeps the later calls of a batch from running without our transaction.
+    /// has failed or was cancelled. That keeps the later calls of a batch from running without our
+    /// transaction.
     fn is_open(tx: &Self::Transaction) -> bool {
         let _ = tx;
         true

@@ -323,7 +323,7 @@ impl<D: Driver> HandlerDatabase for DriverStore<D> {
         tx.session.restart_without_conflicts(&mut tx.db, patience).await
     }
 
-    fn suspects_earlier_call(tx: &DriverTx<D>) -> bool {
+    fn may_have_ended_transaction(tx: &DriverTx<D>) -> bool {
         tx.session.suspects_earlier_call()
     }
 

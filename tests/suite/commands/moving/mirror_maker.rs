@@ -1,5 +1,5 @@
-//! Follows the manual's planned move with a real MirrorMaker 2, while a producer keeps sending records. The sink
-//! moves and returns twice: once before the producer has moved, and once after it.
+//! Follows the manual's planned move with a real MirrorMaker 2, while a producer keeps sending records. The
+//! sink moves and returns twice: once before the producer has moved, and once after it.
 
 use std::cell::Cell;
 

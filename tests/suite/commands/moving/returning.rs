@@ -13,7 +13,8 @@ on_all!(
 const MOVE_BACK: &str = "--config old.toml reset shop --to copy --from oncesink.toml --reason test";
 const PROVEN: &str = "The positions are proven";
 
-/// Moves the sink to the copy, and writes its records. The new cluster's own topic is empty and has no offsets.
+/// Moves the sink to the copy, and writes its records. The new cluster's own topic is empty and has no
+/// offsets.
 async fn move_sink<P: TestDatabase>(clusters: &mut TwoClusters<P>) {
     clusters.write_half().await;
     clusters.succeed(MOVE).await;

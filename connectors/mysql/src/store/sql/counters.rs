@@ -48,7 +48,8 @@ impl SqlExecutor {
     /// Returns whether the server has rolled back a statement that no savepoint has undone.
     pub(in crate::store) async fn has_hidden_rollbacks(&mut self) -> Result<bool, Failure> {
         let count = rollback_count(self.connection().fetch_all(ROLLBACK_COUNT).await?)?;
-        Ok(count != self.at_start.unwrap_or_default().rolled_back_statements + self.forgiven_rollbacks())
+        Ok(count
+            != self.counters_at_start.unwrap_or_default().rolled_back_statements + self.forgiven_rollbacks())
     }
 }
 
@@ -64,7 +65,7 @@ impl GuardedConnection for SqlExecutor {
     }
 
     async fn endings(&mut self) -> Result<[u64; 3], Failure> {
-        let before = self.at_start.unwrap_or_default().endings;
+        let before = self.counters_at_start.unwrap_or_default().endings;
         let now = Counters::read(&self.connection().fetch_all(&*Counters::query()).await?)?.endings;
         Ok(std::array::from_fn(|index| now[index].saturating_sub(before[index])))
     }

@@ -9,9 +9,9 @@
 //! kilobytes, while twelve highly compressed backlogs allow only tens. The compression of records that have not
 //! been produced yet is unknown, and a new client would cause a rebalance.
 //!
-//! A broker always returns at least one record batch, so no size is too small. However, it discards a response
-//! that exceeds what is left of the client's quota. Large responses then lose to the smaller ones of other
-//! consumers, so a throttled client fetches no more than it would with the default memory.
+//! A broker always returns at least one record batch, so no size is too small. However, it discards a
+//! response that exceeds what is left of the client's quota. Large responses then lose to the smaller ones of
+//! other consumers, so a throttled client fetches no more than it would with the default memory.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -35,8 +35,9 @@ const CAUTIOUS_GROWTH_EVERY: Duration = Duration::from_secs(10);
 /// After this long without a backlog, the size returns to its initial value, because producers can change.
 const BACKLOG_REMEMBERED: Duration = Duration::from_secs(30);
 const FULL_REMEMBERED: Duration = Duration::from_secs(5);
-/// A client counts as throttled for this long after a broker has reported it. The broker reports nothing while
-/// it delays the client, nor while it lets a burst pass. By default, it measures a quota over 11 seconds.
+/// A client counts as throttled for this long after a broker has reported it. The broker reports nothing
+/// while it delays the client, nor while it lets a burst pass. By default, it measures a quota over 11
+/// seconds.
 const THROTTLING_REMEMBERED: Duration = Duration::from_secs(30);
 
 /// With a fixed size, a queue that exceeds its limit by this much causes a warning.

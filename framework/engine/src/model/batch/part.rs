@@ -135,7 +135,7 @@ impl Part {
     }
 
     /// Has the bad records before this offset saved as dead letters, whatever the sink's policy is.
-    pub(crate) fn dead_letter_until(&mut self, offset: i64) {
+    pub(crate) fn set_dead_letter_until(&mut self, offset: i64) {
         self.dead_letter_until = offset;
     }
 

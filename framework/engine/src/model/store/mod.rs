@@ -350,15 +350,17 @@ pub trait Store: Send + Sync + 'static {
         Ok(None)
     }
 
-    /// Returns whom the stored offsets of these partitions belong to, without claiming them. With the default
-    /// implementation, only a claim finds that out.
+    /// Returns the sink, topic and cluster that are recorded in the offset rows of these partitions, without
+    /// claiming them. With the default implementation, only a claim finds that out.
     #[doc(hidden)]
     async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
         let _ = places;
         Ok(Vec::new())
     }
 
-    /// Returns whom each stored offset of the consumer group belongs to, with the time of its last record.
+    /// Returns the sink, topic and cluster that are recorded in each offset row of the consumer group, with
+    /// the time of the row's last record.
+    ///
     /// With the default implementation, the copy of a topic from another cluster is not recognized.
     #[doc(hidden)]
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
@@ -374,8 +376,8 @@ pub trait Store: Send + Sync + 'static {
     }
 
     /// Stores the times until which topics are completely written, for readers of the tables. A [`Mark`] is a
-    /// time and the end offsets that a topic had then. Its time is stored only if it [belongs](Mark::is_of)
-    /// to the committed offsets and they have [reached](Mark::is_reached) it. A reset clears the time.
+    /// time and the end offsets that a topic had then. Store a mark's time only if both
+    /// [`Mark::is_of`] and [`Mark::is_reached`] hold for the committed offsets. A reset clears the time.
     ///
     /// The sink never bases a decision on this value. With the default implementation, no time is published.
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {

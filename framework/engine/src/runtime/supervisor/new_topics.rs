@@ -105,7 +105,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
                     self.settings.name,
                     arrival.topic,
                     pattern.as_deref().unwrap_or_default(),
-                    self.settings.without_name(&arrival.target)
+                    self.settings.displayed_target_name(&arrival.target)
                 );
             }
             if !arrived.is_empty() {
@@ -145,7 +145,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
         };
         Ok(targets
             .into_iter()
-            .map(|(topic, target)| NewTopic { topic, target: self.settings.with_name(&target) })
+            .map(|(topic, target)| NewTopic { topic, target: self.settings.stored_target_name(&target) })
             .collect())
     }
 }

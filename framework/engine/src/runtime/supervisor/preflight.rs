@@ -6,6 +6,7 @@
 //! with `until_end` does not wait for a table to be fixed.
 //!
 //! Terms:
+//! - A topic is *named* if the configuration lists it, and *matched* if a pattern selects it.
 //! - A topic's *target* receives its rows, and is usually a table. `target_config` builds the connector's own
 //!   options, and `settings` has all other options of the sink.
 //! - In a *takeover*, the sink continues at the offsets of another program's consumer group, which
@@ -178,7 +179,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
 
     // Take possession of the store, and announce what the sink guarantees.
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
-    checks.log_guarantee(&opened.tables, &offsets_table, cluster.named.ids);
+    checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
     // Refuse a start that would lose or duplicate rows.
     let handover = checks.guard_handover(&topics.watched, &identity).await?;
@@ -189,17 +190,22 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
     let sink = opened.sink.map(Arc::new);
-    let samples = checks.examine_tables(sink.as_ref(), &opened.tables, &topics.partitions).await?;
+    let samples = checks.examine_tables(sink.as_ref(), &opened.topic_targets, &topics.partitions).await?;
     let expired_history = checks.find_expired_history(&topics.partitions).await?;
 
     // Store what the running sink and later starts rely on.
-    let targets: BTreeMap<Arc<str>, Arc<str>> =
-        opened.tables.iter().map(|(topic, table)| (Arc::clone(topic), settings.with_name(table))).collect();
+    let targets: BTreeMap<Arc<str>, Arc<str>> = opened
+        .topic_targets
+        .iter()
+        .map(|(topic, table)| (Arc::clone(topic), settings.stored_target_name(table)))
+        .collect();
     let claimed_topics = TopicSet::default();
     if is_real_start {
-        retry.database(|| record_table_facts(settings, &**store, sink.as_deref(), &opened.tables)).await?;
+        retry
+            .database(|| record_table_facts(settings, &**store, sink.as_deref(), &opened.topic_targets))
+            .await?;
         checks.store_takeover(&inherited_tables, &handover, &identity, &targets, &claimed_topics).await?;
-        checks.register_topics(&identity, &targets, &cluster.named.unknown, &topics.matched).await?;
+        checks.register_topics(&identity, &targets, &cluster.named.missing, &topics.matched).await?;
     }
 
     let completeness = Arc::new(CompletenessTracker::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
@@ -243,7 +249,7 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     // A topic that is a copy from another cluster may have records that are in the target already.
     let copy_check =
         CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id: &identity.cluster_id };
-    let mut copies = copy_check.possible_copies(&opened.tables, partitions).await?;
+    let mut copies = copy_check.possible_copies(&opened.topic_targets, partitions).await?;
     if let Some((_topic, reason)) = copies.pop_first() {
         return Err(Failure::fatal(reason));
     }
@@ -251,9 +257,9 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     // A table that another topic of this sink already fills is allowed to have rows.
     let known = subscription.topics().into_iter().filter_map(|topic| {
         let target = subscription.target(&topic)?;
-        Some((topic, settings.without_name(&target).to_owned()))
+        Some((topic, settings.displayed_target_name(&target).to_owned()))
     });
-    let tables: Vec<TopicAndTarget> = known.chain(opened.tables.iter().cloned()).collect();
+    let tables: Vec<TopicAndTarget> = known.chain(opened.topic_targets.iter().cloned()).collect();
     let read_from_start = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &read_from_start)
         .await?;
@@ -261,7 +267,7 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     record_table_facts(settings, &**store, opened.sink.as_ref(), &tables).await?;
     record_origin_columns(subscription, opened.sink.as_ref(), partitions.keys());
     warn_about_tables(opened.sink.as_ref(), &tables);
-    Ok(opened.tables)
+    Ok(opened.topic_targets)
 }
 
 /// Logs what the sink has to say about its tables.
@@ -288,7 +294,7 @@ fn record_origin_columns<'t, S: Store, K: Sink<S>>(
 /// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
 struct OpenedTargets<K> {
     sink: Option<K>,
-    tables: Vec<TopicAndTarget>,
+    topic_targets: Vec<TopicAndTarget>,
 }
 
 /// Opens the sink for the topics in `names`, on a connection that is dropped afterwards.
@@ -299,7 +305,7 @@ async fn open_targets<S: Store, K: Sink<S>>(
     names: &BTreeSet<String>,
 ) -> Result<OpenedTargets<K>, Failure> {
     if names.is_empty() {
-        return Ok(OpenedTargets { sink: None, tables: Vec::new() });
+        return Ok(OpenedTargets { sink: None, topic_targets: Vec::new() });
     }
 
     let session = store.connect().await?;
@@ -309,7 +315,7 @@ async fn open_targets<S: Store, K: Sink<S>>(
     drop(session);
 
     let tables = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
-    Ok(OpenedTargets { sink: Some(sink), tables })
+    Ok(OpenedTargets { sink: Some(sink), topic_targets: tables })
 }
 
 /// Makes a fatal failure to open the sink retryable, unless the configuration is wrong. Any other cause, such

@@ -106,8 +106,9 @@ pub(crate) struct WriterState {
     /// earlier record may be the cause, for example by having the same key. If it is dropped, these records
     /// are therefore tried again.
     provisional_rejections: BTreeSet<RecordPosition>,
-    /// The lowest partition whose uncommitted records were dropped since the last transaction began. The
-    /// provisional rejections in the partitions that sort after it must be tried again.
+    /// The lowest partition whose uncommitted records were dropped since the last transaction began. A
+    /// transaction writes its partitions in sorted order, so those records can have caused rejections only in
+    /// the later partitions. The provisional rejections there must be tried again.
     first_dropped_partition: Option<TopicPartition>,
 }
 
@@ -152,7 +153,7 @@ impl WriterState {
                 partition.next_offset = after(offset);
                 RecordAcceptance::From(from)
             }
-            Some(partition) if partition.is_open => RecordAcceptance::Below,
+            Some(partition) if partition.is_open => RecordAcceptance::AlreadyRead,
             _ => RecordAcceptance::Unwanted,
         }
     }
@@ -166,7 +167,7 @@ impl WriterState {
                 partition.next_offset = end;
                 RecordAcceptance::From(from)
             }
-            Some(partition) if partition.is_open => RecordAcceptance::Below,
+            Some(partition) if partition.is_open => RecordAcceptance::AlreadyRead,
             _ => RecordAcceptance::Unwanted,
         }
     }
@@ -329,10 +330,10 @@ impl WriterState {
             let Interval { from, to } = part.interval();
             partition.queued_until = to;
 
-            // Only a part that begins below this offset is told about it, because a changed part has to be
-            // encoded again.
+            // Setting the limit forces the part to be encoded again, so set it only if the part begins below
+            // the limit.
             if from < partition.dead_letter_until {
-                part.dead_letter_until(partition.dead_letter_until);
+                part.set_dead_letter_until(partition.dead_letter_until);
             }
 
             let claimed = ClaimedPart {

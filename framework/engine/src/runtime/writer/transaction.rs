@@ -50,9 +50,9 @@ pub enum TransactionOutcome {
     RolledBack(Failure),
     /// It was abandoned before COMMIT was sent.
     Withdrawn,
-    /// COMMIT was sent, but its outcome is unknown. The record counts apply if it turns out to have
-    /// committed.
-    InDoubt(Failure, Option<Box<[TopicCounts]>>),
+    /// COMMIT was sent, but its outcome is unknown. Holds the failure, and the record counts that apply if it
+    /// turns out to have committed.
+    InDoubt(Failure, Box<[TopicCounts]>),
 }
 
 impl TransactionOutcome {
@@ -413,12 +413,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             }
             Ok(Err(CommitFailure::RolledBack(failure))) => self.outcome_of_refused_commit(failure),
             Ok(Err(CommitFailure::InDoubt(failure))) => {
-                TransactionOutcome::InDoubt(failure.context("COMMIT"), Some(topic_counts.into()))
+                TransactionOutcome::InDoubt(failure.context("COMMIT"), topic_counts.into())
             }
-            Err(_timeout) => TransactionOutcome::InDoubt(
-                timeout_failure("COMMIT", self.call_max),
-                Some(topic_counts.into()),
-            ),
+            Err(_timeout) => {
+                TransactionOutcome::InDoubt(timeout_failure("COMMIT", self.call_max), topic_counts.into())
+            }
         };
         TransactionEnd::without_session(outcome)
     }
@@ -435,7 +434,10 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         }
     }
 
-    /// Marks a failure as one from writing records, and adds the phase. A fatal one also names the connector.
+    /// Adds the phase to a failure from writing records. A fatal failure also names the connector.
+    ///
+    /// If the store suspects that a record has caused the failure, the writer will now search for that
+    /// record. The server's text is then removed from the message, because it may quote the record.
     fn with_phase(&self, phase: &str, failure: Failure) -> Failure {
         let failure = failure.caused_by_writing();
         match failure.class {
@@ -472,6 +474,7 @@ fn is_clean_rejection(outcome: &TransactionOutcome) -> bool {
     match outcome {
         TransactionOutcome::Bad(_) => true,
         TransactionOutcome::RolledBack(failure) => {
+            // A failure has a suspicion if the store cannot explain it, so that a record may be the cause.
             let may_be_about_a_record = failure.class == Class::BadRecord || failure.suspicion().is_some();
             failure.session_alive && may_be_about_a_record
         }

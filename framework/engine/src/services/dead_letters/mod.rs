@@ -194,7 +194,8 @@ pub trait DeadLetterStore: Send + Sync {
         Ok(false)
     }
 
-    /// Returns the selected events, the newest first. Without them, a replay takes skipped records for written.
+    /// Returns the selected events, the newest first. Without them, a replay takes skipped records for
+    /// written.
     #[doc(hidden)]
     async fn read_events(&self, _filter: &EventFilter) -> Result<Vec<StoredEvent>, Failure> {
         Ok(Vec::new())

@@ -32,8 +32,8 @@ pub(super) struct ReplayOrder {
     letters: BTreeMap<i64, TrackedLetter>,
     /// The dead letters that may be replayed so far, indexed by the effects that would supersede them.
     watched: WatchedLetters,
-    /// A copy of `watched` for the records that a reset jumped over, so that they do not hide a written one. It
-    /// is made when the first of those is seen.
+    /// A copy of `watched` for the records that a reset jumped over, so that they do not hide a written one.
+    /// It is made when the first of those is seen.
     watched_in_jumps: Option<WatchedLetters>,
     /// The hashes of the key and of the value with which each dead letter was judged.
     contents: HashMap<i64, [u64; 2]>,

@@ -1,5 +1,5 @@
-//! Works out from the events of a partition which of its records the sink has not written. This module does no
-//! I/O.
+//! Works out from the events of a partition which of its records the sink has not written. This module does
+//! no I/O.
 //!
 //! Invariant: a record counts as written unless the events prove otherwise, because a replay could otherwise
 //! overwrite its row.
@@ -18,7 +18,8 @@ pub(super) enum Written {
     Yes,
     /// An operator has skipped the record, or has discarded and deleted its dead letter.
     No,
-    /// A reset jumped over the record. Operators do that to drop records, but also if their rows exist already.
+    /// A reset jumped over the record. Operators do that to drop records, but also if their rows exist
+    /// already.
     Maybe,
 }
 
@@ -127,7 +128,8 @@ fn contains(range: Interval, offset: i64) -> bool {
 mod tests {
     use super::*;
 
-    /// Takes events as `KIND OLD NEW REASON`, the oldest first. Returns a letter for each of the first offsets.
+    /// Takes events as `KIND OLD NEW REASON`, the oldest first. Returns a letter for each of the first
+    /// offsets.
     fn written(events: &[&str]) -> String {
         let parse = |line: &&str| {
             let mut words = line.splitn(4, ' ');

@@ -253,8 +253,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         Ok(())
     }
 
-    /// Records which dead letters are superseded by others that were replayed. A replay has written the stored
-    /// content, which may differ from the log or be gone from it.
+    /// Records which dead letters are superseded by others that were replayed. A replay has written the
+    /// stored content, which may differ from the log or be gone from it.
     async fn read_replayed_letters(&self, pass: &mut PartitionReplay<K>, from: i64) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
         let mut replayed = self.list(&filter, &pass.place, Interval { from, ..EVERY_OFFSET }).await?;
@@ -288,7 +288,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let history = self.timed(self.letters.history(place)).await?;
         let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
         let sink = self.sink(place).await?;
-        let identity = self.settings.with_name(&sink.target(&place.topic));
+        let identity = self.settings.stored_target_name(&sink.target(&place.topic));
         let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
         Ok(is_ours.then(|| PartitionReplay {
             place: place.clone(),

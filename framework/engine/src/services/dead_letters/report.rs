@@ -39,8 +39,8 @@ pub enum NotReplayedReason {
     Duplicate,
     /// An operator has paused the record's partition.
     Paused,
-    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined, or a
-    /// reset jumped over it.
+    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined,
+    /// or a reset jumped over it.
     MaybeSuperseded(i64),
 }
 

@@ -68,7 +68,7 @@ impl NetChange {
 
         if is_later_outdated {
             collapse(counts, later.counted);
-            return FoldOutcome::Merged;
+            return FoldOutcome::Accepted;
         }
         if !self.accumulate(input) {
             return FoldOutcome::NeedsNextPass;
@@ -76,7 +76,7 @@ impl NetChange {
 
         collapse(counts, earlier.counted);
         self.merge(&pair, input, groups);
-        FoldOutcome::Merged
+        FoldOutcome::Accepted
     }
 
     #[inline]

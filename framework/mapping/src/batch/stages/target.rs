@@ -38,16 +38,16 @@ impl<'m, T: Table> TargetStage<'m, T> {
     }
 
     /// Prepares for a step in the pass with this index, and creates that pass if it is the next one. A new
-    /// pass reserves memory for `unreserved_bytes` of records, and sets that number to zero.
+    /// pass reserves memory for `first_pass_capacity` of records, and sets that number to zero.
     #[inline]
     pub(super) fn open_pass(
         &mut self,
         index: usize,
         pending: &PendingStep<'_, '_, 'm, T>,
-        unreserved_bytes: &mut usize,
+        first_pass_capacity: &mut usize,
     ) {
         if index == self.passes.len() {
-            let capacity = encoded_size(std::mem::take(unreserved_bytes), pending.step);
+            let capacity = encoded_size(std::mem::take(first_pass_capacity), pending.step);
             self.passes.push(Pass::new(pending.mapping, capacity, pending.row.clears_version));
         }
 
@@ -138,7 +138,7 @@ impl<'m, T: Table> Pass<'m, T> {
         sequence: ChangeSequence,
     ) {
         if let Some(RowPosition { group, row }) = encoded {
-            self.order.push(SequencedRow::new(RowSet::Groups, group, row, sequence));
+            self.order.push(SequencedRow::new(RowSet::Writes, group, row, sequence));
         }
         if self.mapping.is_statement() {
             self.sources.push(vec![from]);

@@ -133,7 +133,7 @@ impl<'b> RowBuilder<'b> {
         for (name, rest) in &self.fields.unmapped {
             if let Some((mut path, column)) =
                 mapping.matcher.near_miss_within(name, rest, separator, &is_filled)
-                && !step.is_taken(name)
+                && !step.is_field_used_elsewhere(name)
             {
                 path.insert(0, name.to_string());
                 let field = vec![(Cow::Owned(path.join(".")), UnmappedFieldPart::Whole(""))];

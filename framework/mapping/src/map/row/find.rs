@@ -42,10 +42,10 @@ impl<'b> RowBuilder<'b> {
             return Some(if is_null { Value::Null } else { cell });
         }
         // Debezium sends the field `__deleted` as a string.
-        if mapping.deleted_field == Some(slot) && converter.class == Class::Boolean {
+        if mapping.delete_marker_slot == Some(slot) && converter.class == Class::Boolean {
             return Some(Value::json_or_null(self.arena.json(field.value).trim_matches('"')));
         }
-        if mapping.is_left_out(&field.value, self.arena) {
+        if mapping.is_omission_placeholder(&field.value, self.arena) {
             self.is_partial = true;
             return None;
         }
@@ -301,7 +301,7 @@ impl<'b> RowBuilder<'b> {
     /// Returns whether a soft delete marks the row of this step.
     fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
         let events = step.mapping.section.events;
-        let mark = step.mapping.deleted_field.and_then(|slot| self.fields.values[slot]);
+        let mark = step.mapping.delete_marker_slot.and_then(|slot| self.fields.values[slot]);
         match mark.map(|field| self.arena.json(field.value)) {
             _ if step.action == RowAction::Delete => Ok(true),
             _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
@@ -348,14 +348,14 @@ impl<'b> RowBuilder<'b> {
         field: Option<FieldValue<'b>>,
         mapping: &Mapping<T>,
     ) -> Option<FieldValue<'b>> {
-        let is_left_out = mapping.is_left_out(&field?.value, self.arena);
+        let is_left_out = mapping.is_omission_placeholder(&field?.value, self.arena);
         self.is_partial |= is_left_out;
         field.filter(|_| !is_left_out)
     }
 }
 
-/// Returns whether a CSV value is the marker of the option `null` between spaces that its column ignores, as in
-/// the line `1, NA`. If the column accepts that marker as a value, it must still be stored as one.
+/// Returns whether a CSV value is the marker of the option `null` between spaces that its column ignores, as
+/// in the line `1, NA`. If the column accepts that marker as a value, it must still be stored as one.
 #[inline]
 fn is_padded_null_marker<'b, T: Table>(
     mapping: &Mapping<T>,

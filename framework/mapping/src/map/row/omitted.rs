@@ -62,5 +62,5 @@ fn optional_slots<T: Table>(mapping: &Mapping<T>, schema: &Schema) -> Vec<usize>
     let names = schema.fields().unwrap_or_default().iter().map(|(name, _)| name.as_str());
     let slots =
         names.filter(is_optional).filter_map(|name| mapping.slot(name).or_else(|| similar_slot(name)));
-    slots.filter(|slot| mapping.deleted_field != Some(*slot)).collect()
+    slots.filter(|slot| mapping.delete_marker_slot != Some(*slot)).collect()
 }

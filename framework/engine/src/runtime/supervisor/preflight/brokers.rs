@@ -44,8 +44,8 @@ pub(super) struct ExistingTopics {
     pub(super) partitions: BTreeMap<Arc<str>, i32>,
     /// The topics that do not exist yet. The running sink waits for them, and then reads them from their
     /// beginning.
-    pub(super) unknown: Vec<Arc<str>>,
-    pub(super) ids: TopicIdSupport,
+    pub(super) missing: Vec<Arc<str>>,
+    pub(super) topic_id_support: TopicIdSupport,
 }
 
 pub(super) async fn existing_topics(
@@ -79,7 +79,7 @@ pub(super) async fn existing_topics(
         }
 
         if unknown.is_empty() || asked >= UNKNOWN_CONFIRMED {
-            return Ok(ExistingTopics { partitions, unknown, ids });
+            return Ok(ExistingTopics { partitions, missing: unknown, topic_id_support: ids });
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

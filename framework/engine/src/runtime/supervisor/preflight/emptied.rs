@@ -46,7 +46,7 @@ pub(crate) fn empty_target_check<S: Store, K: Sink<S>>(
                 &store,
                 opened.sink.as_ref(),
                 &BTreeMap::new(),
-                &opened.tables,
+                &opened.topic_targets,
                 &topics,
             )
             .await

@@ -42,7 +42,7 @@ pub(super) struct WritableTopics<K> {
 
 impl<K> WritableTopics<K> {
     pub(super) fn leave_out(&mut self, topics: LeftOutTopics) {
-        self.opened.tables.retain(|(topic, _)| !topics.contains_key(topic));
+        self.opened.topic_targets.retain(|(topic, _)| !topics.contains_key(topic));
         self.left_out.extend(topics);
     }
 }
@@ -139,7 +139,7 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
 
         let new_patterns = self.new_patterns().await?;
         let partitions = named.clone().into_iter().chain(candidates.clone()).collect();
-        let OpenedTargets { sink, tables } = &writable.opened;
+        let OpenedTargets { sink, topic_targets: tables } = &writable.opened;
         for (topic, _) in self.without_offsets(&candidates).await? {
             if self.matches_any(&new_patterns, topic) {
                 continue;

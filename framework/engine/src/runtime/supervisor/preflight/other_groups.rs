@@ -24,7 +24,7 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
 ) -> Result<(), Failure> {
     let Some((groups, sink)) = store.other_groups().zip(opened.sink.as_ref()) else { return Ok(()) };
 
-    let others = groups.find(&opened.tables).await?;
+    let others = groups.find(&opened.topic_targets).await?;
     for OtherGroup { group, topic, target, progress, .. } in &others {
         let has_written = match progress {
             OtherGroupProgress::Known => false,

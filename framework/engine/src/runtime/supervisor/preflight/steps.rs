@@ -100,7 +100,8 @@ impl<S: Store> StartupChecks<'_, S> {
         retry.database(open).await
     }
 
-    /// Checks the internal tables, including that of the event ids, and returns the name of the offsets table.
+    /// Checks the internal tables, including that of the event ids, and returns the name of the offsets
+    /// table.
     pub(super) async fn check_internal_tables(
         &self,
         seen_ids: Option<&dyn SeenIds<S::Tx>>,
@@ -121,8 +122,8 @@ impl<S: Store> StartupChecks<'_, S> {
         Ok(offsets_table)
     }
 
-    /// Leaves out the matched topics whose records may be in their tables already, and reports the topics that
-    /// are left out or missing.
+    /// Leaves out the matched topics whose records may be in their tables already, and reports the topics
+    /// that are left out or missing.
     pub(super) async fn select_topics<K: Sink<S>>(
         &self,
         matches: &PatternMatches<'_, S, K>,
@@ -130,7 +131,7 @@ impl<S: Store> StartupChecks<'_, S> {
         cluster: &ClusterFacts,
     ) -> Result<(OpenedTargets<K>, SelectedTopics), Failure> {
         let Self { settings, store, monitor, live, retry, .. } = *self;
-        let ExistingTopics { partitions: named, unknown, .. } = &cluster.named;
+        let ExistingTopics { partitions: named, missing, .. } = &cluster.named;
 
         self.leave_out_copies(&mut writable, named, &cluster.id).await?;
         let filled = retry.database(|| matches.with_filled_tables(&writable, named)).await?;
@@ -140,7 +141,7 @@ impl<S: Store> StartupChecks<'_, S> {
             retry.database(|| matches.report(&writable.left_out, live)).await?;
         }
         retry
-            .database(|| report_missing_topics(settings, store, monitor, &cluster.id, unknown, live))
+            .database(|| report_missing_topics(settings, store, monitor, &cluster.id, missing, live))
             .await?;
 
         let WritableTopics { opened, matching: mut matched, left_out } = writable;
@@ -160,7 +161,7 @@ impl<S: Store> StartupChecks<'_, S> {
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, selection, retry, .. } = *self;
         let check = CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id };
-        let tables = &writable.opened.tables;
+        let tables = &writable.opened.topic_targets;
         let mut partitions = named.clone();
         partitions.extend(writable.matching.iter().cloned());
         let copies = retry.database(|| check.possible_copies(tables, &partitions)).await?;
@@ -257,7 +258,7 @@ impl<S: Store> StartupChecks<'_, S> {
         takeover: &TakeoverOffsets,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, selection, retry, .. } = *self;
-        let OpenedTargets { sink, tables } = opened;
+        let OpenedTargets { sink, topic_targets: tables } = opened;
         let is_real_start = self.is_real_start();
 
         let refuse_filled = || async {

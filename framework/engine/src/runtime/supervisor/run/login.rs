@@ -58,8 +58,8 @@ impl Login {
         has_changed.unwrap_or(false)
     }
 
-    /// Reports a refused login. Returns whether a new client is needed, because librdkafka keeps retrying with
-    /// its original secrets.
+    /// Reports a refused login. Returns whether a new client is needed, because librdkafka keeps retrying
+    /// with its original secrets.
     pub(super) fn on_refused(&mut self, reason: &str, settings: &SinkConfig, live: &LiveSink) -> bool {
         live.stall_table().raise_expiring_stall(
             FAILURE_LASTS,

@@ -63,8 +63,8 @@ impl Membership {
         std::mem::take(&mut self.was_evicted)
     }
 
-    /// Returns whether a join is known to be in progress. Only the classic protocol reports a join that yields
-    /// no partitions.
+    /// Returns whether a join is known to be in progress. Only the classic protocol reports a join that
+    /// yields no partitions.
     pub(super) fn is_joining(&self) -> bool {
         (!self.is_joined || self.was_evicted) && self.protocol == GroupProtocol::Cooperative
     }

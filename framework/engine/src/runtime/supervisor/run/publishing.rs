@@ -34,7 +34,8 @@ pub(super) fn publish_partitions(
     }
 }
 
-/// Publishes the fence and the offset of the first partition while it runs. A relay publishes under that fence.
+/// Publishes the fence and the offset of the first partition while it runs. A relay publishes under that
+/// fence.
 pub(super) fn publish_first_partition(partitions: &PartitionMachine, live: &LiveSink) {
     let running = match partitions.iter().next().map(|(_, first)| first) {
         Some(&AssignedPartition {

@@ -1,4 +1,5 @@
-//! Stores what the supervisor knows about its partitions in the database, where `status` and `resume` read it.
+//! Stores what the supervisor knows about its partitions in the database, where `status` and `resume` read
+//! it.
 //!
 //! This module must not write to a row that is no longer ours. It works in the background, except at the end
 //! of a session, which it delays for at most a few seconds.

@@ -55,8 +55,8 @@ impl SubscribedTopics {
         self.ids.insert(Arc::clone(name), (!id.is_empty()).then(|| id.to_owned()));
     }
 
-    /// Compares a topic's id with the claimed one. If the topic was recreated, the stored offsets do not apply
-    /// to it, and the result is the reason for stopping its partitions.
+    /// Compares a topic's id with the claimed one. If the topic was recreated, the stored offsets do not
+    /// apply to it, and the result is the reason for stopping its partitions.
     pub(super) fn check_id(&mut self, name: &str, id: &str) -> Option<String> {
         // If the brokers were upgraded and now report ids, the next claim stores this one.
         let known = self.ids.get_mut(name)?.get_or_insert_with(|| id.to_owned());

@@ -23,7 +23,8 @@ use crate::runtime::writer::transaction::TransactionOutcome;
 
 /// A store may refuse a COMMIT because of a conflict. That is normal, so this many in a row are not reported.
 const UNREPORTED_COMMIT_CONFLICTS: u32 = 5;
-/// The same for transactions that expect conflicts, such as serializable ones. They are halved after each.
+/// The same limit for transactions that expect conflicts, such as serializable ones. It is higher, because
+/// such a transaction is halved after each conflict, and may need several attempts to become small enough.
 const UNREPORTED_EXPECTED_CONFLICTS: u32 = 10;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
@@ -70,7 +71,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 tracing::warn!(
                     "commit in doubt: {failure}; reading the stored offset to find out whether it was applied"
                 );
-                self.in_doubt_batch = topic_counts.map(|topic_counts| InDoubtBatch { batch, topic_counts });
+                self.in_doubt_batch = Some(InDoubtBatch { batch, topic_counts });
                 WriterEvent::InDoubt
             }
             TransactionOutcome::Bad(records) => {
@@ -143,8 +144,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
         // These records were rejected while they were written, so an earlier record may be the cause. A
         // custom sink that names only one record may not have looked at the later ones.
-        let is_partial = !K::is_built_in_on(&self.store) && records.len() == 1;
-        WriterEvent::Rejected { records, is_partial }
+        let may_have_more = !K::is_built_in_on(&self.store) && records.len() == 1;
+        WriterEvent::Rejected { records, may_have_more }
     }
 
     /// Counts and logs a failure that has rolled a transaction back, and returns its event.
@@ -186,6 +187,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Counts a conflict, and returns the event for a silent retry. Returns `None` for any other failure, and
     /// once there have been too many conflicts in a row.
     fn event_for_routine_conflict(&mut self, failure: &Failure) -> Option<WriterEvent> {
+        // The store has refused the COMMIT because of a conflict.
         if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
             self.conflicts = self.conflicts.saturating_add(1);
             if self.conflicts <= UNREPORTED_COMMIT_CONFLICTS {
@@ -193,6 +195,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
         }
 
+        // The transaction expects conflicts. Whatever class the store has given this one, a retry can
+        // succeed.
         if self.is_expected_conflict(failure) {
             self.conflicts = self.conflicts.saturating_add(1);
             if self.conflicts <= UNREPORTED_EXPECTED_CONFLICTS {

@@ -83,7 +83,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     self.metrics_for(&place.topic).gap(OffsetGapCause::Missing);
                 }
             }
-            RecordAcceptance::Below => self.metrics_for(&place.topic).gap(OffsetGapCause::Below),
+            RecordAcceptance::AlreadyRead => self.metrics_for(&place.topic).gap(OffsetGapCause::Below),
             RecordAcceptance::Unwanted => self.metrics_for(&place.topic).gap(OffsetGapCause::Unwanted),
         }
     }

@@ -55,9 +55,9 @@ pub(crate) enum WriterEvent {
     /// The transaction was rolled back or never began, because these records are bad.
     Bad { records: Vec<BadRecord> },
     /// The transaction was rolled back because these records were rejected while it was written. The verdicts
-    /// may depend on the records before them. With `is_partial`, the sink has not looked at the later
+    /// may depend on the records before them. With `may_have_more`, the sink has not looked at the later
     /// records.
-    Rejected { records: Vec<BadRecord>, is_partial: bool },
+    Rejected { records: Vec<BadRecord>, may_have_more: bool },
     /// The transaction was rolled back because these bad records are too large to store as dead letters. The
     /// next transaction uses a new connection.
     DeadLetterTooLarge { records: Vec<BadRecord> },
@@ -248,7 +248,7 @@ pub(crate) enum RecordAcceptance {
     /// It is accepted. A slice that begins with it starts at this offset.
     From(i64),
     /// It is rejected, because it is below the next expected offset. Offsets should never go backwards.
-    Below,
+    AlreadyRead,
     /// It is rejected, because the writer does not have the partition or has closed it.
     Unwanted,
 }

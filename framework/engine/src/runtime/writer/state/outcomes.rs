@@ -54,8 +54,8 @@ impl WriterState {
 
             WriterEvent::Bad { records } => self.bad(transaction, records, effects),
             WriterEvent::Rejected { .. } if some_left => self.queue.push_front(transaction),
-            WriterEvent::Rejected { records, is_partial } => {
-                self.rejected(transaction, records, is_partial, effects)
+            WriterEvent::Rejected { records, may_have_more } => {
+                self.rejected(transaction, records, may_have_more, effects)
             }
             WriterEvent::DeadLetterTooLarge { records } => {
                 self.on_dead_letter_too_large(transaction, records, effects)

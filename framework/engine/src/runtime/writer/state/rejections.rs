@@ -29,13 +29,13 @@ impl WriterState {
         &mut self,
         mut transaction: PendingTransaction,
         mut records: Vec<BadRecord>,
-        is_partial: bool,
+        may_have_more: bool,
         effects: &mut Vec<WriterEffect>,
     ) {
         let first_record = transaction.first_record();
         let must_come_first = |bad: &&BadRecord| {
             let stops = |part: &Part| part.policy_at(bad.offset, self.policy) == OnBadRecord::Stop;
-            transaction.part_with(bad).is_some_and(|part| is_partial || stops(part))
+            transaction.part_with(bad).is_some_and(|part| may_have_more || stops(part))
         };
         let later = records.iter().filter(must_come_first).map(position);
         if let Some(at) = later.filter(|at| Some(at) != first_record.as_ref()).min() {

@@ -153,10 +153,10 @@ fn release_is_acknowledged(effects: &[WriterEffect], partition: i32) -> bool {
 #[test]
 fn records_are_accepted_only_in_order_for_held_partitions() {
     let mut writer = writer_with_records(1, 3);
-    assert_eq!(writer.accept_record(&topic_partition(0), 2), RecordAcceptance::Below);
+    assert_eq!(writer.accept_record(&topic_partition(0), 2), RecordAcceptance::AlreadyRead);
     assert_eq!(writer.accept_record(&topic_partition(0), 9), RecordAcceptance::From(3));
     assert_eq!(writer.accept_record(&topic_partition(7), 0), RecordAcceptance::Unwanted);
-    assert_eq!(writer.advance_to_end(&topic_partition(0), 10), RecordAcceptance::Below);
+    assert_eq!(writer.advance_to_end(&topic_partition(0), 10), RecordAcceptance::AlreadyRead);
     assert_eq!(writer.advance_to_end(&topic_partition(0), 12), RecordAcceptance::From(10));
 
     writer.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
@@ -175,7 +175,7 @@ fn end_of_partition_never_skips_unaccepted_records() {
     // The end of the partition extends the slice that holds the accepted records.
     let mut queued = writer_with_records(1, 3);
     assert_eq!(queued.advance_to_end(&topic_partition(0), 10), RecordAcceptance::From(3));
-    assert_eq!(queued.accept_record(&topic_partition(0), 5), RecordAcceptance::Below);
+    assert_eq!(queued.accept_record(&topic_partition(0), 5), RecordAcceptance::AlreadyRead);
 }
 
 #[test]

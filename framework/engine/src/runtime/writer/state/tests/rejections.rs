@@ -17,9 +17,14 @@ struct Simulation {
     calls: usize,
 }
 
-/// Writes partitions of equal length. With `is_partial`, the sink returns at its first rejection. With
+/// Writes partitions of equal length. With `may_have_more`, the sink returns at its first rejection. With
 /// `names_violation`, it reports the last violating record instead of leaving the search to the writer.
-fn simulate(policy: OnBadRecord, log: &[Vec<Debit>], is_partial: bool, names_violation: bool) -> Simulation {
+fn simulate(
+    policy: OnBadRecord,
+    log: &[Vec<Debit>],
+    may_have_more: bool,
+    names_violation: bool,
+) -> Simulation {
     let (mut writer, mut effects) = start_batch_with_policy(policy, log.len() as i32, log[0].len() as i64);
     let mut simulation = Simulation::default();
     let mut credit = CREDIT;
@@ -40,14 +45,14 @@ fn simulate(policy: OnBadRecord, log: &[Vec<Debit>], is_partial: bool, names_vio
                 violation = violates.then(|| bad_record(partition, offset)).or(violation);
             } else {
                 records.push(bad_record(partition, offset));
-                if is_partial {
+                if may_have_more {
                     break;
                 }
             }
         }
         effects = writer.step(match violation {
-            _ if !records.is_empty() => WriterEvent::Rejected { records, is_partial },
-            Some(bad) if names_violation => WriterEvent::Rejected { records: vec![bad], is_partial },
+            _ if !records.is_empty() => WriterEvent::Rejected { records, may_have_more },
+            Some(bad) if names_violation => WriterEvent::Rejected { records: vec![bad], may_have_more },
             Some(_) => WriterEvent::UnidentifiedBadRecord { description: check_violation() },
             None => {
                 credit = balance;
@@ -84,18 +89,18 @@ proptest! {
     fn a_batch_has_the_result_of_its_records_written_one_by_one(
         policy in prop_oneof![Just(OnBadRecord::Stop), Just(OnBadRecord::DeadLetter), Just(OnBadRecord::Skip)],
         log in prop::collection::vec(prop::collection::vec((-40i64..90, prop::bool::weighted(0.2)), 6), 1..4),
-        is_partial: bool,
+        may_have_more: bool,
         names_violation: bool,
     ) {
-        prop_assert_eq!(simulate(policy, &log, is_partial, names_violation).written, one_by_one(policy, &log));
+        prop_assert_eq!(simulate(policy, &log, may_have_more, names_violation).written, one_by_one(policy, &log));
     }
 }
 
 #[test]
 fn rejected_record_is_retried_if_an_earlier_record_is_bad() {
-    for is_partial in [false, true] {
+    for may_have_more in [false, true] {
         let log = [vec![(80, true), (50, false)]];
-        assert_eq!(simulate(OnBadRecord::Skip, &log, is_partial, false).written, [(0, 1)]);
+        assert_eq!(simulate(OnBadRecord::Skip, &log, may_have_more, false).written, [(0, 1)]);
     }
 }
 
@@ -104,7 +109,7 @@ fn rejected_record_is_retried_if_an_earlier_partition_is_removed() {
     let (mut writer, _) = start_batch_with_policy(OnBadRecord::Skip, 2, 2);
 
     for _ in 0..2 {
-        writer.step(WriterEvent::Rejected { records: vec![bad_record(1, 0)], is_partial: false });
+        writer.step(WriterEvent::Rejected { records: vec![bad_record(1, 0)], may_have_more: false });
     }
     let mut effects = writer.step(WriterEvent::NotMine { matched: vec![false, true] });
     assert!(matches!(effects.pop(), Some(WriterEffect::Run { parts, .. }) if parts == [part(1, 0, 2)]));
