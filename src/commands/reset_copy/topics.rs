@@ -154,8 +154,8 @@ impl Pairing<'_> {
         ))
     }
 
-    /// Refuses to replace the offsets of another cluster's topic that has the name of the copy, unless they have
-    /// never moved. Without them, nothing would say which of that topic's records are written.
+    /// Refuses to replace the offsets of another cluster's topic that has the name of the copy, unless they
+    /// have never moved. Without them, nothing would say which of that topic's records are written.
     fn require_unread(&self, copy: &str, original: &str) -> Result<(), CliError> {
         let is_read = |row: &StatusRow| row.offset > 0 || row.record_timestamp.is_some();
         if !self.stored.rows_of(copy).any(|row| self.stored.is_foreign(&row.place) && is_read(row)) {
@@ -200,7 +200,8 @@ impl Pairing<'_> {
             if let Some(stored) = row.sink.as_deref().filter(|stored| **stored != *copy.target) {
                 return Err(self.refuse(format!(
                     "the offsets of {original} belong to {stored:?}, but this configuration writes {} to {:?}. \
-                     Keep the sink's name, and set the option table so that the copy fills the same table",
+                     Keep the sink's name, and set the option table so that the copy fills the same table. If you have \
+                     renamed the table, first confirm that in the old cluster, with reset --to stored",
                     copy.name, copy.target
                 )));
             }

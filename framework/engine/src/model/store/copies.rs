@@ -112,6 +112,7 @@ pub fn start_command(sink: &str, topic: &str) -> String {
     command(format_args!("reset {sink} {topic} --to earliest --write-again --reason \"...\""))
 }
 
-fn move_command(sink: &str) -> String {
+/// Returns the command that moves a sink to the copies of its topics.
+pub(crate) fn move_command(sink: &str) -> String {
     command(format_args!("reset {sink} --to copy --from OLD_CONFIG --reason \"...\""))
 }

@@ -8,7 +8,7 @@ use crate::model::error::{Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
-use crate::model::store::Store;
+use crate::model::store::{Store, copies};
 use crate::model::topics::Topics;
 
 /// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
@@ -85,13 +85,21 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
 
         // Another process of this group may have started and written the rows in the meantime.
         if holds && !was_claimed_before(store, partitions, &topics).await? {
+            // The check for copies misses one whose table was renamed during the move.
+            let has_other_offsets = !store.group_identities().await?.is_empty();
+            let copy_advice = if has_other_offsets {
+                format!(". If the topic is a mirrored copy, run: {}", copies::move_command(name))
+            } else {
+                String::new()
+            };
+
             return Err(Failure::fatal(format!(
                 "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: \
                  reading from {} could duplicate rows that another group has written. If the group or the \
                  database was renamed, configure the old name. To continue where Kafka Connect or another \
                  consumer stopped, set sinks.{name}.start = \"group:connect-NAME\" to its group. If the \
                  rows come from elsewhere, set sinks.{name}.into_rows = \"accept\". To read only new \
-                 records, set sinks.{name}.start = \"latest\"",
+                 records, set sinks.{name}.start = \"latest\"{copy_advice}",
                 settings.group, settings.start
             )));
         }
