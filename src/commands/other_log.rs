@@ -8,7 +8,9 @@ use std::time::UNIX_EPOCH;
 
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
+use oncesink::internal::store::controls::EventFilter;
 use oncesink::internal::store::copies::{self, is_mirrored_name};
+use oncesink::internal::store::events::EventKind;
 use oncesink::internal::store::{StoredIdentity, StoredSinkName};
 use oncesink::letters::{DeadLetterFilter, NEW};
 use oncesink::position::Interval;
@@ -131,15 +133,47 @@ pub(super) async fn describe_other_cluster(
     ))
 }
 
-/// Returns the time from which `dedupe` recognizes written records in a copy, or `None` if it recognizes none.
-pub(super) fn ids_known_since(sink: &SinkSection, is_renamed: bool) -> Option<i64> {
+/// Returns the time from which `dedupe` recognizes written records in a copy, or `None` if that is not
+/// certain for any time. `originals` has the offset rows that the copy replaces.
+pub(super) async fn ids_known_since(
+    context: &CommandContext,
+    sink: &SinkSection,
+    copy: &TopicIdentity,
+    originals: &[&StatusRow],
+) -> Option<i64> {
     let dedupe = sink.dedupe.as_ref()?;
+    let is_renamed = originals.iter().any(|row| row.place.topic != copy.name);
     if is_renamed && dedupe.includes_topic() {
+        return None;
+    }
+
+    // A record is no duplicate of itself. It is written again if its ID was stored for the same offset of
+    // this topic, as after a move back. Without topic IDs, any topic of the same name counts as this one.
+    let is_mistaken_for_copy =
+        originals.iter().any(|row| row.topic_id.is_none() && row.place.topic == copy.name);
+    if is_mistaken_for_copy || may_have_read(context, sink, copy).await {
         return None;
     }
 
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
     i64::try_from(now.saturating_sub(dedupe.retention()).as_millis()).ok()
+}
+
+/// Returns whether a sink with `dedupe` may have read this topic before it went to another cluster. If a
+/// query fails, that is assumed.
+async fn may_have_read(context: &CommandContext, sink: &SinkSection, topic: &TopicIdentity) -> bool {
+    let Ok(store) = context.store(sink) else { return true };
+
+    // Only a reset leads to another cluster. Looking for one spares a first failover the scan of all IDs.
+    let mut resets = EventFilter::of_group(Some(&sink.group));
+    resets.kinds = vec![EventKind::Reset.name().to_owned()];
+    if let Some(controls) = store.controls()
+        && controls.events(&resets, 1).await.is_ok_and(|events| events.is_empty())
+    {
+        return false;
+    }
+
+    store.may_have_ids_from(topic).await.unwrap_or(true)
 }
 
 /// Returns whether the target would be harmed by records of `copy` that were written from one of `originals`.
@@ -167,7 +201,7 @@ pub(super) async fn would_duplicate(
 
 /// A reset to a start policy, in a topic that may be a copy of the partitions `originals`.
 pub(super) struct ResetInCopy<'r> {
-    pub(super) topic: &'r str,
+    pub(super) topic: &'r TopicIdentity,
     pub(super) originals: &'r [&'r StoredIdentity],
     pub(super) partitions: &'r [TopicPartition],
     pub(super) ends: &'r [PartitionBounds],
@@ -183,19 +217,19 @@ impl ResetInCopy<'_> {
         monitor: &Monitor,
         stored: &StoredOffsets,
     ) -> Result<(), CliError> {
-        let Self { topic, originals, .. } = *self;
+        let topic = &*self.topic.name;
+        let originals = self.originals;
         let failed = |error| cluster::kafka_error(&context.config.kafka, &error);
         let names = BTreeSet::from_iter(originals.iter().map(|row| &*row.place.topic));
+        let original_rows: Vec<_> = names.iter().flat_map(|name| stored.rows_of(name)).collect();
 
-        // A reset clears the stored time. Any record that is older than the offset row may then be written.
-        let updated_at = names.iter().flat_map(|name| stored.rows_of(name)).map(|row| row.updated_at).max();
-        let written_until = originals.iter().filter_map(|row| row.record_timestamp).max();
-        let Some(written_until) = written_until.or(updated_at) else { return Ok(()) };
+        // A reset clears the stored times, and any record may then be a copy.
+        let written_until = originals.iter().filter_map(|row| row.record_timestamp).max().unwrap_or(i64::MAX);
         if !would_duplicate(context, sink, topic, &names).await? {
             return Ok(());
         }
 
-        let ids_since = ids_known_since(sink, names.iter().any(|name| *name != topic));
+        let ids_since = ids_known_since(context, sink, self.topic, &original_rows).await;
         let newer_from = written_until.saturating_add(1).min(ids_since.unwrap_or(i64::MAX));
         let newer = offsets_since(&context.config.kafka, &sink.group, self.partitions, newer_from).await?;
         let mut again = 0;

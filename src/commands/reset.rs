@@ -431,7 +431,7 @@ async fn refuse_duplicates(
         let originals = stored.originals_of(sink, &planned.topic);
         if !originals.is_empty() && matches!(target, ResetPosition::Policy(_)) {
             let PlannedReset { topic, partitions, ends, to, .. } = planned;
-            let in_copy = ResetInCopy { topic: &topic.name, originals: &originals, partitions, ends, to };
+            let in_copy = ResetInCopy { topic, originals: &originals, partitions, ends, to };
             in_copy.refuse_copied_records(context, sink, monitor, stored).await?;
         }
 

@@ -33,6 +33,7 @@ pub(crate) trait AnyStore: Send + Sync {
     fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError>;
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
+    async fn may_have_ids_from(&self, topic: &TopicIdentity) -> Result<bool, Failure>;
     async fn change_dedupe(
         &self,
         monitor: &Monitor,
@@ -118,6 +119,13 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
         tables::of(&self.store)
+    }
+
+    async fn may_have_ids_from(&self, topic: &TopicIdentity) -> Result<bool, Failure> {
+        match inbox::of(&self.store)?.paths() {
+            Some(ids) => ids.may_have_ids_from(topic).await,
+            None => Ok(true),
+        }
     }
 
     async fn change_dedupe(

@@ -243,7 +243,8 @@ async fn refuse_repetition(
 ) -> Result<(), CliError> {
     let is_remembered =
         |row: &StatusRow, since| row.record_timestamp.map_or(row.offset == 0, |time| time >= since);
-    let ids_since = other_log::ids_known_since(sink, pair.original.topic != pair.copy.name);
+    let original_rows: Vec<&StatusRow> = pair.rows.iter().collect();
+    let ids_since = other_log::ids_known_since(context, sink, &pair.copy, &original_rows).await;
     let may_repeat = ids_since.is_none_or(|since| !pair.rows.iter().all(|row| is_remembered(row, since)));
     let originals = BTreeSet::from([&*pair.original.topic]);
     if !may_repeat || !other_log::would_duplicate(context, sink, &pair.copy.name, &originals).await? {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use oncesink_engine::internal::store::events::{Event, EventKind};
+use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
 
@@ -231,6 +232,18 @@ impl<S: SqlStore> EventIdPathStore for SqlInbox<'_, S> {
             .first_row("SELECT partition_id FROM @seen@ WHERE consumer_group = $1 LIMIT 1")
             .await?
             .is_some())
+    }
+
+    async fn may_have_ids_from(&self, topic: &TopicIdentity) -> Result<bool, Failure> {
+        // The column has the topic's name if the brokers have reported no id.
+        let query =
+            "SELECT partition_id FROM @seen@ WHERE consumer_group = $1 AND topic_id IN ($2, $3) LIMIT 1";
+        let values = [self.0.group().into(), (&*topic.id).into(), (&*topic.name).into()];
+
+        let mut transaction = self.0.begin_read().await?;
+        let rows = transaction.fetch(query, &values).await?;
+        self.0.finish(transaction).await?;
+        Ok(!rows.is_empty())
     }
 
     async fn delete_ids(&self) -> Result<u64, Failure> {

@@ -10,7 +10,9 @@ use crate::harness::{Sqlite, TIMEOUT, TestDatabase, on_all};
 
 on_all!(
     #[slow_on(mysql, postgres)]
-    reused_offsets_overwrite_neither_rows_nor_dead_letters
+    reused_offsets_overwrite_neither_rows_nor_dead_letters,
+    #[slow_on(mysql, postgres)]
+    event_ids_do_not_protect_a_return_to_the_original
 );
 
 const FAILOVER: &str = "reset shop --to copy --reason test";
@@ -68,6 +70,30 @@ async fn a_failover_with_dedupe_needs_no_consent() {
     clusters.succeed(FAILOVER).await;
     clusters.succeed(RUN).await;
     clusters.assert_rows(40, 40).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_is_not_read_from_the_start_after_a_reset_has_cleared_the_stored_times() {
+    let clusters = TwoClusters::<Sqlite>::new("", INSERTS).await;
+    clusters.write_half().await;
+    clusters.succeed("--config old.toml reset @ --to latest --reason test").await;
+
+    clusters.cli(START_OVER).await.assert_failure(REFUSED, "up to 34 copied records");
+}
+
+/// `dedupe` drops a copy of a written record, but writes the record itself again.
+async fn event_ids_do_not_protect_a_return_to_the_original<P: TestDatabase>() {
+    let clusters = TwoClusters::<P>::new("", &format!("dedupe = 'value.id'\n{INSERTS}")).await;
+
+    // An earlier reset does not prevent a failover to a topic that the sink has never read.
+    clusters.succeed(&format!("--config old.toml {START_OVER}")).await;
+    clusters.write_half().await;
+    clusters.succeed(&format!("{FAILOVER} --dry-run")).await;
+    clusters.succeed(MOVE).await;
+
+    for line in [FAILOVER, START_OVER] {
+        clusters.cli(&format!("--config old.toml {line}")).await.assert_failure(REFUSED, "a second time");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 
 use super::DedupeOptions;
 use crate::model::error::Failure;
-use crate::model::store::Store;
+use crate::model::store::{Store, TopicIdentity};
 use crate::util::command_hints::command;
 
 /// The record of the paths from which the stored ids of a group were read.
@@ -26,6 +26,14 @@ pub trait EventIdPathStore: Send + Sync {
 
     /// Returns whether the group has any stored id.
     async fn has_ids(&self) -> Result<bool, Failure>;
+
+    /// Returns whether some id of the group may have been stored for a record of this topic. That can require
+    /// reading all ids. A store that cannot find it out returns true.
+    #[doc(hidden)]
+    async fn may_have_ids_from(&self, topic: &TopicIdentity) -> Result<bool, Failure> {
+        let _ = topic;
+        Ok(true)
+    }
 
     /// Deletes all ids of the group, and returns how many there were.
     async fn delete_ids(&self) -> Result<u64, Failure>;
