@@ -1,4 +1,5 @@
-//! What is printed about the sequences: the steps of each, the reason of a failure, and the counts of all steps.
+//! What is printed about the sequences: the steps of each, the reason of a failure, and the counts of all
+//! steps.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -23,6 +23,8 @@ pub(crate) struct Reference {
     left_behind: BTreeSet<LogId>,
     /// The records that the sink has read.
     seen: BTreeSet<usize>,
+    /// The records that the sink had read when it went to another cluster.
+    seen_before_move: BTreeSet<usize>,
     /// The records that need not take effect.
     excused: BTreeSet<usize>,
     /// The records that the operator has skipped or discarded by name.
@@ -86,7 +88,8 @@ impl Reference {
         partition: Option<usize>,
         is_ahead: impl Fn(&Entry) -> bool,
     ) {
-        // Such a reset of a renamed copy warns that the offsets of the original remain, and can be used again.
+        // Such a reset of a renamed copy warns that the offsets of the original remain, and can be used
+        // again.
         if self.left_behind.contains(&log.id) {
             self.write_again(log);
         }
@@ -101,7 +104,8 @@ impl Reference {
         let given_up = self.start_with(world, log, partition, is_ahead);
         self.allow_late_copies(world, log);
 
-        // A row gets the last value that the topic has. It can also keep one from an unfinished second reading.
+        // A row gets the last value that the topic has. It can also keep one from an unfinished second
+        // reading.
         let last_of_key: BTreeMap<_, _> =
             log.entries().map(|entry| (entry.record.key, entry.record.number)).collect();
         self.may_return.extend(last_of_key.into_values());
@@ -160,12 +164,16 @@ impl Reference {
 
     /// Notes that the sink has its offsets in this log.
     fn settle_in(&mut self, log: &Log<'_>) {
+        if self.positions.get(&log.id.origin).is_some_and(|cluster| *cluster != log.id.cluster) {
+            self.seen_before_move.extend(&self.seen);
+        }
+
         self.positions.insert(log.id.origin, log.id.cluster);
         self.left_behind.remove(&log.id);
     }
 
-    /// Expects only the records that `is_ahead` accepts or that are still to be copied, as often as the log has
-    /// them. Returns the other records.
+    /// Expects only the records that `is_ahead` accepts or that are still to be copied, as often as the log
+    /// has them. Returns the other records.
     fn start_with(
         &mut self,
         world: &World<'_>,
@@ -218,6 +226,7 @@ impl Reference {
             positions: BTreeMap::new(),
             left_behind: BTreeSet::new(),
             seen: BTreeSet::new(),
+            seen_before_move: BTreeSet::new(),
             excused: BTreeSet::new(),
             rejected: BTreeSet::new(),
             limits: BTreeMap::new(),
@@ -367,8 +376,11 @@ impl Reference {
                         && !self.excused.contains(&other.number);
                     other.key == record.key && other.number > record.number && is_written && has_effect(other)
                 };
+
+                // The offset of a dead letter from another cluster does not say which records are newer.
+                let is_from_other_log = self.seen_before_move.contains(&letter.number);
                 log.entry(letter.partition, letter.offset).is_none()
-                    && !later.any(|entry| supersedes(&entry.record))
+                    && (is_from_other_log || !later.any(|entry| supersedes(&entry.record)))
             }
             _ => true,
         };

@@ -1,7 +1,7 @@
 //! Chooses and takes the steps of one sequence.
 //!
-//! Invariant: every choice comes from the seed and from the results of earlier steps, and never from a time or
-//! from the order of a log. With the same binary, a seed therefore always gives the same sequence.
+//! Invariant: every choice comes from the seed and from the results of earlier steps, and never from a time
+//! or from the order of a log. With the same binary, a seed therefore always gives the same sequence.
 
 use crate::journal::{Failure, Journal};
 use crate::operator::{Operator, Outcome};

@@ -1,7 +1,7 @@
 //! Follows the advice of the product, and so checks that every refusal leads somewhere.
 //!
-//! The operator tries the printed commands in their order, and those that may write a record again last. Apart
-//! from the phrases in this file, the operator knows nothing about the messages.
+//! The operator tries the printed commands in their order, and those that may write a record again last.
+//! Apart from the phrases in this file, the operator knows nothing about the messages.
 
 use std::collections::VecDeque;
 
@@ -25,7 +25,8 @@ const OUTSIDE_CAUSES: &[&str] = &[
     "set the option table so that the copy fills the same table",
 ];
 const MIRROR_IS_BEHIND: &str = "Wait until the mirror has caught up";
-const REPETITION_IS_UNAVOIDABLE: &str = "Decide how many records may be written again";
+/// This follows the name of a copy in which repetition is unavoidable.
+const HAS_APPEND_TIMES: &str = "has message.timestamp.type=LogAppendTime";
 const PENDING_LETTERS: &str = "has pending dead letters";
 
 /// How an attempt has ended.
@@ -188,7 +189,8 @@ impl Operator<'_> {
             || (command.value("--to") == Some("earliest") && self.has_unmoved_copies())
     }
 
-    /// Returns whether a topic in this cluster has or will get records that the sink has read in the other one.
+    /// Returns whether a topic in this cluster has or will get records that the sink has read in the other
+    /// one.
     fn has_unmoved_copies(&self) -> bool {
         self.world.logs_in(self.cluster).any(|log| self.reference.is_unmoved_copy(&self.world, log))
     }
@@ -206,12 +208,12 @@ impl Operator<'_> {
             return false;
         }
 
+        let is_repetition_unavoidable =
+            named.is_some_and(|copy| messages.contains(&format!(": {} {HAS_APPEND_TIMES}", copy.name)));
         match command.value("--to") {
             Some("stored") => !self.has_new_tables,
             // This claims that the records are new. Writing them all twice is no way out of a refusal.
-            Some("earliest")
-                if command.has("--write-again") && !messages.contains(REPETITION_IS_UNAVOIDABLE) =>
-            {
+            Some("earliest") if command.has("--write-again") && !is_repetition_unavoidable => {
                 self.has_new_tables
                     || (!self.has_unmoved_copies()
                         && named.is_none_or(|log| self.reference.has_only_new_records(log)))

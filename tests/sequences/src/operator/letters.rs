@@ -8,8 +8,8 @@ use crate::journal::Failure;
 use crate::tables::Letter;
 
 impl Operator<'_> {
-    /// Adds the missing column and replays the dead letters. Of those that are left, some are forced, some are
-    /// discarded, and some stay pending.
+    /// Adds the missing column and replays the dead letters. Of those that are left, some are forced, some
+    /// are discarded, and some stay pending.
     pub(super) async fn replay_letters(&mut self) -> Result<(), Failure> {
         let mut doubtful = Vec::new();
         for (letter, obstacle) in self.replay_all().await? {

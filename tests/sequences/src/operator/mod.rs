@@ -1,7 +1,7 @@
 //! The operator, who has the configuration files and runs the command.
 //!
-//! Invariant: every command goes through [`Operator::execute`], which tells the reference what the command has
-//! consented to. The operator can be careless, but never claims something false with a flag.
+//! Invariant: every command goes through [`Operator::execute`], which tells the reference what the command
+//! has consented to. The operator can be careless, but never claims something false with a flag.
 
 mod advice;
 mod command;

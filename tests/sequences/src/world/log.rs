@@ -12,8 +12,8 @@ use super::Cluster;
 use crate::record::Record;
 use crate::scenario::Scenario;
 
-/// In a compacted topic, a record begins a new segment if it is this much newer than the current segment's first
-/// record. The broker then compacts all earlier segments.
+/// In a compacted topic, a record begins a new segment if it is this much newer than the current segment's
+/// first record. The broker then compacts all earlier segments.
 pub(super) const SEGMENT_MILLISECONDS: i64 = 60_000;
 
 /// Identifies a log. A topic and its copy have the same `origin`. With equal names, that is always `A`. With

@@ -1,7 +1,7 @@
 //! Everything outside oncesink and its database: the topics in both clusters, the producers and the mirrors.
 //!
-//! A mirror keeps the partition, the order, the timestamp, the key and the value of each record. It copies only
-//! when a step tells it to.
+//! A mirror keeps the partition, the order, the timestamp, the key and the value of each record. It copies
+//! only when a step tells it to.
 
 mod clusters;
 mod log;
