@@ -94,7 +94,8 @@ pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
 pub use oncesink_sql::{plan, value};
 
 /// The outbox relay, which publishes the events in an outbox table to Kafka exactly once. Create a task with
-/// `Relay::<Postgres, SqlOutbox<_>>::new(..)?.task(false)`, and pass it to [`run`] like a sink.
+/// `Relay::<Postgres, SqlOutbox<_>>::new(..)?.task(until_end)`, and pass it to [`run`] like a sink. If
+/// `until_end` is true, the task ends once the existing events are published.
 pub mod relay {
     #[doc(inline)]
     pub use oncesink_engine::relay::*;

@@ -121,7 +121,8 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         batch: &Batch,
         took: Duration,
     ) -> Result<(), SinkError> {
-        // The result is always true for a database that can report an ended transaction.
+        // This returns whether it has begun a new transaction. That need not be checked, because it always
+        // does on a database for which `may_have_ended_transaction` can be true.
         D::restart_without_conflicts(tx, repetition_time_limit(took)).await?;
 
         match self.call_handlers(tx, batch, self.decode(batch)?).await {

@@ -54,8 +54,8 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValue
     kind::NAMES.into_iter()
 }
 
-/// Lists the collations in which we assume that simple ASCII characters are compared only by ignoring case,
-/// so that a test can check this.
+/// Lists the collations in which, as we assume, two simple ASCII characters are equal only if they differ at
+/// most in case. A test checks that assumption.
 #[doc(hidden)]
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
     charset::CASE_INSENSITIVE.into_iter()
@@ -79,7 +79,8 @@ pub struct Table {
     pub(crate) copyable_id: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
-    /// How a statement that names a column can treat a row that omits it.
+    /// For each column, whether a statement can write DEFAULT or keep the stored value for a row that omits
+    /// the column. Rows with different columns can then share a statement.
     pub(crate) omissions: omissions::Omissions,
     /// Whether our account may read the table.
     pub(crate) readable: bool,

@@ -122,7 +122,7 @@ pub struct Mysql {
     /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
     /// that.
     incomplete_rollback: AtomicBool,
-    /// When a handler last may have ignored a lock timeout.
+    /// The last time at which a handler was suspected of ignoring a lock timeout.
     suspected_lock_timeout: SuspectedLockTimeout,
     /// Set once the server has refused to list its prepared XA transactions.
     hides_prepared: AtomicBool,
@@ -294,6 +294,7 @@ impl Mysql {
     }
 }
 
+// The macro adds the remaining methods of `Store`, which are the same for all SQL databases.
 oncesink_sql::with_shared_methods! {
     impl Store for Mysql {
         type Session = Session;

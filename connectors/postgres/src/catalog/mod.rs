@@ -123,8 +123,9 @@ pub struct Table {
     pub(crate) has_children: bool,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// The column lists for which a statement has been built although only a few rows used them. Their number
-    /// is limited, because each adds an entry to the server's statement statistics.
+    /// The combinations of columns that have been allowed a statement of their own, although only a few rows
+    /// set them. Optional fields can produce thousands of combinations, and each statement adds an entry to
+    /// the server's statement statistics, so only a limited number are allowed.
     pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
     /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,

@@ -351,6 +351,7 @@ impl Postgres {
     }
 }
 
+// The macro adds the remaining methods of `Store`, which are the same for all SQL databases.
 oncesink_sql::with_shared_methods! {
     impl Store for Postgres {
         type Session = Session;
@@ -432,7 +433,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-            // The sink has promised not to commit, so it needs no guard against that.
+            // The sink has promised not to commit, so it gets the default guard, which does not block COMMIT.
             self.begin_rows(session, statements, Guard::default()).await
         }
 

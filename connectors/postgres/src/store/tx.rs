@@ -2,7 +2,8 @@
 //! the connection and offers a connector no way to commit.
 //!
 //! [`advance`] moves the stored offsets. [`guard`] checks before the commit that the connector's statements
-//! have neither failed nor ended the transaction.
+//! have neither failed nor ended the transaction. It uses the transaction's [`Guard`], whose savepoint
+//! reveals a ROLLBACK. For custom code, the `Guard` also opens a cursor that blocks COMMIT until we close it.
 //!
 //! Invariants: the driver sees this transaction as the outermost, so one that a connector begins becomes a
 //! savepoint. COMMIT is sent once, only by [`commit`], and only after the guard has passed.

@@ -20,9 +20,10 @@
 //!   of a key, which may draw an ID or create a row that others refer to. If the table can tell the
 //!   difference, such a write is written alone, and the later writes of its key are folded in the next pass.
 //!
-//! The encoded rows are kept in *groups*, each of which has the same columns. The result of a fold is a
-//! *selection* from each group for each [`RowSet`], which lists the rows that belong to that set. Its
-//! `sources` are the records that become bad if a row does not exist.
+//! The encoded rows are kept in *groups*, and the rows of a group have the same columns. The fold decides
+//! which of them are needed, and puts each of those into a [`RowSet`], such as the deletes or the writes. A
+//! *selection* lists the rows of one group that are in one set. For rows that must exist, its `sources` name
+//! the records that are bad if the row is missing.
 
 mod overwrite;
 mod totals;
@@ -227,7 +228,8 @@ impl KeyFolder {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
-                // This cannot fail, because there is no earlier row to combine with.
+                // The key has no pending write. `accumulate` begins its totals and merged fields. That cannot
+                // fail, because there is no earlier row to combine them with.
                 change.accumulate(input);
                 change.sequence = input.sequence;
                 change.can_be_postponed = input.can_be_postponed;

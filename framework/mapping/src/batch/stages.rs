@@ -7,7 +7,8 @@
 //! - A *pass* holds the folded steps of one target. Most batches have one stage, with one pass for each
 //!   target.
 //! - A write *can be postponed* if nothing depends on when it happens, so that it may be merged with a later
-//!   write of its key. The first write of a key may draw an ID, for example, and then cannot be postponed.
+//!   write of its key. For example, the first write of a key cannot be postponed if the database generates
+//!   the next ID for its row, because the rows would then get their IDs in another order.
 //!
 //! Invariant: the tables end up as if the records were applied one by one. Within a stage, the steps of each
 //! target are folded, deletes run before writes, and targets are written in the order of their table
@@ -328,6 +329,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 continue;
             }
 
+            // A target without changes in the current stage cannot be overtaken.
             let Some(Some(stage)) = self.current.get(other) else { continue };
             if stage.must_not_be_overtaken(pending, is_later_target)? {
                 return Ok(true);
@@ -385,6 +387,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         }
         self.equal_keys.replace(target, &mut self.key);
 
+        // A soft delete is written as an update, but its record has been counted as deleted.
         let counted = CountedRecord { part: from.part, is_delete: step.action == RowAction::Delete };
         let input = FoldInput {
             key: &self.key,

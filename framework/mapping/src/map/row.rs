@@ -10,6 +10,9 @@
 //! - A field is *unmapped* if no column reads it. The option `unknown_fields` says what happens to it.
 //! - The *version* is the column that the option `newer` names. A change with a lower version than the stored
 //!   row is ignored.
+//! - Debezium sends two kinds of *placeholder*. One is a marker text in place of a large value that has not
+//!   changed, which makes the row *partial*. The other is 0 or an empty value in the field `before` of a
+//!   delete, in place of an old value that the source has not logged.
 //!
 //! Invariant: a column for which the record has no value has no cell, whereas null is a cell. A value is
 //! never copied if it can be borrowed.

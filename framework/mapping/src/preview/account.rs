@@ -138,11 +138,15 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
         .mappings()
         .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
     report.has_ambiguous_columns = topic.mappings().any(needs_sample);
+    // A sink that continues another program's table must use the same time zone as that program.
     report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
 }
 
-/// Returns whether a mapping can have a problem that only records reveal: a misread column, a hidden
-/// snapshot, a lost cascade, or a misspelled entry of `exclude`.
+/// Returns whether a mapping can have one of these problems, which only records reveal:
+/// - A column reads its values in the wrong way.
+/// - The option `newer` uses a log position, but the events do not say whether they are from a snapshot.
+/// - Neither the source nor the target applies a cascading foreign key.
+/// - An entry of `exclude` is misspelled.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
@@ -164,7 +168,8 @@ impl<'r> TopicSample<'r> {
             are_change_events: has_change_event(records),
         };
 
-        // A field path or a condition may apply only to rare records, so all records are examined for those.
+        // A field path, or an advanced option such as `when` or `rows`, may apply only to rare records, so
+        // all records are then examined. `fits_table_config` is true for a mapping without advanced options.
         let needs_all_records = topic
             .mappings()
             .any(|mapping| !mapping.column_paths.is_empty() || !mapping.section.fits_table_config());

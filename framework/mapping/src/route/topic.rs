@@ -144,6 +144,7 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns the decoder for values that the configuration treats as text, CSV or opaque bytes. Returns
     /// `None` if the format is to be detected from each record.
     pub(crate) fn configured_text_decoder(&self) -> Option<TextDecoder<'_>> {
+        // A skip mapping that tests the value needs it as text, even if the other mappings only store bytes.
         let skips_by_value = self
             .sections
             .iter()
@@ -151,6 +152,7 @@ impl<T: Table> TopicRoutes<T> {
         let only_stores_bytes =
             !skips_by_value && self.has_writing_mapping() && self.mappings().all(Mapping::stores_value_raw);
 
+        // A value that is only stored is taken whole. Otherwise the first configured text format applies.
         let format = if only_stores_bytes {
             &TextFormat::Whole
         } else {

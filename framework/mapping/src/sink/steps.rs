@@ -312,6 +312,8 @@ impl<T: Table> BatchChanges<T> {
     }
 }
 
+/// Returns whether two changes have the same target and the same version column. If the batch was encoded
+/// record by record, they must also come from the same record.
 fn have_same_target_record_and_version<T>(one: &TableChanges<T>, other: &TableChanges<T>) -> bool {
     one.changes.record == other.changes.record
         && one.target == other.target
@@ -334,7 +336,9 @@ fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
 /// Transactions that change the same rows would otherwise deadlock.
 fn lock_step<T: Table>(table_changes: &TableChanges<T>, changes_index: usize) -> Option<Step<'_, T>> {
     let changes = &table_changes.changes;
-    // A table with cascades has a stage for every delete, so no single step could lock all of its rows.
+    // The first pass has every key of its stage, so later passes need no locks. A table with cascades has a
+    // stage for every delete, so no single step could lock all of its rows. `changes.order` is sorted by key,
+    // so the last condition compares the order of the keys with that of the records.
     let is_needed = table_changes.mode.folds()
         && changes.is_first_pass
         && changes.write_order != WriteOrder::ByKey

@@ -189,9 +189,10 @@ pub trait Store: Send + Sync + 'static {
     /// Creates the missing offset rows of a topic, while it holds the lock on the topic's row in
     /// `oncesink_topics`.
     ///
-    /// At the topic's first claim, every partition gets a row at `starts.first`. Later, the partitions beyond
-    /// the recorded count get rows at `starts.beginning`, atomically with the new count. Existing rows are
-    /// never changed, so the call is idempotent.
+    /// At the topic's first claim, every partition gets a row at the offset that the start policy has chosen
+    /// (`starts.first`). Partitions that are added later get rows at the start of their logs
+    /// (`starts.beginning`), atomically with the new partition count. Existing rows are never changed, so the
+    /// call is idempotent.
     ///
     /// A topic that does not exist yet is registered with no partitions, so that all its partitions later
     /// start at their beginning.
@@ -376,8 +377,9 @@ pub trait Store: Send + Sync + 'static {
     }
 
     /// Stores the times until which topics are completely written, for readers of the tables. A [`Mark`] is a
-    /// time and the end offsets that a topic had then. Store a mark's time only if both
-    /// [`Mark::is_of`] and [`Mark::is_reached`] hold for the committed offsets. A reset clears the time.
+    /// time and the end offsets that a topic had then. Store a mark's time only if the committed offsets
+    /// belong to the same topic and cluster ([`Mark::is_of`]), and have reached those end offsets
+    /// ([`Mark::is_reached`]). A reset clears the time.
     ///
     /// The sink never bases a decision on this value. With the default implementation, no time is published.
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {

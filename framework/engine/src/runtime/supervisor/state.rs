@@ -67,7 +67,8 @@ pub(crate) struct AssignedPartition {
     intact_until: Option<i64>,
     /// The time since which the partition's queue has delivered errors instead of records, without progress.
     broken_since: Option<Duration>,
-    /// The recent times at which a transaction failed because the row was not ours.
+    /// The recent times at which a transaction failed because the row was not ours. Too many of them mean
+    /// that two processes compete for the partition, which is then halted.
     fenced_at: Vec<Duration>,
 }
 
@@ -356,7 +357,8 @@ impl PartitionMachine {
             && partition.lifecycle == PartitionState::Claiming
         {
             if halt.category == HaltCategory::Paused {
-                // The pause fenced this process. That is no sign of a second owner.
+                // A pause also makes transactions fail as if the row were not ours. Those failures must not
+                // count as signs of a competing process.
                 partition.fenced_at.clear();
             }
             partition.lifecycle = PartitionState::Halted(halt.clone());

@@ -106,9 +106,11 @@ pub(crate) struct WriterState {
     /// earlier record may be the cause, for example by having the same key. If it is dropped, these records
     /// are therefore tried again.
     provisional_rejections: BTreeSet<RecordPosition>,
-    /// The lowest partition whose uncommitted records were dropped since the last transaction began. A
-    /// transaction writes its partitions in sorted order, so those records can have caused rejections only in
-    /// the later partitions. The provisional rejections there must be tried again.
+    /// The lowest partition whose uncommitted records were dropped since the last transaction began.
+    ///
+    /// For example, a record of partition 2 is rejected because a record of partition 1 has the same key. If
+    /// partition 1 is then released, the rejected record must be tried again. Partitions are written in
+    /// sorted order, so this concerns only the provisional rejections of the partitions after this one.
     first_dropped_partition: Option<TopicPartition>,
 }
 
@@ -403,6 +405,8 @@ impl WriterState {
     }
 
     /// Cuts the next transaction down to the number of records that `self.size` allows, and queues the rest.
+    /// That number also depends on the measured write times, whereas [`Self::size_limit`] is only the ceiling
+    /// that failures have set.
     fn apply_size_limit(&mut self) {
         let Some(mut transaction) = self.queue.pop_front() else { return };
         let limit = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));

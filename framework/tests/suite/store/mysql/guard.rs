@@ -304,7 +304,7 @@ async fn dropped_transaction_leaves_no_rows_or_locks() {
 #[tokio::test]
 async fn settings_changed_by_a_hook_are_restored_for_next_transaction() {
     let fixture = StoreFixture::with_rows("guard_settings", 1).await;
-    let store = fixture.store();
+    let store = fixture.impatient_store();
 
     let mut tx = fixture.begin_and_advance(&store, Statements::Foreign).await;
     tx.sql()

@@ -157,8 +157,9 @@ struct SessionInputs<'s, S: Store, K: Sink<S>> {
 }
 
 impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
-    /// Returns the settings of the Kafka client. The fetch size of a partition comes from `full_settings`, so
-    /// that it does not hold the sink back while it uses the memory of idle sinks.
+    /// Returns the settings of the Kafka client. The fetch size of a partition is computed from the whole
+    /// memory budget in `full_settings`. A smaller size would slow the sink down at times when the sink can
+    /// borrow the memory of idle sinks.
     fn consumer_settings(
         &self,
         full_settings: &SinkConfig,
@@ -340,8 +341,9 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         let mut watchers = Vec::new();
 
         if settings.until_end {
-            // Such a run replaces no other process, so no rollout has to wait until its stored offsets have
-            // been checked. Its exit code reports a refused partition instead.
+            // During a rolling deployment, `/startedz` waits until the stored offsets are known to belong to
+            // this sink. A run with `until_end` replaces no other process, so it skips that check. Its exit
+            // code reports a refused partition instead.
             live.rollout().mark_offsets_accepted();
         } else {
             let refused_topics = RefusedTopicWatcher {
