@@ -38,7 +38,8 @@ fn every_reason_code_is_listed() {
 
 #[test]
 fn every_partition_state_is_listed() {
-    let mut states = returned_by("framework/engine/src/runtime/supervisor/state.rs", "fn state(&self)");
+    let mut states =
+        returned_by("framework/engine/src/runtime/supervisor/state.rs", "fn metric_label(&self)");
     states.extend(returned_by("framework/engine/src/model/store/stored_state.rs", "fn as_str("));
     states.extend(returned_by("src/diagnosis.rs", "fn word(self)"));
     // The remaining states are written by SQL statements, or are a constant.

@@ -110,7 +110,8 @@ async fn revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows<P: Te
 /// A trigger makes the transaction of the first owner sleep for longer than the test waits.
 async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>() {
     let mut pipeline = pipeline_with_protocol::<P>("handover", 2, PROTOCOLS[0]).await;
-    pipeline.sink_lines = "writers = 1\ntimeout = \"10 min\"".to_owned();
+    // The long transaction must include both partitions, so that the handover of either one ends it.
+    pipeline.sink_lines = "writers = 1\ntimeout = \"10 min\"\nbatch.linger = \"1 s\"".to_owned();
     // The trigger reads an empty table, because MySQL would lock any row that it found until the sleep ends.
     let sleep = format!("IF NOT EXISTS (SELECT 1 FROM fast) THEN {} END IF;", P::wait(300));
     let trigger = P::after_insert("hold_up", &pipeline.topic, "NEW.seq = 100", &sleep);
