@@ -126,16 +126,31 @@ async fn a_batch_is_one_upsert_on_mysql() {
         "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
     );
 
-    let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
+    let descending = || (1..=100).rev().map(|ext| (ext, COMPLETE));
+
+    let mut fixture = Fixture::on_mysql(&setup, "table = { mode = 'upsert', delete = 'none' }").await;
     for rows in ["new", "existing"] {
-        assert!(fixture.write(descending_with_deletes(100, COMPLETE)).await.is_empty());
-        assert_eq!(fixture.query(COUNTS).await, "95 1", "{rows} rows");
+        assert!(fixture.write(descending()).await.is_empty());
+        assert_eq!(fixture.query(COUNTS).await, "100 1", "{rows} rows");
     }
 
     // These rows are looked up, so that an outdated record does not fire the trigger.
-    let mut fixture = Fixture::on_mysql(&setup, "table = { newer = 'n', delete = 'tombstone' }").await;
-    assert!(fixture.write(descending_with_deletes(100, COMPLETE)).await.is_empty());
-    assert_eq!(fixture.query(COUNTS).await, "95 1");
+    let mut fixture = Fixture::on_mysql(&setup, "table = { newer = 'n', delete = 'none' }").await;
+    assert!(fixture.write(descending()).await.is_empty());
+    assert_eq!(fixture.query(COUNTS).await, "100 1");
+}
+
+/// A delete that overtook the insert of a lower key could deadlock with an application that waits for its row.
+#[tokio::test]
+async fn deletes_keep_their_place_among_the_rows_on_mysql() {
+    let setup = format!(
+        "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
+    );
+    let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
+
+    assert!(fixture.write([(1, COMPLETE), (2, TOMBSTONE), (3, COMPLETE)]).await.is_empty());
+
+    assert_eq!(fixture.query("SELECT count(*), count(DISTINCT at) FROM t").await, "2 2");
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, is_replica: bool) -> Tab
     behaviour.triggers = table.triggers.iter().flatten().map(CatalogTrigger::classify).collect();
     behaviour.has_hidden_triggers = table.triggers.is_none();
     behaviour.conflicts_fire_triggers = behaviour.triggers.iter().any(|trigger| trigger.on_update);
+    behaviour.locks_gaps = true;
 
     for words in definition::items(&table.definition, &MYSQL) {
         let text = words.join(" ");

@@ -57,12 +57,15 @@ impl OrderRules {
         let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
         // The trigger of one table may read the other tables of the topic.
         let needs_each_record = topic.mappings().any(Mapping::needs_each_record);
+        let keeps_order_for_timestamp_trigger = |mapping: &Mapping<T>| {
+            needs_each_record || trigger_sets_version(mapping) || early_deletes_can_deadlock(mapping)
+        };
         let observes_all = |mapping: &Mapping<T>| {
             let behaviour = mapping.table.behaviour();
             // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
             let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
             behaviour.triggers_observe_order(mapping.table.columns())
-                || (behaviour.has_row_triggers() && (needs_each_record || trigger_sets_version(mapping)))
+                || (behaviour.has_row_triggers() && keeps_order_for_timestamp_trigger(mapping))
                 || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
         };
         // The deletes of a table run before the other tables, and its rows after them. They can be brought
@@ -103,6 +106,12 @@ fn trigger_sets_version<T: Table>(mapping: &Mapping<T>) -> bool {
     let Some(version) = mapping.merge.version else { return false };
     let name = &mapping.table.columns()[version].name;
     mapping.table.behaviour().triggers.iter().any(|trigger| trigger.is_timestamp && trigger.sets(name))
+}
+
+/// Returns whether running all deletes first makes deadlocks with an application more likely. For example,
+/// we delete key 110, the application waits for that row, and our insert of key 109 then waits for it.
+fn early_deletes_can_deadlock<T: Table>(mapping: &Mapping<T>) -> bool {
+    mapping.table.behaviour().locks_gaps && mapping.section.deletes() && mapping.section.soft.is_none()
 }
 
 /// Returns the columns of an encoded row, besides its key, that decide how it relates to other rows.

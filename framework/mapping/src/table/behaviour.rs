@@ -24,6 +24,8 @@ pub struct TableBehaviour {
     pub insert_triggers: Option<InsertTriggers>,
     /// Whether the server's upsert fires update triggers even for a row that it leaves alone.
     pub conflicts_fire_triggers: bool,
+    /// Whether a transaction that waits for a deleted row also blocks inserts into the gap before that row.
+    pub locks_gaps: bool,
     /// The columns that the server evaluates in a proposed row before it looks for an existing one, as a check
     /// constraint or a policy does.
     pub checked_columns: Vec<usize>,
@@ -38,6 +40,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     related_columns: Vec::new(),
     insert_triggers: None,
     conflicts_fire_triggers: false,
+    locks_gaps: false,
     checked_columns: Vec::new(),
     columns_with_default: Vec::new(),
 };
