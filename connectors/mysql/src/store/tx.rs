@@ -164,7 +164,7 @@ impl TransactionProbe for Tx {
     /// Returns the error of a statement that has failed and that no savepoint has undone.
     ///
     /// A statement may commit the transaction before it fails, as DDL does. Its error must then not be blamed
-    /// on a record. Without a [`Guard`], we find that out by rolling back to our savepoint. If the savepoint
+    /// on a record. Without a `Guard`, we find that out by rolling back to our savepoint. If the savepoint
     /// is gone, this returns `None`. The error stays recorded, so the check before COMMIT ends the sink.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
