@@ -86,6 +86,8 @@ async fn assert_split_is_repaired(
 }
 
 async fn assert_split_pauses_partition(cluster: &KafkaCluster) {
+    const MISSING: &str = "are missing from some output partitions";
+
     let mut pipeline = pipeline_on(cluster).await;
     let many_keys = async |pipeline: &mut KafkaPipeline| {
         let records = (10..40).map(|number| Record::to(0).key(format!("k{number}")).value("x"));
@@ -94,9 +96,13 @@ async fn assert_split_pauses_partition(cluster: &KafkaCluster) {
 
     let process =
         split(cluster, &mut pipeline, (Marker::Abort, MarkerTarget::OneOutputPartition), many_keys).await;
-    let range = "the copies of offsets 10 to 39 are missing from some output partitions";
-    wait_for_log(&process, range).await;
-    let reset = format!("reset {}/0 --to 10 --expect 40 --write-again --reason", pipeline.input);
+    wait_for_log(&process, MISSING).await;
+
+    // If the broker is slow, the writer divides the batch, and the transaction has only its first records.
+    let range_until = |last: i64| format!("the copies of offsets 10 to {last} {MISSING}");
+    let last = (10..40).find(|last| process.text().contains(&range_until(*last)));
+    let last = last.unwrap_or_else(|| panic!("{}", process.text()));
+    let reset = format!("reset {}/0 --to 10 --expect {} --write-again --reason", pipeline.input, last + 1);
     assert!(process.text().contains(&reset), "{}", process.text());
     stop(process).await;
 
@@ -108,10 +114,11 @@ async fn assert_split_pauses_partition(cluster: &KafkaCluster) {
             .filter(|copy| copy.value_text() == "x");
         BTreeSet::from_iter(copies.map(|copy| copy.key)).len()
     };
-    assert!(keys().await < 30);
+    assert!(keys().await < usize::try_from(last - 9).unwrap());
 
     let restarted = pipeline.run("again");
-    wait_for_log(&restarted, range).await;
+    wait_for_log(&restarted, MISSING).await;
+    assert!(restarted.text().contains(&range_until(last)), "{}", restarted.text());
     stop(restarted).await;
 
     pipeline.assert_command_output(&format!("{reset} repair"), 0, "to 10").await;
