@@ -139,7 +139,7 @@ impl<'b> Document<'b> {
         out.keep_since(0).unwrap_or_default()
     }
 
-    /// Returns the top-level fields. Fails if the document is not a valid object.
+    /// Returns the typed top-level fields. Fails if the document is not a valid object.
     #[inline]
     pub(crate) fn object(&self) -> Result<&Object<'b>, RecordError> {
         self.object.get().map_or_else(|| self.parse_fields(), Ok)
@@ -277,13 +277,15 @@ impl<'b> DocumentDecoder<'b> {
         }
 
         // Without a registry, even a value that looks framed is treated as JSON.
-        Some(match record.framed_value() {
+        match record.framed_value() {
             Ok(Some(framed)) if self.registry.has_registry(record) => {
-                self.decode_framed(record, framed, RecordPart::Value)
+                Some(self.decode_framed(record, framed, RecordPart::Value))
             }
-            Err(reason) if self.registry.has_registry(record) => Err(RecordError::invalid_record(reason)),
-            _ => self.decode_json(record.value()?),
-        })
+            Err(reason) if self.registry.has_registry(record) => {
+                Some(Err(RecordError::invalid_record(reason)))
+            }
+            _ => record.value().map(|bytes| self.decode_json(bytes)),
+        }
     }
 
     /// Decodes a framed key or value with its schema from the registry.

@@ -74,6 +74,8 @@ struct MappingSample<'r> {
     keys: Vec<PathRoot<'r>>,
     headers: Vec<PathRoot<'r>>,
 
+    /// Whether the mapping has taken a sampled record. A truncation does not count.
+    has_matched_a_record: bool,
     /// Finds values that are probably read in the wrong way, such as seconds taken for milliseconds.
     misread_values: MisreadDetector,
     /// Finds columns that would store a stand-in for a value, such as the number of an enum label.
@@ -111,8 +113,8 @@ impl<T: Table> TopicMappings<T> {
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
 
-        // `Account` is public API, which represents the counts and the warnings as pairs. Its field `misread`
-        // has all warnings about the mappings, and `unmet` lists the mappings whose `when` matched no record.
+        // The names and the pairs of `Account` are released API. Its field `misread` has all warnings about
+        // the mappings, and not only those about misread values.
         let mut report = Account::new(path_matches, sample.dropped_fields);
         report.fields = Some((used_field_count, total_field_count));
         report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();
@@ -168,11 +170,7 @@ impl<'r> TopicSample<'r> {
             are_change_events: has_change_event(records),
         };
 
-        // A field path, or an advanced option such as `when` or `rows`, may apply only to rare records, so
-        // all records are then examined. `fits_table_config` is true for a mapping without advanced options.
-        let needs_all_records = topic
-            .mappings()
-            .any(|mapping| !mapping.column_paths.is_empty() || !mapping.section.fits_table_config());
+        let needs_all_records = topic.mappings().any(may_depend_on_rare_records);
         let record_limit = if needs_all_records { records.len() } else { SMALL_SAMPLE };
 
         let mut router = RecordRouter::new(topic, arena);
@@ -183,8 +181,12 @@ impl<'r> TopicSample<'r> {
                     return Ok(());
                 }
 
-                // On `InvalidJson`, the router tries to split concatenated objects. It needs no message.
-                sample.note_used_fields(step).map_err(|_| record.bad_record(Reason::InvalidJson, ""))?;
+                // A row that is not one valid object may be several, as in `{..}{..}`. The router splits
+                // these and calls again if it gets `InvalidJson`. Nobody sees the message.
+                if sample.note_used_fields(step).is_err() {
+                    return Err(record.bad_record(Reason::InvalidJson, "").into());
+                }
+
                 sample.sections[step.section].add(step, arena);
                 sample.note_dropped_fields(step);
                 Ok(())
@@ -194,10 +196,11 @@ impl<'r> TopicSample<'r> {
         sample
     }
 
-    /// Notes for each top-level field of a step's row whether it is used.
+    /// Notes for each top-level field of a step's row whether it is used. Fails if the row should be a JSON
+    /// object, but is not a valid one.
     fn note_used_fields<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) -> Result<(), serde_json::Error> {
         let Some(row) = step.row() else { return Ok(()) };
-        if !row_has_fields(step, row.raw) {
+        if !should_be_object(step, row.raw) {
             return Ok(());
         }
 
@@ -240,6 +243,13 @@ impl<'r> TopicSample<'r> {
     }
 }
 
+/// Returns whether a mapping has a field path, or an advanced option such as `when` or `rows`. Either may
+/// apply to so few records that a small sample has none of them.
+fn may_depend_on_rare_records<T: Table>(mapping: &Mapping<T>) -> bool {
+    let has_advanced_options = || !mapping.section.fits_table_config();
+    !mapping.column_paths.is_empty() || has_advanced_options()
+}
+
 /// Returns whether one of the first records is the change event of a tool such as Debezium.
 fn has_change_event(records: &[Record<'_>]) -> bool {
     let mut values = records.iter().take(SMALL_SAMPLE).filter_map(Record::value);
@@ -253,8 +263,8 @@ fn is_beyond_element_limit<T>(step: &RowStep<'_, '_, T>) -> bool {
     row_index >= ELEMENTS_MAX || value_index >= ELEMENTS_MAX
 }
 
-/// Returns whether the JSON of a step's row is to be read as an object with fields.
-fn row_has_fields<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool {
+/// Returns whether a step's row begins like an object, or is invalid unless it is one.
+fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool {
     if row_json.starts_with('{') {
         return true;
     }
@@ -266,7 +276,7 @@ fn row_has_fields<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool {
     step.is_at_top() && !may_be_stored_whole
 }
 
-/// Returns the paths of the unread fields in those objects of the row of which a column reads only a part.
+/// Returns the paths of the unread fields in the partly read objects of the row.
 fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let mapping = step.mapping;
     let mut dropped = Vec::new();
@@ -295,13 +305,15 @@ fn dropped_in_value<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     paths(&unread).iter().map(|path| format!("value.{path}")).collect()
 }
 
-/// Returns the paths of the unread fields in those objects of the key of which a column reads only a part.
+/// Returns the paths of the unread fields in the partly read objects of the key. If a column reads only
+/// `key.a.x` of the key `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `key.a.y`, but not `key.b`.
 fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let Some(members) = step.input.key.as_ref().ok().and_then(RecordKey::members) else { return Vec::new() };
     let projection = &step.mapping.key_projection;
 
     let mut unread = projection.unmapped_of(members).unwrap_or_default();
-    unread.retain(|(name, _)| projection.reads(name));
+    let is_partly_read = |name: &str| projection.reads(name);
+    unread.retain(|(name, _)| is_partly_read(name));
     paths(&unread).iter().map(|path| format!("key.{path}")).collect()
 }
 
@@ -351,11 +363,7 @@ impl<'r> MappingSample<'r> {
 
         let header_names = input.record.headers().iter().map(|(name, _)| name.into_owned()).collect();
         self.headers.push(PathRoot::Headers(header_names));
-    }
-
-    fn has_matched_a_record(&self) -> bool {
-        // `add_roots` adds an entry even for a record without headers.
-        !self.headers.is_empty()
+        self.has_matched_a_record = true;
     }
 
     /// Returns the warnings about values that the mapping may misread or lose.
@@ -464,14 +472,14 @@ fn unmatched_mappings<T: Table>(
 ) -> Vec<String> {
     let sections = || topic.sections.iter().zip(samples);
     let tables_with_records: Vec<String> = sections()
-        .filter(|(_, sample)| sample.has_matched_a_record())
+        .filter(|(_, sample)| sample.has_matched_a_record)
         .filter_map(|(section, _)| Some(section.mapping()?.table.display()))
         .collect();
 
     let mut names = Vec::new();
     for (index, (section, sample)) in sections().enumerate() {
         let Some(mapping) = section.mapping() else { continue };
-        if sample.has_matched_a_record() || mapping.section.when.is_empty() {
+        if sample.has_matched_a_record || mapping.section.when.is_empty() {
             continue;
         }
 

@@ -43,7 +43,7 @@ pub(crate) enum TableRoute<T> {
 }
 
 impl<T> TableRoute<T> {
-    /// Returns the mapping, or `None` if this route skips records.
+    /// Returns the mapping, unless it skips records.
     #[inline]
     pub(crate) fn mapping(&self) -> Option<&Mapping<T>> {
         match self {
@@ -61,7 +61,7 @@ impl<T> TableRoute<T> {
         }
     }
 
-    /// Returns whether a value matches the condition of this route.
+    /// Returns whether this mapping takes a value.
     #[inline]
     fn takes(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
         let when = self.when();
@@ -144,30 +144,27 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns the decoder for values that the configuration treats as text, CSV or opaque bytes. Returns
     /// `None` if the format is to be detected from each record.
     pub(crate) fn configured_text_decoder(&self) -> Option<TextDecoder<'_>> {
-        // A skip mapping that tests the value needs it as text, even if the other mappings only store bytes.
+        // A skip mapping that tests the value needs it as text, whatever the other mappings do.
         let skips_by_value = self
             .sections
             .iter()
             .any(|section| matches!(section, TableRoute::Skip(when) if when.reads_value()));
-        let only_stores_bytes =
+        let needs_no_parsing =
             !skips_by_value && self.has_writing_mapping() && self.mappings().all(Mapping::stores_value_raw);
 
-        // A value that is only stored is taken whole. Otherwise the first configured text format applies.
-        let format = if only_stores_bytes {
+        // If the mappings only store the bytes, no format applies. Otherwise the first configured one does.
+        let format = if needs_no_parsing {
             &TextFormat::Whole
         } else {
             self.mappings().find_map(|mapping| mapping.section.text.as_ref())?
         };
 
+        // A binary value need not be valid UTF-8. That is possible even with `format = "text"`.
+        let is_binary =
+            *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
         let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
-        Some(TextDecoder {
-            format,
-            is_binary: *format == TextFormat::Whole
-                && !skips_by_value
-                && !self.mappings().any(needs_value_as_text),
-            skips_by_value,
-            optional_values: CsvFormat::optional_values(csv_formats),
-        })
+        let optional_values = CsvFormat::optional_values(csv_formats);
+        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
     }
 
     /// Returns the decoder for values whose format cannot be detected, which takes them whole. Returns `None`
@@ -184,7 +181,7 @@ impl<T: Table> TopicRoutes<T> {
             format: &TextFormat::Whole,
             is_binary: !self.mappings().any(needs_value_as_text),
             skips_by_value: false,
-            optional_values: 0,
+            optional_values: 0, // Only CSV has optional values.
         })
     }
 
@@ -213,7 +210,7 @@ impl<T: Table> TopicRoutes<T> {
         // Skip the record only if the first mapping that may match is a skip, and its condition certainly
         // holds without the value.
         match self.sections.iter().find(may_match) {
-            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input).is_ok() => Ok(()),
+            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input) == Ok(true) => Ok(()),
             _ => Err(self.reject(record, error)),
         }
     }
@@ -375,7 +372,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
         match record.key() {
             None => Ok(RecordKey::None),
-            // This bypasses the registry. A key that is only stored as bytes need not be readable.
+            // `decode` would ask the registry. The key is still parsed, because a change event may need its
+            // fields. It need not be readable, since only its bytes are stored.
             Some(bytes) if self.takes_keys_raw && record.has_registry() => {
                 RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
             }

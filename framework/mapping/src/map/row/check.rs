@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::RowBuilder;
+use super::{RowBuilder, updates_by_key};
 use crate::batch::encode::append_key;
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::messages;
@@ -17,11 +17,15 @@ use crate::table::mode::Mode;
 use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {
+    /// Checks the current row, and sets `omitted_required`. For a delete, only the key is checked.
     #[inline]
     pub(super) fn check<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
-        let (mapping, record, writes) = (step.mapping, step.input.record, step.action == RowAction::Write);
+        let mapping = step.mapping;
+        let record = step.input.record;
+        let is_write = step.action == RowAction::Write;
+
         self.omitted_required = None;
-        if writes && !self.fields.unmapped.is_empty() && !self.accepts_unknown_fields {
+        if is_write && !self.fields.unmapped.is_empty() && !self.accepts_unknown_fields {
             self.check_unmapped(step)?;
         }
 
@@ -35,13 +39,13 @@ impl<'b> RowBuilder<'b> {
             }
         }
 
-        if writes || mapping.section.delete_when.is_some() {
+        if is_write || mapping.section.delete_when.is_some() {
             for (column, slot) in &mapping.key_fields_in_value {
                 self.check_key_field_in_value(step, *column, *slot)?;
             }
         }
 
-        if !writes {
+        if !is_write {
             return Ok(());
         }
         mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
@@ -124,12 +128,14 @@ impl<'b> RowBuilder<'b> {
 
     /// Rejects a field that would be ignored although it differs from an unfilled column only by case.
     fn check_ignored<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
-        let (mapping, values) = (step.mapping, &self.fields.values);
+        let mapping = step.mapping;
+        let values = &self.fields.values;
         if !mapping.matcher.is_exact() || values.iter().all(Option::is_some) {
             return Ok(());
         }
-        let (separator, is_filled) =
-            (mapping.section.flatten.as_deref(), |slot: usize| values[slot].is_some());
+
+        let separator = mapping.section.flatten.as_deref();
+        let is_filled = |slot: usize| values[slot].is_some();
         for (name, rest) in &self.fields.unmapped {
             if let Some((mut path, column)) =
                 mapping.matcher.near_miss_within(name, rest, separator, &is_filled)
@@ -166,7 +172,7 @@ impl<'b> RowBuilder<'b> {
             None if mapping.mode == Mode::Upsert && mapping.table.applies_updates_and_merges() => None,
             None if column.required
                 && mapping.mode != Mode::Update
-                && !(self.is_partial && mapping.mode.folds()) =>
+                && !(self.is_partial && updates_by_key(mapping)) =>
             {
                 Some(mapping.missing_field_error(record, index))
             }
@@ -183,13 +189,14 @@ impl<'b> RowBuilder<'b> {
         slot: usize,
     ) -> RecordResult {
         let mapping = step.mapping;
-        let (in_value, in_key) =
-            (self.field_cell(mapping, column, slot, self.conversion_context(step)), self.cells[column]);
+        let in_value = self.field_cell(mapping, column, slot, self.conversion_context(step));
+        let in_key = self.cells[column];
         let Some((in_value, in_key)) = in_value.zip(in_key).filter(|(one, other)| !one.is_same_as(other))
         else {
             return Ok(());
         };
 
+        // Two different values can still be the same key, so their encoded forms decide.
         let as_key = |value| {
             let mut key = Vec::new();
             append_key(&*mapping.table, column, &self.encode_to_vec(step, column, value)?, &mut key);
@@ -217,7 +224,8 @@ impl<'b> RowBuilder<'b> {
         mut found: Box<BadRecord>,
     ) -> Box<BadRecord> {
         const MESSAGES_MAX: usize = 10;
-        let (mapping, record) = (step.mapping, step.input.record);
+        let mapping = step.mapping;
+        let record = step.input.record;
         if !concerns_one_field(found.reason) {
             return found;
         }

@@ -34,7 +34,9 @@ impl<'b> RowBuilder<'b> {
         slot: usize,
         context: ConversionContext<'_, 'b>,
     ) -> Option<Value<'b>> {
-        let (field, converter) = (self.fields.values[slot].as_ref()?, &mapping.converters[column]);
+        let field = self.fields.values[slot].as_ref()?;
+        let converter = &mapping.converters[column];
+
         if mapping.section.text.is_some() && self.schema.is_none() {
             let cell = converter.convert_csv(field.value, self.arena);
             let is_null = is_padded_null_marker(mapping, column, field.value, self.arena)
@@ -52,6 +54,7 @@ impl<'b> RowBuilder<'b> {
         Some(converter.convert(field, context))
     }
 
+    /// Returns the cell for a column with any kind of source.
     pub(super) fn find_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
@@ -74,7 +77,7 @@ impl<'b> RowBuilder<'b> {
             // The source is in the value.
             ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
             ColumnSource::Below(slot, path) => self
-                .available(self.fields.values[*slot], mapping)
+                .unless_placeholder(self.fields.values[*slot], mapping)
                 .and_then(|field| field.below(path))
                 .map(convert),
             ColumnSource::Row => step.row().map(|row| convert(row.into())),
@@ -121,8 +124,8 @@ impl<'b> RowBuilder<'b> {
                 Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
             }
             ColumnSource::DeleteMark => Some(self.delete_mark_cell(step, column)?),
-            ColumnSource::First(sources) => self.first(step, column, sources)?,
-            ColumnSource::Joined(parts, separator) => self.joined(step, column, parts, separator)?,
+            ColumnSource::First(sources) => self.first_found_cell(step, column, sources)?,
+            ColumnSource::Joined(parts, separator) => self.joined_cell(step, column, parts, separator)?,
         })
     }
 
@@ -163,7 +166,7 @@ impl<'b> RowBuilder<'b> {
             (Some(value), Some(name))
                 if matches!(name, "before" | "after") || (step.is_at_top() && !name.starts_with("__")) =>
             {
-                self.available(value.value_at(path)?, mapping).map(convert)
+                self.unless_placeholder(value.value_at(path)?, mapping).map(convert)
             }
             (Some(value), _) => value.value_at(path)?.map(convert_metadata),
         })
@@ -233,7 +236,8 @@ impl<'b> RowBuilder<'b> {
         column: usize,
         bytes: &'b [u8],
     ) -> Result<Value<'b>, RecordError> {
-        let (converter, arena) = (&mapping.converters[column], self.arena);
+        let converter = &mapping.converters[column];
+        let arena = self.arena;
         let value = match mapping.table.columns()[column].takes {
             _ if converter.conversion == Some(ValueConversion::BigEndian) => {
                 match unscaled::big_endian(bytes) {
@@ -273,14 +277,15 @@ impl<'b> RowBuilder<'b> {
 
     /// Joins several values into one text. The result is null if a part is null or empty, and missing if a
     /// part is missing.
-    fn joined<T: Table>(
+    fn joined_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
         column: usize,
         parts: &[ColumnSource],
         separator: &str,
     ) -> FoundValue<'b> {
-        let (mut texts, converter) = (Vec::with_capacity(parts.len()), &step.mapping.converters[column]);
+        let converter = &step.mapping.converters[column];
+        let mut texts = Vec::with_capacity(parts.len());
         for part in parts {
             let cell = self.find_cell(step, column, part)?;
             let Some((raw, _)) = cell.and_then(|cell| converter.json_and_form(cell, self.arena)) else {
@@ -312,12 +317,13 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the value of the first source that the record has.
-    fn first<T: Table>(
+    fn first_found_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
         column: usize,
         sources: &[ColumnSource],
     ) -> FoundValue<'b> {
+        // The flag is cleared so that the loop sees only the placeholders of this column.
         let was_partial = std::mem::take(&mut self.is_partial);
         let mut found = None;
         for (path_index, source) in sources.iter().enumerate() {
@@ -342,8 +348,8 @@ impl<'b> RowBuilder<'b> {
         Ok(found)
     }
 
-    /// Returns a field unless it is the placeholder for a value that the source has left out.
-    fn available<T: Table>(
+    /// Returns a field unless it is the placeholder for an omitted value, which makes the row partial.
+    fn unless_placeholder<T: Table>(
         &mut self,
         field: Option<FieldValue<'b>>,
         mapping: &Mapping<T>,

@@ -2,7 +2,8 @@
 //!
 //! Other producers omit a field to leave its column unchanged, so their records are not affected.
 
-use super::{RowBuilder, is_stored_whole};
+use super::RowBuilder;
+use super::read::is_stored_whole;
 use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;

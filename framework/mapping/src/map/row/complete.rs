@@ -1,0 +1,166 @@
+//! Completes a row that is to be written, after the values of the record have filled its cells.
+
+use std::borrow::Cow;
+
+use oncesink_engine::Reason;
+
+use super::{RowBuilder, updates_by_key};
+use crate::convert::ConversionContext;
+use crate::decode::debezium::is_unavailable;
+use crate::decode::error::RecordError;
+use crate::decode::json_merge;
+use crate::decode::object::FieldValue;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::projection::{self, UnmappedFieldPart};
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+use crate::value::Value;
+
+/// The number 0 as its text, its unscaled value and its scale.
+const ZERO: Value<'static> = Value::Number("0", 0, 0);
+
+impl<'b> RowBuilder<'b> {
+    /// Fills the cells that no field has filled, and collects the unmapped fields. Fails if a value that
+    /// Debezium has left out would be lost.
+    #[inline]
+    pub(super) fn complete_written_row<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+    ) -> Result<(), RecordError> {
+        let mapping = step.mapping;
+        // A custom SQL statement needs all its parameters.
+        if self.is_partial && mapping.is_statement() {
+            let message = "the source omitted a large value that the statement needs; set REPLICA IDENTITY FULL on \
+                 the source table";
+            return Err(RecordError::new(Reason::Rejected, message));
+        }
+
+        if mapping.section.is_debezium {
+            self.restore_omitted_nulls(step);
+        }
+        self.fill_missing_cells(mapping);
+
+        if mapping.section.is_debezium && updates_by_key(mapping) {
+            self.check_json_has_no_placeholder(step)?;
+        }
+
+        let may_have_unmapped = !self.fields.unmapped.is_empty() || checks_outer_fields(mapping);
+        if may_have_unmapped && mapping.unknown != UnknownFieldPolicy::Ignore {
+            self.collect_unmapped(step)?;
+            self.store_unmapped(step)?;
+        }
+        Ok(())
+    }
+
+    /// Sets the missing amount for a sum column to zero, and a missing optional column to null.
+    #[inline]
+    fn fill_missing_cells<T: Table>(&mut self, mapping: &Mapping<T>) {
+        for column in &mapping.merge.sums {
+            if matches!(self.cells[*column], None | Some(Value::Null)) {
+                self.cells[*column] = Some(ZERO);
+            }
+        }
+
+        // If a partial row changes a stored one, a null would overwrite the value that was left out.
+        let keeps_stored_values = self.is_partial && updates_by_key(mapping);
+        if !keeps_stored_values {
+            for column in &mapping.optional {
+                self.cells[*column].get_or_insert(Value::Null);
+            }
+        }
+    }
+
+    /// Rejects a row if a JSON column would store the placeholder for a large value as part of an object.
+    fn check_json_has_no_placeholder<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+        let mapping = step.mapping;
+        let is_in_unmapped_field = self.fields.unmapped.iter().any(|(_name, part)| match part {
+            UnmappedFieldPart::Whole(raw) => is_unavailable(raw),
+            _ => false,
+        });
+
+        // The column that `unknown_fields` names contains only the unmapped fields.
+        if is_in_unmapped_field && matches!(mapping.unknown, UnknownFieldPolicy::Column(_)) {
+            return Err(placeholder_in_json_error());
+        }
+
+        // A column that stores the whole row contains the mapped fields too.
+        let is_in_any_field = is_in_unmapped_field || self.is_partial;
+        if is_in_any_field && mapping.stores_whole_row(step.is_at_top()) {
+            return Err(placeholder_in_json_error());
+        }
+        Ok(())
+    }
+
+    /// Removes from the unmapped fields those that something else uses, such as another table mapping. Then
+    /// appends the unmapped outer fields.
+    fn collect_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+        self.fields.unmapped.retain(|(name, _)| !step.is_field_used_elsewhere(name));
+        if !checks_outer_fields(step.mapping) {
+            return Ok(());
+        }
+        let Some(value) = step.input.value else { return Ok(()) };
+
+        if step.is_first_row() {
+            self.outer_unmapped = match step.input.outer_projection() {
+                Some(used_fields) => used_fields.unmapped_of(value.members()?)?,
+                None => Vec::new(),
+            };
+        }
+
+        let outer =
+            self.outer_unmapped.iter().map(|(name, part)| (format!("value.{name}").into(), part.clone()));
+        self.fields.unmapped.extend(outer);
+        Ok(())
+    }
+
+    /// Returns the unmapped fields of a written row, without the outer ones that `collect_unmapped` has
+    /// appended. The result is only reliable if `build` has not failed before that call.
+    pub(crate) fn unmapped_in_row(&self) -> &[(Cow<'b, str>, UnmappedFieldPart<'b>)] {
+        let unmapped = &self.fields.unmapped;
+        &unmapped[..unmapped.len().saturating_sub(self.outer_unmapped.len())]
+    }
+
+    /// Stores the unmapped fields as one JSON object, if `unknown_fields` names a column for them.
+    fn store_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+        let mapping = step.mapping;
+        let UnknownFieldPolicy::Column(column) = mapping.unknown else { return Ok(()) };
+        if self.fields.unmapped.is_empty() {
+            return Ok(());
+        }
+
+        let mut json = String::new();
+        projection::write_object(&self.fields.unmapped, &mut json);
+        let is_merged_into_stored_object = mapping.merge.fields.is_some();
+        if is_merged_into_stored_object && json_merge::is_too_deep(&json) {
+            let message = format!(
+                "a field without a column has more than {} levels of nesting, so it cannot be merged; give \
+                 it a column of its own",
+                json_merge::DEPTH_MAX
+            );
+            return Err(RecordError::new(Reason::Rejected, message));
+        }
+
+        // The row's schema applies, so that a decimal among these fields is stored as a number.
+        let value = Value::Json(self.arena.keep(&json));
+        self.cells[column] = Some(match step.row_schema() {
+            None => value,
+            schema => mapping.converters[column]
+                .convert(&FieldValue { value, schema }, ConversionContext::generic(self.arena)),
+        });
+        Ok(())
+    }
+}
+
+/// Returns whether a mapping has outer fields, and `unknown_fields` applies to them.
+#[inline]
+fn checks_outer_fields<T: Table>(mapping: &Mapping<T>) -> bool {
+    mapping.checks_nested_fields && mapping.section.rows.is_some()
+}
+
+#[cold]
+fn placeholder_in_json_error() -> RecordError {
+    let message = "the source omitted a large value, which would be lost from the JSON document that \
+         contains it; map that field to its own column, or set REPLICA IDENTITY FULL on the \
+         source table";
+    RecordError::new(Reason::Rejected, message)
+}

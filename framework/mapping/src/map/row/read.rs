@@ -1,0 +1,145 @@
+//! Reads the fields of a step's row into their slots.
+
+use super::RowBuilder;
+use crate::decode::document::{JsonNode, RowLocation};
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::object::Object;
+use crate::decode::schema::Schema;
+use crate::decode::text::TextFormat;
+use crate::map::declared_fields;
+use crate::map::mapping::Mapping;
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
+use crate::table::column::Table;
+
+impl<'b> RowBuilder<'b> {
+    /// Puts the fields of the step's row into their slots. The slots are left empty if the step has no fields
+    /// or does not need them.
+    #[inline]
+    pub(super) fn read_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+        let mapping = step.mapping;
+        let (value, location) = match (step.input.value, step.location) {
+            (Some(value), Some(location)) if needs_fields(step) && !is_stored_whole(step) => {
+                (value, location)
+            }
+            _ => {
+                self.fields.clear();
+                return Ok(());
+            }
+        };
+
+        let needs_completion = match location {
+            RowLocation::TopLevel => {
+                let row = value.object()?;
+                self.fill_slots(mapping, row, value.schema)?;
+                needs_completion_from_schema(step, row, value.schema)
+            }
+            RowLocation::Nested(node) => {
+                let row = self.nested_rows.read(node)?;
+                self.fill_slots(mapping, &row, node.schema)?;
+                let needs_completion = needs_completion_from_schema(step, &row, node.schema);
+                self.nested_rows.recycle(row);
+                needs_completion
+            }
+        };
+
+        // With the option `convert_like`, a row gets exactly the fields of its schema, as in Kafka Connect.
+        // If the schema has `a` and an optional `b`, then `{"a": 1, "c": 2}` becomes `{"a": 1, "b": null}`.
+        // Few rows need that, so they are simply read a second time.
+        if needs_completion {
+            self.reread_with_declared_fields(mapping, value.row(location))?;
+        }
+
+        // The option `flatten` turns the fields of nested objects into fields of the row.
+        if let Some(flattener) = &mapping.flatten {
+            flattener.spread(self.schema, &mut self.fields, self.arena, &|name| {
+                step.is_field_used_elsewhere(name)
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Makes an object the current row.
+    #[inline]
+    fn fill_slots<T: Table>(
+        &mut self,
+        mapping: &Mapping<T>,
+        row: &Object<'b>,
+        schema: Option<&'b Schema>,
+    ) -> Result<(), RecordError> {
+        self.schema = schema;
+        self.fields.fill(row, mapping, self.arena)
+    }
+
+    /// Fills the slots again, from a copy of the current row that has exactly the fields of its schema.
+    #[inline(never)]
+    fn reread_with_declared_fields<T: Table>(
+        &mut self,
+        mapping: &Mapping<T>,
+        node: JsonNode<'b>,
+    ) -> Result<(), RecordError> {
+        // The key fields are saved here and restored below. An omitted one would otherwise become null, and
+        // contradict the record key.
+        let key_slots = mapping.key_fields_in_value.iter().map(|(_column, slot)| *slot);
+        let sent_key_fields: Vec<_> = key_slots.map(|slot| (slot, self.fields.values[slot])).collect();
+
+        let raw = self.arena.keep(&declared_fields::complete(node, &mapping.section)?);
+        let row = self.nested_rows.read(JsonNode { raw, ..node })?;
+        self.fields.fill(&row, mapping, self.arena)?;
+        self.nested_rows.recycle(row);
+
+        for (slot, field) in sent_key_fields {
+            self.fields.values[slot] = field;
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether a step needs the fields of its row. A delete needs them only if its key or its version can
+/// be among them.
+#[inline]
+fn needs_fields<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
+    let mapping = step.mapping;
+    step.action == RowAction::Write
+        || mapping.merge.version.is_some()
+        || mapping.takes_delete_key_from_before
+        || mapping.section.delete_when.is_some()
+}
+
+/// Returns whether the row of a step has no fields, because a column takes it whole.
+#[inline]
+pub(super) fn is_stored_whole<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
+    let mapping = step.mapping;
+    // With `format = "text"`, every value is one string.
+    if matches!(mapping.section.text, Some(TextFormat::Whole)) {
+        return true;
+    }
+    if step.has_object_row() {
+        return false;
+    }
+
+    // The row is the record's value, such as `42`. Either a column stores that value, or the mapping reads no
+    // field of it.
+    let row_is_value = step.is_at_top();
+    let is_whole_value = row_is_value
+        && (mapping.stores_whole_value() || mapping.takes_any_value())
+        && step.row().is_some_and(|row| json::is_value(row.raw));
+
+    // The row is an element of an array such as `["red", "green"]`, and a column stores that element.
+    let is_whole_element = step.element.is_some() && mapping.has(&ColumnSource::Row);
+    is_whole_value || is_whole_element
+}
+
+/// Returns whether a row must have exactly the fields of its schema, but may not have them yet.
+#[inline]
+fn needs_completion_from_schema<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    row: &Object<'_>,
+    schema: Option<&Schema>,
+) -> bool {
+    let section = &step.mapping.section;
+    section.convert_like.is_some()
+        && step.action == RowAction::Write
+        && schema.is_some_and(|schema| declared_fields::is_incomplete(row, schema, section))
+}
