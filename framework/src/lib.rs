@@ -111,10 +111,10 @@ pub mod config {
     #[doc(inline)]
     pub use oncesink_engine::config::*;
 
+    /// The two texts of `REFERENCE`. `concat!` takes only literals, so they are joined as bytes.
     const PARTS: [&[u8]; 2] =
         [oncesink_engine::config::REFERENCE.as_bytes(), oncesink_sql::internal::REFERENCE.as_bytes()];
 
-    /// The concatenation of both parts, computed at compile time.
     const WHOLE: [u8; PARTS[0].len() + PARTS[1].len()] = {
         let mut whole = [0; PARTS[0].len() + PARTS[1].len()];
         let (first, second) = whole.split_at_mut(PARTS[0].len());
@@ -126,7 +126,7 @@ pub mod config {
     /// A description of every option with its default value, for both the engine and the table sinks.
     pub const REFERENCE: &str = match std::str::from_utf8(&WHOLE) {
         Ok(text) => text,
-        Err(_) => "",
+        Err(_) => panic!("two strings are always valid UTF-8 when joined"),
     };
 }
 

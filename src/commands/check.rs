@@ -1,7 +1,8 @@
 //! `check`: performs the startup checks of `run`, and prints one line with a result for each.
 //!
 //! Each sink is checked in three steps: its topics, its database, and whether `run` would start. A problem in
-//! one component does not hide the problems of the others.
+//! one component does not hide the problems of the others. A sink that passes gets a *guarantee* in the
+//! report, which states how its records are delivered.
 
 use std::sync::Arc;
 
@@ -70,13 +71,13 @@ async fn check_sink(
 
     // With a pattern, the startup checks decide which topics `run` would read, so they have to come first.
     let has_pattern = sink.topics.iter().any(|topic| topic.starts_with('^'));
-    let mut early_startup = None;
+    let mut startup_if_checked = None;
     let mut left_out = Vec::new();
     if is_kafka_ok && has_pattern {
         let startup = check_startup(context, sink).await?;
         left_out = report_left_out_topics(&startup, report);
         topics.retain(|topic| !left_out.contains(topic));
-        early_startup = Some(startup);
+        startup_if_checked = Some(startup);
     }
 
     let database = DatabaseCheck { context, sink, topics: &topics, left_out: &left_out, topic_ids };
@@ -85,7 +86,7 @@ async fn check_sink(
         return Ok(());
     }
 
-    let startup = match early_startup {
+    let startup = match startup_if_checked {
         Some(startup) => startup,
         None => check_startup(context, sink).await?,
     };

@@ -54,7 +54,7 @@ async fn reclassify<D: HandlerDatabase>(tx: &mut D::Tx, error: SinkError) -> Sin
     }
 
     if custom_sink::is_rejection(&error)
-        && let Some(failure) = failure_behind_rejection::<D>(tx).await
+        && let Some(failure) = retry_instead_of_rejection::<D>(tx).await
     {
         return failure.into();
     }
@@ -83,7 +83,7 @@ async fn affects_only_this_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Fa
 
 /// Returns a failure that makes the record wait, if the handler has rejected it after an error such as a
 /// missing table.
-async fn failure_behind_rejection<D: HandlerDatabase>(tx: &mut D::Tx) -> Option<Failure> {
+async fn retry_instead_of_rejection<D: HandlerDatabase>(tx: &mut D::Tx) -> Option<Failure> {
     let recorded = D::probe(tx)?.unrecovered_error().await?;
     (recorded.class != Class::BadRecord).then(|| custom_sink::rejected_after(&recorded))
 }

@@ -54,7 +54,7 @@ pub struct Consumer<D: HandlerDatabase, S = ()> {
     isolation: Isolation,
     state: Arc<S>,
     pub(super) relay: Option<&'static dyn RelaySupport>,
-    stores: StoreSource<D>,
+    store_source: StoreSource<D>,
     pub(super) migrates: bool,
     pub(super) health: Health,
 }
@@ -95,11 +95,11 @@ impl<D: Driver> Consumer<DriverStore<D>> {
     /// the pool leads to another database.
     pub fn with_driver(name: &str, brokers: &str, url: &str, driver: D) -> Self {
         let driver = Arc::new(driver);
-        let stores: StoreSource<_> = Arc::new(move |section, group, event_author| {
+        let store_source: StoreSource<_> = Arc::new(move |section, group, event_author| {
             let database = crate::OperableStore::of(section, group, event_author)?;
             Ok(DriverStore::new(database, Arc::clone(&driver)))
         });
-        Self { stores, ..Self::new(name, brokers, url) }
+        Self { store_source, ..Self::new(name, brokers, url) }
     }
 }
 
@@ -113,7 +113,7 @@ impl<D: HandlerDatabase> Consumer<D> {
             isolation: Isolation::Serializable,
             state: Arc::new(()),
             relay: None,
-            stores: Arc::new(D::of),
+            store_source: Arc::new(D::of),
             migrates: false,
             health: Health::default(),
         };
@@ -128,9 +128,9 @@ impl<D: HandlerDatabase> Consumer<D> {
 impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Sets the value that the handlers registered after this call receive as their third parameter.
     pub fn state<New: Send + Sync + 'static>(self, state: New) -> Consumer<D, New> {
-        let Self { options, routes, target, isolation, relay, stores, migrates, health, .. } = self;
+        let Self { options, routes, target, isolation, relay, store_source, migrates, health, .. } = self;
         let state = Arc::new(state);
-        Consumer { options, routes, target, isolation, state, relay, stores, migrates, health }
+        Consumer { options, routes, target, isolation, state, relay, store_source, migrates, health }
     }
 
     /// Calls the handler for each record of a topic, in the order of its partition. A topic that begins with
@@ -232,6 +232,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         D: RelayDatabase,
     {
         self.options.set_of_relay(key, value);
+        // `SqlRelay` is a constant without data, so the compiler makes this reference `'static`.
         Self { relay: Some(&SqlRelay::<D::Store>(PhantomData)), ..self }
     }
 
@@ -250,7 +251,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Returns the function that creates the consumer's store.
     #[doc(hidden)]
     pub fn stores(&self) -> StoreSource<D> {
-        Arc::clone(&self.stores)
+        Arc::clone(&self.store_source)
     }
 
     /// Returns the handlers as the configuration of their sink.

@@ -3,9 +3,12 @@
 //! A batch is decoded first, and its handlers are then called inside the writer's transaction.
 //!
 //! A handler *rejects* a record by returning an error that makes it a bad record. It can also ask for a
-//! *limited retry*, with `retry_for`, which becomes a rejection when its time is up. Either may hide a
-//! deadlock or a serialization failure that had nothing to do with the record. Both are therefore confirmed
-//! by calling the handler again where no such conflict can occur.
+//! *limited retry*, with `retry_for`, which becomes a rejection when its time is up.
+//!
+//! On Postgres, we see only the errors that a handler returns. A failed call can therefore hide a conflict or
+//! a stray commit, and `write` looks for them by *repeating* calls. `restart_without_conflicts` first rolls
+//! back the rows and the advanced offsets. It then begins a transaction that cannot commit, at READ COMMITTED
+//! and without a lock timeout. After a repetition, `write` always returns an error.
 //!
 //! Invariant: handlers see the records in the order of the batch, on which the writer's rules for rejected
 //! records rely.
@@ -27,9 +30,9 @@ use super::route::Inputs;
 /// The kind of the sink, and its default target. Both are stored.
 pub(super) const KIND: &str = "handler";
 
-/// The time that the confirmation of a rejection may wait for locks. Postgres reports a deadlock after one
-/// second, and the handler could hide that error again, so this is shorter.
-const CONFIRMATION_WAIT: Duration = Duration::from_millis(750);
+/// The time that a repetition may wait for locks. Postgres reports a deadlock after one second, and the
+/// handler could hide that error again, so this is shorter.
+const REPETITION_LOCK_WAIT: Duration = Duration::from_millis(750);
 const SERIALIZATION_FAILURE: &str = "40001";
 
 /// The handlers of a consumer. The sink is its own configuration.
@@ -111,29 +114,35 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         context::run_calls(outbox, calls).await
     }
 
-    /// Finds out whether a handler has ended the transaction with its own COMMIT or ROLLBACK, although its
-    /// call succeeded. The later calls have then committed their rows, so the writer must not retry them.
+    /// Fails if a call has ended the transaction and has then returned success. This runs after a failed call
+    /// has found the transaction ended. `took` is the time that the calls took.
     ///
-    /// The calls are repeated in a transaction that cannot commit. `took` is the time that they took before.
-    async fn find_stray_commit(
+    /// For example, call 1 sends ROLLBACK and succeeds. Postgres then commits each statement of call 2 by
+    /// itself, without the offsets. If call 3 fails, a retry would write those rows twice. But a retry is
+    /// allowed if it was call 3 that sent the ROLLBACK. To tell these cases apart, the calls are repeated,
+    /// and the transaction is checked after each one.
+    async fn ensure_no_stray_commit(
         &self,
         tx: &mut D::Tx,
         batch: &Batch,
         took: Duration,
     ) -> Result<(), SinkError> {
-        // This returns whether it has begun a new transaction. That need not be checked, because it always
-        // does on a database for which `may_have_ended_transaction` can be true.
+        // Only Postgres gets here, and it always restarts, so the returned flag is not needed.
         D::restart_without_conflicts(tx, repetition_time_limit(took)).await?;
 
         match self.call_handlers(tx, batch, self.decode(batch)?).await {
-            // Neither a stray commit nor a cancelled call leaves a usable session.
+            // A stray commit ends the session, and the writer stops the partitions for it. Any other failure
+            // that ends the session, such as a cancelled call, is returned as well.
             Err(SinkError::Failed(failure)) if !failure.session_alive => Err(failure.into()),
             _ => Ok(()),
         }
     }
 
-    /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
-    /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
+    /// Returns the error to report for a rejection or a limited retry.
+    ///
+    /// A handler may turn every error into a rejection, as with `.map_err(|_| reject("invalid"))`. A deadlock
+    /// would then make a good record a dead letter. The call is therefore repeated where no conflict can
+    /// occur, and the result of the repetition counts.
     async fn confirm_rejection(
         &self,
         tx: &mut D::Tx,
@@ -142,44 +151,54 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         took: Duration,
     ) -> SinkError {
         let Some(first) = batch.records().next() else { return rejection };
-        let rejects_several = matches!(&rejection, SinkError::Bad(records) if records.len() > 1);
-        if !rejects_several && !names_record(&rejection, &first) {
-            // The writer first commits the earlier records. This record is then the first of the next
-            // transaction, and is confirmed there.
-            return rejection;
-        }
-
-        // Only a batch handler rejects several records at once, and it needs the whole batch to do so again.
-        let only_first = custom_sink::first_record_alone(batch);
-        let batch = if rejects_several { batch } else { &only_first };
+        let to_repeat = match RejectedRecords::of(&rejection, &first) {
+            RejectedRecords::Several => batch,
+            RejectedRecords::First => &custom_sink::first_record_alone(batch),
+            RejectedRecords::Later => return rejection,
+        };
 
         let time_limit = repetition_time_limit(took);
-        let has_restarted = match D::restart_without_conflicts(tx, time_limit).await {
+        let can_hide_conflicts = match D::restart_without_conflicts(tx, time_limit).await {
             Ok(has_restarted) => has_restarted,
             Err(failure) => return failure.into(),
         };
-        if !has_restarted {
-            // On this database, a handler cannot hide a conflict, so the rejection stands.
+        if !can_hide_conflicts {
             return rejection;
         }
 
-        let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
-        match tokio::time::timeout(time_limit, repeated).await {
-            Ok(Err(error)) => error,
+        let repetition = async { self.call_handlers(tx, to_repeat, self.decode(to_repeat)?).await };
+        match tokio::time::timeout(time_limit, repetition).await {
+            Ok(Err(repeated_error)) => repeated_error,
             Ok(Ok(_)) => hidden_conflict().into(),
-            Err(_) => {
-                let waiting = custom_sink::cancelled(
-                    "the handler's rejection could not be confirmed, probably because another transaction holds a lock",
-                );
-                if batch.len() == 1 { custom_sink::at_record(waiting, &first).into() } else { waiting.into() }
-            }
+            Err(_elapsed) => unconfirmed_rejection(to_repeat, &first).into(),
+        }
+    }
+}
+
+/// Which records of a batch a rejection concerns. That decides which calls are repeated to confirm it.
+enum RejectedRecords {
+    /// Only a batch handler rejects several records at once, and it needs the whole batch to do so again.
+    Several,
+    /// The first record depends on no other record of the batch, so it is repeated alone.
+    First,
+    /// Nothing is repeated yet. The writer first commits the earlier records. The rejected one is then the
+    /// first of the next transaction, and is confirmed there. This also covers an error that names no record.
+    Later,
+}
+
+impl RejectedRecords {
+    fn of(rejection: &SinkError, first: &Record<'_>) -> Self {
+        match rejection {
+            SinkError::Bad(records) if records.len() > 1 => Self::Several,
+            _ if names_record(rejection, first) => Self::First,
+            _ => Self::Later,
         }
     }
 }
 
 /// Returns how long it may take to repeat calls that took `took` the first time.
 fn repetition_time_limit(took: Duration) -> Duration {
-    2 * took + CONFIRMATION_WAIT
+    2 * took + REPETITION_LOCK_WAIT
 }
 
 fn is_rejection_or_limited_retry(error: &SinkError) -> bool {
@@ -202,6 +221,17 @@ fn hidden_conflict() -> Failure {
     let conflict =
         Failure::new(Class::Transient, "the handler rejected a record because of a concurrent transaction");
     Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
+}
+
+/// Returns the failure for a repetition that has run out of time. The connection is closed, because a
+/// statement may still be running, and the record is tried again later.
+fn unconfirmed_rejection(repeated: &Batch, first: &Record<'_>) -> Failure {
+    let failure = custom_sink::cancelled(
+        "the handler's rejection could not be confirmed, probably because another transaction holds a lock",
+    );
+
+    // If the failure names its record, the writer need not search for it.
+    if repeated.len() == 1 { custom_sink::at_record(failure, first) } else { failure }
 }
 
 #[async_trait]
@@ -252,8 +282,9 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         let called = self.call_handlers(tx, batch, decoded).await;
         let took = began.elapsed();
 
+        // Only a failed call raises this suspicion. If there was no stray commit, its error is handled below.
         if D::may_have_ended_transaction(tx) {
-            self.find_stray_commit(tx, batch, took).await?;
+            self.ensure_no_stray_commit(tx, batch, took).await?;
         }
 
         match called {

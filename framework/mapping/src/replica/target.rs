@@ -42,6 +42,7 @@ impl<T: Table> TopicMappings<T> {
             }
         }
 
+        // An obstacle, such as a missing row security policy, matters in every write mode.
         warnings.extend(routes.mappings().flat_map(Mapping::obstacles));
         warnings.extend(trigger_warnings(routes));
         warnings
@@ -60,11 +61,12 @@ impl<T: Table> TopicMappings<T> {
     /// Returns a message for each table of a topic that seems to lack the changes of its source's partitions.
     #[doc(hidden)]
     pub fn separate_partitions(&self, topic: &str) -> Vec<String> {
+        let Ok(routes) = self.topic(topic) else { return Vec::new() };
         let describe = |mapping: &Mapping<T>| {
             let message = self.describe_separate_partitions(topic, mapping)?;
             Some(format!("table {}: {message}", mapping.table.display()))
         };
-        self.all_of(topic).into_iter().flatten().filter_map(describe).collect()
+        routes.mappings().filter_map(describe).collect()
     }
 
     /// Returns a message if the partitions of a source table seem to have become unrelated tables in the

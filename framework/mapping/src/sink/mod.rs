@@ -12,6 +12,7 @@ mod changes;
 mod database;
 mod guards;
 mod leading_zeros;
+mod lookup;
 mod missing_rows;
 mod open;
 mod outcome;
@@ -105,17 +106,18 @@ impl<D: Database, C> TableSink<D, C> {
         let encoded = Encoded::new(self.plan(batch)?);
 
         // After the database has rejected a batch, the engine retries its records in ever smaller batches. If
-        // one record fails alone, the engine compares it with records that use the same statements, to tell a
-        // bad record from a broken table. No other batch needs its statements listed.
+        // one record fails alone, the engine compares it with records that need the same kinds of statement,
+        // such as a delete, to tell a bad record from a broken table. No other batch needs those kinds
+        // listed.
         let is_retry_of_one_record = batch.is_suspected() && batch.len() == 1;
         if !is_retry_of_one_record {
             return Ok(encoded);
         }
 
         let targets = self.mappings.encode(batch)?.targets;
-        let statements =
+        let statement_kinds =
             targets.iter().flat_map(|(target, changes)| changes.kinds().map(|kind| (*target, kind)));
-        Ok(encoded.with_statements(statements.collect()))
+        Ok(encoded.with_statements(statement_kinds.collect()))
     }
 
     /// Encodes a batch. If creating or altering a table would make its bad records fit, it returns
@@ -189,7 +191,8 @@ impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
     }
 }
 
-// These methods only forward to the methods above and to the mappings. `Sink` documents each of them.
+// These methods only forward to the mappings and to the inherent methods of `TableSink`, some of which are in
+// submodules. An inherent method takes precedence over a trait method of the same name, so none recurses.
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
     const KIND: &'static str = D::DIALECT.kind;

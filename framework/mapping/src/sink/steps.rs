@@ -1,27 +1,33 @@
 //! Turns the changes of a batch into the one ordered list of steps that every SQL connector writes.
 //!
 //! A [`Step`] here is one SQL operation on many rows of a table. It is not a
-//! [`RowStep`](crate::route::step::RowStep), which is what a single record asks for. The input is a list of
-//! [`TableChanges`], one for each pass of each [stage](crate::batch::stages). Their rows are stored in
+//! [`RowStep`](crate::route::step::RowStep), which is what a single record asks for. The input has one
+//! *entry*, a [`TableChanges`], for each pass of each [stage](crate::batch::stages). Its rows are stored in
 //! *groups*, and the rows of a group have the same columns.
 //!
-//! Invariants:
+//! The [`WriteOrder`] of an entry decides which entries of its stage are sorted together with it, and how.
+//! Each run of sorted rows from one entry with one operation then becomes a step.
 //!
-//! - A connector runs the steps in order, and decides only how to send them.
-//! - A record with all columns has the effect of the server's own upsert.
-//! - A record that omits columns is checked together with the stored row. The server's upsert would give
-//!   constraints and triggers the defaults of those columns instead, so the row is looked up first if a
-//!   constraint or a trigger reads an omitted column.
+//! | `WriteOrder`   | Sorted together with              | Sorted by                  | Ordered steps |
+//! |----------------|-----------------------------------|----------------------------|---------------|
+//! | `ByKey`        | no other entry                    | operation, then key        | none          |
+//! | `RowsByRecord` | the other passes of its target    | deletes first, then record | the writes    |
+//! | `AllByRecord`  | adjacent entries with this order  | record                     | all but locks |
+//!
+//! For example, the records of a stage write key 3, delete key 2 and write key 1. `ByKey` gives `Delete [2]`
+//! and `Insert [1, 3]`. `AllByRecord` gives `Lock [1, 2, 3]`, `Insert [3]`, `Delete [2]` and `Insert [1]`.
+//!
+//! Invariant: a connector runs the steps in order, and decides only how to send them.
 
 use std::borrow::Cow;
 
 use super::changes::{BatchChanges, TableChanges};
+use super::lookup::{operation_per_group, plain_write_operation};
 use crate::batch::changes::{RecordPosition, RowSet, SequencedRow};
 use crate::batch::encode::append_key;
 use crate::batch::order::{ChangeSequence, WriteOrder};
 use crate::batch::rows::RowGroup;
-use crate::table::column::{AcceptedValueKind, Table};
-use crate::table::insert_triggers::InsertTriggers;
+use crate::table::column::Table;
 use crate::table::mode::Mode;
 
 /// What a step does with its rows. Changes that need no other order run in the order of these variants.
@@ -66,7 +72,8 @@ impl Operation {
 #[non_exhaustive]
 pub struct Step<'p, T> {
     pub table_changes: &'p TableChanges<T>,
-    /// The index of `table_changes` in [`BatchChanges::table_changes`].
+    /// The index of `table_changes` in [`BatchChanges::table_changes`]. An ordered `Insert` or `Custom` can
+    /// continue with rows of later entries for the same target, and then names the first entry.
     pub changes_index: usize,
     pub operation: Operation,
     /// There is at least one row. Only in an ordered `Insert` can a key be written twice, and then the two
@@ -74,8 +81,9 @@ pub struct Step<'p, T> {
     pub rows: Vec<StepRow<'p>>,
     /// Whether the rows must take effect one after another. If not, they are sorted by key.
     pub is_ordered: bool,
-    /// Whether the step is repeated as `UpdateOrInsert` if the server rejects it. That repetition is its
-    /// *fallback*. Only the steps of a [`Search`](super::Search) have one.
+    /// Whether the connector repeats the step as `UpdateOrInsert` if the server rejects it. That repetition
+    /// is its *fallback*. This is set only by a [`Search`](super::Search), which writes a rejected batch
+    /// again row by row.
     pub has_fallback: bool,
 }
 
@@ -155,6 +163,7 @@ impl<'p> StepRow<'p> {
 struct PendingRow<'p> {
     /// When the change occurs in the batch.
     sequence: ChangeSequence,
+    /// The index of the row's entry.
     changes_index: usize,
     operation: Operation,
     row: StepRow<'p>,
@@ -197,54 +206,60 @@ impl<T: Table> BatchChanges<T> {
         let mut steps = Vec::new();
         let mut first_index = 0;
 
-        for interleaved in self.table_changes.chunk_by(are_interleaved) {
-            // The rows of plain inserts are already in order, and sorting them would cost a copy.
-            if let [table_changes] = interleaved
-                && table_changes.changes.has_one_row_per_record
-                && table_changes.changes.truncate.is_none()
+        for entries in self.table_changes.chunk_by(are_sorted_together) {
+            // The rows of plain inserts are already in the order of their records. Sorting would copy them.
+            if let [entry] = entries
+                && entry.changes.has_one_row_per_record
+                && entry.changes.truncate.is_none()
             {
-                let rows = table_changes.changes.order.iter().map(|row| step_row(table_changes, row));
-                self.append(&mut steps, first_index, write_operation(table_changes), rows);
+                let rows = entry.changes.order.iter().map(|row| step_row(entry, row));
+                self.append_step(&mut steps, first_index, plain_write_operation(entry), rows);
             } else {
-                self.append_interleaved(&mut steps, first_index, interleaved);
+                self.sort_and_append(&mut steps, first_index, entries);
             }
-            first_index += interleaved.len();
+            first_index += entries.len();
         }
 
         steps
     }
 
-    /// Sorts the rows of consecutive changes into one order, and appends their steps. `interleaved` begins at
-    /// `first_index` of `self.table_changes`.
-    fn append_interleaved<'p>(
+    /// Sorts the rows of consecutive entries into one order, and appends their steps. `first_index` is the
+    /// index of the first of these entries.
+    fn sort_and_append<'p>(
         &'p self,
         steps: &mut Vec<Step<'p, T>>,
         first_index: usize,
-        interleaved: &'p [TableChanges<T>],
+        entries: &'p [TableChanges<T>],
     ) {
         let mut rows = Vec::new();
-        for (changes_index, table_changes) in (first_index..).zip(interleaved) {
-            steps.extend(lock_step(table_changes, changes_index));
+        for (changes_index, entry) in (first_index..).zip(entries) {
+            if needs_lock_step(entry) {
+                steps.push(lock_step(entry, changes_index));
+            }
             self.collect_rows(changes_index, &mut rows);
         }
 
-        match interleaved[0].changes.write_order {
-            // The sort is stable, so the rows of each operation stay in the order of their keys.
+        match entries[0].changes.write_order {
+            // The rows were collected in the order of their keys, which this stable sort keeps.
             WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
             WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(PendingRow::record_order),
         }
 
         for run in rows.chunk_by(PendingRow::can_share_step) {
-            self.append(steps, run[0].changes_index, run[0].operation, run.iter().map(|pending| pending.row));
+            let step_rows = run.iter().map(|pending| pending.row);
+            self.append_step(steps, run[0].changes_index, run[0].operation, step_rows);
         }
     }
 
-    /// Adds the rows of one entry of `self.table_changes` to `rows`, each with its operation.
+    /// Adds the rows of one entry to `rows`, each with its operation.
     fn collect_rows<'p>(&'p self, changes_index: usize, rows: &mut Vec<PendingRow<'p>>) {
-        let table_changes = &self.table_changes[changes_index];
-        let changes = &table_changes.changes;
-        let operation_of_group = write_operations(table_changes);
+        let entry = &self.table_changes[changes_index];
+        let changes = &entry.changes;
+        let operation_of_group = operation_per_group(entry);
 
+        // `RowsByRecord` keeps only the writes in the order of their records. Its deletes all get the
+        // earliest sequence, so they run first and stay in the order of their keys. A change in a later pass
+        // keeps its own sequence, because it must follow an earlier change of its key.
         let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
         let pending = |operation: Operation, sequence, row| {
             let runs_first = deletes_come_first && !operation.writes_rows();
@@ -254,11 +269,8 @@ impl<T: Table> BatchChanges<T> {
 
         if let Some((_, sequence)) = changes.truncate {
             static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
-            rows.push(pending(
-                Operation::Truncate,
-                sequence,
-                StepRow { group: &NO_COLUMNS, index: 0, sources: &[] },
-            ));
+            let empty_row = StepRow { group: &NO_COLUMNS, index: 0, sources: &[] };
+            rows.push(pending(Operation::Truncate, sequence, empty_row));
         }
 
         rows.extend(changes.order.iter().map(|row| {
@@ -268,13 +280,13 @@ impl<T: Table> BatchChanges<T> {
                 RowSet::UpdateOnly => Operation::Update,
                 RowSet::Writes => operation_of_group[row.group],
             };
-            pending(operation, row.sequence, step_row(table_changes, row))
+            pending(operation, row.sequence, step_row(entry, row))
         }));
     }
 
     /// Appends a step with these rows. Ordered inserts and custom statements extend a last step of the same
     /// kind instead, because every server applies their rows strictly one after another.
-    fn append<'p>(
+    fn append_step<'p>(
         &'p self,
         steps: &mut Vec<Step<'p, T>>,
         changes_index: usize,
@@ -285,8 +297,8 @@ impl<T: Table> BatchChanges<T> {
             return;
         }
 
-        let table_changes = &self.table_changes[changes_index];
-        let is_ordered = match table_changes.changes.write_order {
+        let entry = &self.table_changes[changes_index];
+        let is_ordered = match entry.changes.write_order {
             WriteOrder::ByKey => false,
             WriteOrder::RowsByRecord => operation.writes_rows(),
             WriteOrder::AllByRecord => true,
@@ -295,13 +307,13 @@ impl<T: Table> BatchChanges<T> {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
-                && have_same_target_record_and_version(last.table_changes, table_changes)
+                && have_same_target_record_and_version(last.table_changes, entry)
         };
 
         match steps.last_mut() {
             Some(last) if can_extend(last) => last.rows.extend(rows),
             _ => steps.push(Step {
-                table_changes,
+                table_changes: entry,
                 changes_index,
                 operation,
                 rows: rows.collect(),
@@ -312,7 +324,7 @@ impl<T: Table> BatchChanges<T> {
     }
 }
 
-/// Returns whether two changes have the same target and the same version column. If the batch was encoded
+/// Returns whether two entries have the same target and the same version column. If the batch was encoded
 /// record by record, they must also come from the same record.
 fn have_same_target_record_and_version<T>(one: &TableChanges<T>, other: &TableChanges<T>) -> bool {
     one.changes.record == other.changes.record
@@ -320,142 +332,55 @@ fn have_same_target_record_and_version<T>(one: &TableChanges<T>, other: &TableCh
         && one.changes.merge.version == other.changes.merge.version
 }
 
-/// Returns whether the rows of two consecutive changes are sorted together, so that their steps may
+/// Returns whether the rows of two consecutive entries are sorted together, so that their steps may
 /// alternate.
-fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
+fn are_sorted_together<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
     one.changes.stage == next.changes.stage
         && match (one.changes.write_order, next.changes.write_order) {
             (WriteOrder::AllByRecord, WriteOrder::AllByRecord) => true,
-            // This order holds only within one target, all of whose changes have the same order.
+            // This order holds only within one target, all of whose entries have the same order.
             (WriteOrder::RowsByRecord, _) => one.target == next.target,
             _ => false,
         }
 }
 
-/// Returns a step that locks rows in the order of their keys, if they are then changed in another order.
-/// Transactions that change the same rows would otherwise deadlock.
-fn lock_step<T: Table>(table_changes: &TableChanges<T>, changes_index: usize) -> Option<Step<'_, T>> {
-    let changes = &table_changes.changes;
-    // The first pass has every key of its stage, so later passes need no locks. A table with cascades has a
-    // stage for every delete, so no single step could lock all of its rows. `changes.order` is sorted by key,
-    // so the last condition compares the order of the keys with that of the records.
-    let is_needed = table_changes.mode.folds()
-        && changes.is_first_pass
-        && changes.write_order != WriteOrder::ByKey
-        && !table_changes.table.deletes_reach_other_rows()
-        && !changes.order.is_sorted_by_key(|row| row.sequence);
-    if !is_needed {
-        return None;
+/// Returns whether an entry changes rows in another order than that of their keys, and can lock them by key
+/// beforehand. Transactions that change the same rows would otherwise deadlock.
+fn needs_lock_step<T: Table>(entry: &TableChanges<T>) -> bool {
+    let changes = &entry.changes;
+    let changes_rows_by_key = entry.mode.folds();
+    let follows_records = changes.write_order != WriteOrder::ByKey;
+    // The first pass has every key of its stage, so later passes need no locks.
+    if !changes_rows_by_key || !follows_records || !changes.is_first_pass {
+        return false;
     }
 
-    let rows = changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(table_changes, row) });
-    Some(Step {
-        table_changes,
+    // Such a table has a stage for every delete, so no single step could lock all of its rows.
+    if entry.table.deletes_reach_other_rows() {
+        return false;
+    }
+
+    // In these modes, `changes.order` lists the rows by key.
+    let records_are_in_key_order = changes.order.is_sorted_by_key(|row| row.sequence);
+    !records_are_in_key_order
+}
+
+/// Returns a step that locks the rows of an entry in the order of their keys.
+fn lock_step<T>(entry: &TableChanges<T>, changes_index: usize) -> Step<'_, T> {
+    let rows = entry.changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(entry, row) });
+    Step {
+        table_changes: entry,
         changes_index,
         operation: Operation::Lock,
         rows: rows.collect(),
         is_ordered: false,
         has_fallback: false,
-    })
-}
-
-/// Returns the operation that writes a row that needs no lookup.
-fn write_operation<T>(table_changes: &TableChanges<T>) -> Operation {
-    if table_changes.changes.is_statement {
-        Operation::Custom
-    } else if table_changes.mode == Mode::Update {
-        Operation::Update
-    } else {
-        Operation::Insert
     }
-}
-
-/// Returns the operation that writes the rows of each group.
-fn write_operations<T: Table>(table_changes: &TableChanges<T>) -> Vec<Operation> {
-    let groups = table_changes.changes.groups.groups();
-    if !table_changes.may_conflict_on_key() {
-        return vec![write_operation(table_changes); groups.len()];
-    }
-
-    let operation = |needs_lookup| if needs_lookup { Operation::UpdateOrInsert } else { Operation::Insert };
-    if let Some(triggers) = &table_changes.table.behaviour().insert_triggers {
-        let needs_lookup = |group| needs_lookup_with_insert_triggers(table_changes, group, triggers);
-        return groups.iter().map(|group| operation(needs_lookup(group))).collect();
-    }
-
-    // Without insert triggers, a lookup does not change the result of any other row, so all rows share a
-    // step.
-    let mut written_groups = table_changes.changes.groups();
-    let needs_lookup =
-        written_groups.any(|rows| needs_lookup_without_insert_triggers(table_changes, rows.group));
-    vec![operation(needs_lookup); groups.len()]
-}
-
-/// Returns whether the rows of a group must be looked up, in a table with BEFORE INSERT triggers. A row that
-/// is found is updated, and so bypasses those triggers.
-fn needs_lookup_with_insert_triggers<T: Table>(
-    table_changes: &TableChanges<T>,
-    group: &RowGroup,
-    triggers: &InsertTriggers,
-) -> bool {
-    let written = table_changes.changes.merge.stored_columns(&group.columns);
-
-    // The server could reject such a row as a new one, although it is valid as an update.
-    let checked_columns = &table_changes.table.behaviour().checked_columns;
-    if omits_any(table_changes, &written, &triggers.needed_columns)
-        || adds_to_any(table_changes, &written, checked_columns)
-    {
-        return true;
-    }
-
-    // A BEFORE INSERT trigger would see the default of an omitted column, or the amount to add, instead of
-    // the column's final value. An update avoids that, but is used only if it runs the same triggers. A
-    // record that has only its key causes no UPDATE, and would run none.
-    let update_runs_triggers = table_changes.mode == Mode::Upsert && triggers.insert_only.is_empty();
-    let has_changes = group.columns.len() > table_changes.key.len();
-    update_runs_triggers && has_changes && lacks_final_value(table_changes, &written, &triggers.read_columns)
-}
-
-/// Returns whether the rows of a group must be looked up, in a table without BEFORE INSERT triggers.
-fn needs_lookup_without_insert_triggers<T: Table>(table_changes: &TableChanges<T>, group: &RowGroup) -> bool {
-    let behaviour = table_changes.table.behaviour();
-    let has_only_key = group.columns.len() == table_changes.key.len();
-    let may_leave_row_unchanged = table_changes.may_ignore_rows() || has_only_key;
-    // The server's upsert would fire the update triggers for a row that it does not change.
-    if behaviour.conflicts_fire_triggers && may_leave_row_unchanged {
-        return true;
-    }
-
-    let written = table_changes.changes.merge.stored_columns(&group.columns);
-    lacks_final_value(table_changes, &written, &behaviour.checked_columns)
-}
-
-/// Returns whether the final value of one of `columns` depends on the existing row, if a write sets
-/// `written`.
-fn lacks_final_value<T: Table>(
-    table_changes: &TableChanges<T>,
-    written: &[usize],
-    columns: &[usize],
-) -> bool {
-    omits_any(table_changes, written, columns) || adds_to_any(table_changes, written, columns)
-}
-
-/// Returns whether one of `columns` is not among the `written` ones. Generated columns do not count.
-fn omits_any<T: Table>(table_changes: &TableChanges<T>, written: &[usize], columns: &[usize]) -> bool {
-    let is_generated =
-        |column: usize| table_changes.table.columns()[column].takes == AcceptedValueKind::Generated;
-    columns.iter().any(|column| !is_generated(*column) && !written.contains(column))
-}
-
-/// Returns whether one of `columns` is `written` by adding to its existing value, instead of replacing it.
-fn adds_to_any<T>(table_changes: &TableChanges<T>, written: &[usize], columns: &[usize]) -> bool {
-    let mut accumulated = table_changes.changes.merge.accumulated_columns();
-    accumulated.any(|column| written.contains(column) && columns.contains(column))
 }
 
 #[inline]
-fn step_row<'p, T>(table_changes: &'p TableChanges<T>, row: &SequencedRow) -> StepRow<'p> {
-    let selected = table_changes.changes.selected(row.set, row.group);
+fn step_row<'p, T>(entry: &'p TableChanges<T>, row: &SequencedRow) -> StepRow<'p> {
+    let selected = entry.changes.selected(row.set, row.group);
     StepRow {
         group: selected.group,
         index: selected.rows[row.nth],
