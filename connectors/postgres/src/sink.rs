@@ -45,7 +45,7 @@ impl Database for Postgres {
         let mut table = catalog::read(tx, name, section, operations).await?;
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
-        catalog::check_identity(tx, &table, operations, key).await?;
+        catalog::check_replica_identity(tx, &table, operations, key).await?;
         if options.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
@@ -58,7 +58,7 @@ impl Database for Postgres {
             tx.expect_user_queries();
         }
 
-        catalog::add_obstacles(tx, &mut table).await?;
+        catalog::add_missing_permissions(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
     }
 

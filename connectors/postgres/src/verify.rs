@@ -196,7 +196,7 @@ impl VerifiableDatabase for Postgres {
         table.fingerprint = present.try_get("fingerprint")?;
         table.omissions = omissions(tx, &[table.oid]).await?.remove(&table.oid).unwrap_or_default();
         table.types[notes] = TypeCatalog::read(tx, &[TEXT]).await?.resolve(TEXT.0, -1);
-        (table.row_security, table.has_children, table.overriding) = (false, false, false);
+        (table.row_security, table.has_children, table.has_always_identity) = (false, false, false);
         table.rejects_row_locks = Default::default();
         Ok(table)
     }

@@ -73,8 +73,9 @@ pub struct Table {
     /// For each column, the protocol type in which its values are sent.
     pub(crate) wire_types: Vec<WireType>,
     /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
+    /// It is `None` under the SQL mode NO_AUTO_VALUE_ON_ZERO.
     pub(crate) auto_increment: Option<usize>,
-    /// The index of the AUTO_INCREMENT column, if our account may read, lock and insert its values. An upsert
+    /// The same as `auto_increment`, but only if our account may read, lock and insert that column. An upsert
     /// can then reuse the ID of an existing row, instead of using up a new number.
     pub(crate) copyable_id: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
@@ -174,6 +175,7 @@ impl plan::Table for Table {
         attributes::of(self, column)
     }
 
+    // The text of an error completes the sentence "field x: ... does not fit column y".
     fn encode(
         &self,
         column: usize,
@@ -218,7 +220,6 @@ impl plan::Table for Table {
             ) => detail.digits = *digits,
             Some(ColumnType::Boolean { .. }) => detail.is_integer = true,
             Some(ColumnType::Bits(length)) => detail.bits = (*length).into(),
-            // FLOAT has single precision.
             Some(ColumnType::Float { .. }) => detail.is_single = true,
             _ => {}
         }

@@ -29,7 +29,7 @@ use sqlx::Executor;
 
 use self::counters::{PoolConnection, RollbackCounts};
 use super::advance::OffsetRows;
-use super::guard::{self, Guard, ROLLBACK, SAVEPOINT, conflict};
+use super::guard::{self, Guard, ROLLBACK, SAVEPOINT_NAME, conflict};
 use super::partition_lists::{by_topic, maybe_text};
 use super::session::{Session, SessionId, new_lock_name};
 use super::session_settings::seconds;
@@ -278,7 +278,7 @@ impl DriverSession for PoolSession {
              wait_timeout = {idle}, net_write_timeout = {idle}, innodb_lock_wait_timeout = {row_lock}, \
              lock_wait_timeout = {unlimited}, {} = 0; {}; DO GET_LOCK('{name}', 0); \
              SET TRANSACTION ISOLATION LEVEL {level}; START TRANSACTION; DO (SELECT 1 FROM {} WHERE false); \
-             SET SESSION TRANSACTION READ ONLY; {SAVEPOINT}; {}",
+             SET SESSION TRANSACTION READ ONLY; SAVEPOINT {SAVEPOINT_NAME}; {}",
             self.statement_timeout_variable(),
             self.set_time_zone(),
             self.store.names.offsets,

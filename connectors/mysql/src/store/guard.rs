@@ -26,7 +26,7 @@ use super::sql::is_recoverable;
 use crate::error_numbers::{ER_LOCK_DEADLOCK, ER_SP_DOES_NOT_EXIST};
 
 /// The name is constant, because each name would get a digest in the server's statement statistics.
-pub(super) const SAVEPOINT: &str = "SAVEPOINT oncesink_guard";
+pub(super) const SAVEPOINT_NAME: &str = "oncesink_guard";
 
 /// Ends a transaction, whatever `completion_type` is.
 pub(super) const ROLLBACK: &str = "ROLLBACK AND NO CHAIN NO RELEASE";
@@ -121,7 +121,8 @@ impl Guard {
             failure.sql_state.is_none() || failure.has_cause(FailureCause::ErrorNumber(ER_SP_DOES_NOT_EXIST))
         };
 
-        match db.run_script(&format!("RELEASE {SAVEPOINT}; {SAVEPOINT}")).await {
+        match db.run_script(&format!("RELEASE SAVEPOINT {SAVEPOINT_NAME}; SAVEPOINT {SAVEPOINT_NAME}")).await
+        {
             Err(failure) if failure.session_alive && is_gone(&failure) => Err(self.explain_end(db).await?),
             // The release has succeeded, but MariaDB sets no savepoint once an Aria table has been read.
             Err(failure) if failure.sql_state.as_deref() == Some("42000") => Ok(()),
@@ -168,7 +169,7 @@ impl Guard {
         db: &mut dyn GuardedConnection,
         afterwards: &str,
     ) -> Result<(), CommitFailure> {
-        let mut script = format!("RELEASE {SAVEPOINT}; ");
+        let mut script = format!("RELEASE SAVEPOINT {SAVEPOINT_NAME}; ");
         for statement in &self.before_commit {
             let _ = write!(script, "{statement}; ");
         }

@@ -9,59 +9,59 @@
 //! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
 //! connection. If the server keeps running the statement, another session terminates it.
 
+// The configuration.
 mod config;
-pub use config::{MysqlConfig, Timeouts};
-
 mod names;
-mod operable;
-mod sql_transaction;
 mod url;
 mod url_parameters;
+pub use config::{MysqlConfig, Timeouts};
 pub use url::check_url;
 
+// Connections and their errors.
+pub(crate) mod classify;
 mod connect_failure;
 mod encryption;
+pub(crate) mod script;
 mod server;
+mod session;
 mod session_settings;
 mod sharing;
 mod time_zone;
 pub use server::ServerInfo;
-mod session;
 pub use session::{Session, SessionId};
 
-mod control_transaction;
-mod outbox;
-pub(crate) mod replication;
-pub(crate) use replication::requires_primary_key;
-mod row_size;
-
-pub(crate) mod script;
-mod sql;
-pub use sql::SqlExecutor;
-mod nested;
-pub use nested::NestedTransaction;
-mod tx;
-pub use tx::Tx;
-
+// The transaction of a writer.
 mod advance;
-mod claim;
 mod dead_letters;
 mod driver;
-mod frozen_sessions;
 mod guard;
 pub(crate) mod ignored;
-mod inbox;
-mod partition_lists;
+mod nested;
+mod sql;
+mod tx;
+pub use nested::NestedTransaction;
+pub use sql::SqlExecutor;
+pub use tx::Tx;
 
+// Claims, and the other work on oncesink's own tables.
+mod claim;
+mod control_transaction;
+mod frozen_sessions;
+mod inbox;
+mod operable;
+mod outbox;
+mod partition_lists;
 mod prepared;
 mod settle;
+mod sql_transaction;
 mod tables;
 
+// Checks of the server and its tables.
 mod check;
-
+pub(crate) mod replication;
+mod row_size;
 pub(crate) mod storage;
-
-pub(crate) mod classify;
+pub(crate) use replication::requires_primary_key;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -100,9 +100,9 @@ pub use crate::released::store::*;
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {
     config: MysqlConfig,
+    /// The timeouts of `config`, with the connect timeout of the URL if it has one.
     timeouts: Timeouts,
-    /// `timeouts` with the sink's option `timeout` as the statement timeout. It is set only if the statement
-    /// timeout had its default.
+    /// Replaces `timeouts` if their statement timeout is the default. It has the sink's `timeout` instead.
     timeouts_of_sink: OnceLock<Timeouts>,
     names: Arc<OwnTableNames>,
     primary: CurrentPrimary,
@@ -125,7 +125,7 @@ pub struct Mysql {
     /// The last time at which a handler was suspected of ignoring a lock timeout.
     suspected_lock_timeout: SuspectedLockTimeout,
     /// Set once the server has refused to list its prepared XA transactions.
-    hides_prepared: AtomicBool,
+    cannot_list_xa: AtomicBool,
 }
 
 /// Registers the MySQL error classifier. Call it before running a query without a store.
@@ -172,7 +172,7 @@ impl Mysql {
             summaries: offsets::Summaries::default(),
             incomplete_rollback: AtomicBool::new(false),
             suspected_lock_timeout: SuspectedLockTimeout::default(),
-            hides_prepared: AtomicBool::new(false),
+            cannot_list_xa: AtomicBool::new(false),
         })
     }
 
@@ -369,8 +369,8 @@ oncesink_sql::with_shared_methods! {
 
         async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let mut tx = self.begin(session, statements).await?;
-            // The sink has promised not to commit, so it needs no guard against that.
-            tx.may_commit = false;
+            // The sink has promised not to commit.
+            tx.omit_marks();
             Ok(tx)
         }
 
@@ -402,7 +402,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
-            tx::guard(tx).await
+            tx::check_before_commit(tx).await
         }
 
         async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {

@@ -72,14 +72,14 @@ async fn read(
 
 /// Returns the names of our prepared transactions on the whole server.
 async fn names(store: &Mysql, connection: &mut MySqlConnection) -> Result<Vec<String>, Failure> {
-    if store.hides_prepared.load(Ordering::Relaxed) {
+    if store.cannot_list_xa.load(Ordering::Relaxed) {
         return Ok(Vec::new());
     }
 
     let rows = match connection.fetch_all("XA RECOVER").await {
         // MySQL requires the privilege XA_RECOVER_ADMIN, and some servers and proxies have no XA.
         Err(error) if classify::number(&error).is_some() => {
-            store.hides_prepared.store(true, Ordering::Relaxed);
+            store.cannot_list_xa.store(true, Ordering::Relaxed);
             Vec::new()
         }
         rows => rows?,

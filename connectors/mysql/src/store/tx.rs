@@ -1,16 +1,15 @@
-//! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit.
+//! The transaction in which a sink writes its rows and advances its offsets.
 //!
-//! The built-in sinks run only known statements. Their transaction is protected by a savepoint, which
-//! disappears if the transaction ends early. We release it in the same round trip as COMMIT, so no other
-//! transaction can be committed in place of ours.
+//! A writer calls [`begin`], advances the offsets (see `advance.rs`) and writes its rows. It then calls
+//! [`check_before_commit`] and [`commit`], or else [`rollback`].
 //!
-//! Custom code runs arbitrary statements (`Statements::Foreign`), so its transaction also has a [`Guard`].
-//! MySQL cannot refuse a COMMIT from such code. The guard therefore *marks* the offset rows as paused, and
-//! removes the marks just before our own COMMIT. Any other commit stores the marks, which stops the
-//! partitions. We also compare the server's count of rolled-back statements with that at the start, which
-//! reveals an error that a procedure has ignored.
+//! Rows and offsets could become separated in two ways: a statement can end the transaction early, and MySQL
+//! keeps it open after most errors. Its [`Protection`] detects both. There are two kinds of error to find:
+//! - An *unrecovered* error has reached us, and no savepoint has undone it. [`SqlExecutor`] records it, even
+//!   if the sink ignores it.
+//! - A *hidden* error was caught by a procedure or a trigger. Only the server's [`Counters`] show it.
 //!
-//! Invariant: COMMIT is sent once, only by [`commit`], and never after an error that no savepoint has undone.
+//! Invariant: COMMIT is sent once, only by [`commit`], and never after an unrecovered error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,7 +24,7 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 use uuid::Uuid;
 
-use super::guard::{Guard, SAVEPOINT, commit_failure, hidden_error};
+use super::guard::{Guard, SAVEPOINT_NAME, commit_failure, hidden_error};
 use super::script::{Command, Replies};
 use super::server::ServerInfo;
 use super::session::{Session, SessionId};
@@ -36,6 +35,21 @@ use crate::error_numbers::{
     ER_TABLEACCESS_DENIED_ERROR, ER_WARNING_NOT_COMPLETE_ROLLBACK,
 };
 
+/// How a transaction is protected from its own statements. Each level includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Protection {
+    /// For `Statements::Known`. A savepoint disappears if the transaction ends early. We release it in the
+    /// round trip of COMMIT, so no other transaction can be committed in place of ours.
+    Savepoint,
+    /// For foreign statements that cannot commit, such as an expression from the configuration. The server's
+    /// counters are read at the start and before COMMIT, which reveals a hidden error.
+    Counters,
+    /// For foreign statements that could commit, such as a handler's. MySQL cannot refuse their COMMIT,
+    /// so the [`Guard`] *marks* the offset rows as paused until just before our own. Any other commit stores
+    /// the marks, which stops the partitions.
+    Marks,
+}
+
 /// An open MySQL or MariaDB transaction that covers both rows and offsets. It owns its connection. Dropping
 /// it closes the connection, and the server rolls it back.
 pub struct Tx {
@@ -43,10 +57,9 @@ pub struct Tx {
     id: SessionId,
     server: Arc<ServerInfo>,
     pub(crate) names: Arc<OwnTableNames>,
-    /// Only a transaction with arbitrary statements has a guard.
-    custom_code_guard: Option<Guard>,
-    /// Whether custom code could send a COMMIT. If so, the guard marks the offset rows as paused.
-    pub(super) may_commit: bool,
+    protection: Protection,
+    /// Sets the marks, and explains a missing savepoint. It is not used with [`Protection::Savepoint`].
+    guard: Guard,
     /// The partitions whose offsets this transaction advances.
     pub(super) places: Vec<TopicPartition>,
 }
@@ -58,8 +71,8 @@ impl Tx {
             id,
             server,
             names,
-            custom_code_guard: None,
-            may_commit: false,
+            protection: Protection::Savepoint,
+            guard: Guard::default(),
             places: Vec::new(),
         }
     }
@@ -102,7 +115,14 @@ impl Tx {
 
     /// Returns the guard that marks the offset rows as paused, or `None` if no custom code could commit.
     pub(super) fn marking_guard(&mut self) -> Option<&mut Guard> {
-        if self.may_commit { self.custom_code_guard.as_mut() } else { None }
+        if self.protection == Protection::Marks { Some(&mut self.guard) } else { None }
+    }
+
+    /// Lowers the protection for a sink that cannot commit. Call it before the offsets are advanced.
+    pub(super) fn omit_marks(&mut self) {
+        if self.protection == Protection::Marks {
+            self.protection = Protection::Counters;
+        }
     }
 
     /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
@@ -111,8 +131,8 @@ impl Tx {
     }
 }
 
-/// Begins the transaction in one round trip. For custom code it also applies the session settings again,
-/// because the code may have changed them, and reads the counters that the guard compares later.
+/// Begins the transaction in one round trip. For foreign statements it also reads the counters, and applies
+/// the session settings again, because earlier statements may have changed them.
 pub(super) async fn begin(
     mut session: Session,
     names: Arc<OwnTableNames>,
@@ -120,8 +140,9 @@ pub(super) async fn begin(
     statements: Statements,
     isolation: Isolation,
 ) -> Result<Tx, Failure> {
+    // This is either empty or a statement with its semicolon.
     let set_zone = session.server.set_time_zone();
-    let mut text = format!("{set_zone}START TRANSACTION; {SAVEPOINT}");
+    let mut text = format!("{set_zone}START TRANSACTION; SAVEPOINT {SAVEPOINT_NAME}");
     if statements == Statements::Foreign {
         let mut settings = session_settings::statement(&session.server, timeouts);
         if isolation == Isolation::Serializable {
@@ -135,8 +156,7 @@ pub(super) async fn begin(
     let mut tx = Tx::new(session, names);
     if statements == Statements::Foreign {
         tx.sql.counters_at_start = Some(Counters::read(&rows).map_err(begin_failed)?);
-        tx.custom_code_guard = Some(Guard::default());
-        tx.may_commit = true;
+        tx.protection = Protection::Marks;
     }
     Ok(tx)
 }
@@ -144,11 +164,15 @@ pub(super) async fn begin(
 /// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
 /// rows. It cannot be committed, and its session must not be used again.
 pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
+    const WAIT_SECONDS: u32 = 600;
+    const SORT_BUFFER_BYTES: u32 = 64 << 20;
+    const SORTED_BYTES_PER_VALUE: u32 = 16 << 10;
+
     let set_zone = session.server.set_time_zone();
     let time_limit = if session.server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
     let text = format!(
-        "{set_zone}SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
-         sort_buffer_size = 67108864, max_sort_length = 16384; \
+        "{set_zone}SET SESSION {time_limit} = 0, wait_timeout = {WAIT_SECONDS}, net_write_timeout = {WAIT_SECONDS}, \
+         sort_buffer_size = {SORT_BUFFER_BYTES}, max_sort_length = {SORTED_BYTES_PER_VALUE}; \
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );
     session.begin(&text).await.map_err(begin_failed)?;
@@ -159,41 +183,48 @@ fn begin_failed(error: sqlx::Error) -> Failure {
     Failure::from(error).context("begin")
 }
 
+/// Rolls back to the savepoint of [`begin`]. Returns false if that fails, as it does once the transaction has
+/// ended.
+async fn try_rollback_to_savepoint(tx: &mut Tx) -> bool {
+    tx.connection().execute(&*format!("ROLLBACK TO SAVEPOINT {SAVEPOINT_NAME}")).await.is_ok()
+}
+
+// The engine calls these methods after each call of a handler or a custom sink, to decide whether a record is
+// to blame for a failure.
 #[async_trait]
 impl TransactionProbe for Tx {
-    /// Returns the error of a statement that has failed and that no savepoint has undone.
-    ///
-    /// A statement may commit the transaction before it fails, as DDL does. Its error must then not be blamed
-    /// on a record. Without a `Guard`, we find that out by rolling back to our savepoint. If the savepoint
-    /// is gone, this returns `None`. The error stays recorded, so the check before COMMIT ends the sink.
+    /// Returns the unrecovered error, unless a record could be blamed for it wrongly. This may roll back the
+    /// work of the transaction, which cannot commit after such an error anyway.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
 
-        // A conflict or an outage is not recoverable, and is never blamed on a record.
-        if self.custom_code_guard.is_none() && is_recoverable(&failure) {
-            let rollback = self.connection().execute(&*format!("ROLLBACK TO {SAVEPOINT}")).await;
-            if rollback.is_err() {
-                return None;
-            }
+        let is_conflict_or_outage = !is_recoverable(&failure);
+        if is_conflict_or_outage || self.protection != Protection::Savepoint {
+            return Some(failure);
         }
-        Some(failure)
+
+        // A custom sink has declared `Statements::Known`, but may still have run DDL, which commits before it
+        // fails. No record is to blame then. The error stays recorded, so the check before COMMIT fails.
+        let is_still_open = try_rollback_to_savepoint(self).await;
+        is_still_open.then_some(failure)
     }
 
-    /// Fails if custom code has returned an error after its transaction had ended.
+    /// Fails if code that could commit has returned an error after its transaction had ended.
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
-        match (&self.custom_code_guard, error) {
-            // The code has left a statement running, for which the check would have to wait. The record is
-            // retried anyway.
-            (_, Some(SinkError::Failed(failure)))
-                if self.sql.is_busy() && failure.class != Class::BadRecord =>
-            {
-                Ok(())
-            }
-            (Some(guard), Some(error)) if self.may_commit => {
-                guard.check_failed_call(&mut self.sql, error).await
-            }
-            _ => Ok(()),
+        let Some(error) = error else { return Ok(()) };
+        if self.protection != Protection::Marks {
+            return Ok(());
         }
+
+        // The check would have to wait for a statement that the code has left running. That is worthwhile
+        // only if the code has rejected a record, because the offset could then move past that record.
+        let rejects_no_record =
+            matches!(error, SinkError::Failed(failure) if failure.class != Class::BadRecord);
+        if self.sql.is_busy() && rejects_no_record {
+            return Ok(());
+        }
+
+        self.guard.check_failed_call(&mut self.sql, error).await
     }
 
     /// Returns whether the statement itself has caused this error, through its values, its names or a missing
@@ -218,23 +249,22 @@ impl TransactionProbe for Tx {
     }
 }
 
-/// Checks that no statement has failed. [`commit`] checks that this is still the transaction that [`begin`]
-/// opened.
-pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
-    // This covers an error that no savepoint has undone, and also a result that was left unread.
-    let failure = tx.sql.unhandled_failure().await;
-    let Some(guard) = &tx.custom_code_guard else { return failure.map_or(Ok(()), Err) };
+/// Fails after an unrecovered error or a result that was left unread. With foreign statements, it also fails
+/// after a hidden error. It is [`commit`] that checks that the transaction has not ended.
+pub(super) async fn check_before_commit(tx: &mut Tx) -> Result<(), Failure> {
+    let has_foreign_statements = tx.protection != Protection::Savepoint;
 
-    // We need not check here whether the code has also committed. Such a commit has stored the marks, so a
-    // retry would find the partitions paused and write nothing.
-    if let Some(failure) = failure {
-        return Err(failure.with_source(FailureCause::IgnoredError));
+    if let Some(failure) = tx.sql.unhandled_failure().await {
+        if has_foreign_statements {
+            // A retry is safe even if the code has also committed, because the marks pause the partitions.
+            return Err(failure.with_source(FailureCause::IgnoredError));
+        }
+        return Err(failure);
     }
 
-    // A procedure or a trigger may have ignored an error that never reached us.
-    if tx.sql.has_hidden_rollbacks().await? {
+    if has_foreign_statements && tx.sql.has_hidden_rollbacks().await? {
         // If the whole transaction has ended, report that instead.
-        guard.require_transaction(&mut tx.sql).await?;
+        tx.guard.require_transaction(&mut tx.sql).await?;
         return Err(hidden_error());
     }
     Ok(())
@@ -247,13 +277,13 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
                          commits, as DDL does), or swallowed a deadlock and continued. Anything it committed \
                          that way remains; compare the target with the stored offsets";
 
-    if let Some(guard) = &tx.custom_code_guard {
-        let sql_after_commit = "";
-        guard.commit(&mut tx.sql, sql_after_commit).await?;
+    if tx.protection != Protection::Savepoint {
+        // The guard releases the savepoint, removes any marks and commits. No statements need to follow.
+        tx.guard.commit(&mut tx.sql, "").await?;
         return Ok(tx.into_session());
     }
 
-    match tx.connection().execute(&*format!("RELEASE {SAVEPOINT}; COMMIT")).await {
+    match tx.connection().execute(&*format!("RELEASE SAVEPOINT {SAVEPOINT_NAME}; COMMIT")).await {
         Ok(_) => Ok(tx.into_session()),
         Err(error) if classify::number(&error) == Some(ER_SP_DOES_NOT_EXIST) => {
             // MySQL uses this error number for a missing savepoint too. Our transaction had therefore already

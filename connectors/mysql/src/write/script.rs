@@ -3,7 +3,7 @@
 //! A script is an ordered list of statements. Each statement has a [`Check`] that says what its reply must
 //! show, for example that an UPDATE has matched a row. [`Script::add_batch`] adds the statements for the
 //! steps of a batch, each of which applies one operation to rows of one table. [`Script::run_batch`] sends
-//! them and checks the replies.
+//! them and checks the replies. The methods for inserts and upserts are in `upsert.rs`.
 //!
 //! The *forecast* says which rows of the batch already exist, according to a locking query that runs before
 //! the script. Upserts rely on it. Our own triggers and cascades can make it wrong, so the replies must
@@ -59,8 +59,8 @@ pub(super) struct Script<'p> {
     indexed: IndexedOperations,
     /// Which rows existed when they were looked up and locked. The statements rely on this, and confirm it.
     pub(super) forecast: Forecast,
-    /// The number of inserted rows that are expected to conflict with an existing row. The server counts the
-    /// actual conflicts in `@oncesink_conflicts`.
+    /// The number of inserted rows that are expected to conflict with an existing row. `upsert.rs` adds to
+    /// it, and makes its INSERT statements count the actual conflicts in `@oncesink_conflicts`.
     pub(super) expected_conflicts: usize,
     /// The text of each custom statement that the script prepares. The one at index N is named `oncesink_N`.
     prepared: Vec<String>,
@@ -126,10 +126,11 @@ impl<'p> Script<'p> {
             return replies::check(tx, &self.expected_replies, replies, missing);
         }
 
-        // The forecast was wrong. If a statement has also failed, that error ends the attempt. Rows that seem
-        // to be missing are not reported then, because the wrong forecast may be the only cause.
+        // The forecast was wrong. If a statement has also failed, that error ends the attempt.
         if replies.error.is_some() {
-            return replies::check(tx, &self.expected_replies, replies, &mut Vec::new());
+            // A row may seem to be missing only because of the wrong forecast, so none is reported.
+            let mut unreported_missing = Vec::new();
+            return replies::check(tx, &self.expected_replies, replies, &mut unreported_missing);
         }
 
         tracing::debug!("rows have changed since they were locked, so the batch is written again");
@@ -241,7 +242,7 @@ impl<'p> Script<'p> {
         let name = self.prepare(step, text);
 
         let set_variables = |sql: &mut SqlBuilder<'p>, rows: &[StepRow<'p>]| {
-            // This dummy assignment keeps the SET valid if the statement has no parameters.
+            // Nothing reads this NULL. It keeps the SET valid if the statement has no parameters.
             sql.push("SET @oncesink = NULL");
             for (nth, row) in rows.iter().enumerate() {
                 for column in 0..statement.parameters.len() {
@@ -251,9 +252,9 @@ impl<'p> Script<'p> {
             }
         };
 
-        for (rows, command) in self.build(step, &step.rows, CUSTOM_ROWS, &set_variables)? {
-            self.add(step, command, Check::Nothing);
-            for (nth, row) in rows.iter().enumerate() {
+        for (chunk, set_command) in self.build(step, &step.rows, CUSTOM_ROWS, &set_variables)? {
+            self.add(step, set_command, Check::Nothing);
+            for (nth, row) in chunk.iter().enumerate() {
                 let check = if statement.needs_row { Check::Matched(row.sources) } else { Check::Nothing };
                 self.add(step, execute_command(&name, statement, nth), check);
 
@@ -272,6 +273,7 @@ impl<'p> Script<'p> {
         let position = self.prepared.iter().position(|prepared| *prepared == text);
         let name = format!("oncesink_{}", position.unwrap_or(self.prepared.len()));
         if position.is_none() {
+            // `@oncesink` is a scratch variable. Its value is needed only until PREPARE has read it.
             let set = format!("SET @oncesink = _utf8mb4 X'{}'", hex::encode(&text));
             self.add(step, Command::new(set), Check::Nothing);
             self.add(step, Command::new(format!("PREPARE {name} FROM @oncesink")), Check::Nothing);
@@ -314,31 +316,49 @@ impl<'p> Script<'p> {
         append: &impl Fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),
     ) -> Result<Vec<(&'r [StepRow<'p>], Command<'p>)>, Failure> {
         let mut built = Vec::new();
-        for rows in rows.chunks(rows_max) {
-            let bytes: usize = rows.iter().map(|row| row.group.row(row.index).len()).sum();
-            let is_reusable = rows.len() == rows_max && self.is_reusable_insert(step, rows);
-            let binds_values = is_reusable || bytes >= BOUND_BYTES_MIN;
-            let command_if_it_fits = |binds_values| {
-                let mut sql = SqlBuilder::new(step.table_changes, binds_values);
-                append(&mut sql, rows);
-                sql.command.is_reusable = is_reusable;
-                if sql.command.fits(self.packet_max) { Some(sql.command) } else { None }
-            };
-
-            if rows.len() == 1 {
-                // Bound values take half the space of hexadecimal ones, so they may still fit.
-                let with_bound_values = || command_if_it_fits(true);
-                let command = command_if_it_fits(binds_values).or_else(with_bound_values);
-                built.push((rows, command.ok_or_else(|| self.too_large(step.table_changes))?));
-            } else if bytes <= STATEMENT_BYTES
-                && let Some(command) = command_if_it_fits(binds_values)
-            {
-                built.push((rows, command));
-            } else {
-                built.extend(self.build(step, rows, rows.len().div_ceil(2), append)?);
+        for chunk in rows.chunks(rows_max) {
+            let is_reusable = chunk.len() == rows_max && self.is_reusable_insert(step, chunk);
+            match self.build_one(step, chunk, is_reusable, append) {
+                Some(command) => built.push((chunk, command)),
+                None if chunk.len() == 1 => return Err(self.too_large(step.table_changes)),
+                None => {
+                    let half = chunk.len().div_ceil(2);
+                    built.extend(self.build(step, chunk, half, append)?);
+                }
             }
         }
         Ok(built)
+    }
+
+    /// Builds one statement for all of these rows, or returns `None` if it would be too large.
+    fn build_one(
+        &self,
+        step: &'p Step<'p>,
+        rows: &[StepRow<'p>],
+        is_reusable: bool,
+        append: &impl Fn(&mut SqlBuilder<'p>, &[StepRow<'p>]),
+    ) -> Option<Command<'p>> {
+        let bytes: usize = rows.iter().map(|row| row.group.row(row.index).len()).sum();
+        let can_be_split = rows.len() > 1;
+        if can_be_split && bytes > STATEMENT_BYTES {
+            return None;
+        }
+
+        let command_if_it_fits = |binds_values| {
+            let mut sql = SqlBuilder::new(step.table_changes, binds_values);
+            append(&mut sql, rows);
+            sql.command.is_reusable = is_reusable;
+            if sql.command.fits(self.packet_max) { Some(sql.command) } else { None }
+        };
+
+        let prefers_bound_values = is_reusable || bytes >= BOUND_BYTES_MIN;
+        let command = command_if_it_fits(prefers_bound_values);
+        if command.is_some() || can_be_split {
+            return command;
+        }
+
+        // Bound values take half the space of hexadecimal ones, so a single row may still fit.
+        command_if_it_fits(true)
     }
 
     /// Returns whether these rows make an INSERT whose text will recur, so that it is worth keeping prepared.

@@ -8,7 +8,7 @@ use oncesink_engine::{Failure, SinkError};
 use sqlx::Row;
 use sqlx::postgres::types::Oid;
 
-use super::read::RequiredOperations;
+use super::requirements::RequiredOperations;
 use super::{Table, partitions_of};
 use crate::store::Tx;
 
@@ -41,13 +41,13 @@ const PUBLISHED_OPERATIONS: &str = "
 
 /// Fails if the server would reject our updates or deletes for lack of a replica identity. The message
 /// includes the statement that fixes it.
-pub(crate) async fn check_identity(
+pub(crate) async fn check_replica_identity(
     tx: &mut Tx,
     table: &Table,
     needs: RequiredOperations,
     key: &[String],
 ) -> Result<(), SinkError> {
-    if !needs.changes() || !table.may_be_published {
+    if !needs.modifies_existing_rows() || !table.may_be_published {
         return Ok(());
     }
 

@@ -1,8 +1,8 @@
 //! Reads a table's columns, keys and privileges from the Postgres catalog.
 //!
-//! The result is a [`Table`]. A column is identified by its index in `Table::columns`, and a key is a list of
-//! such indexes. The columns from the catalog come first. The parameters of a mapping's SQL expressions may
-//! follow as extra columns.
+//! The result is a [`Table`]. A column is identified by its position in `Table::columns`, except that indexes
+//! and partition keys list names. The columns from the catalog come first. The parameters of a mapping's SQL
+//! expressions may follow as extra columns.
 //!
 //! Invariant: each `Table` has a *fingerprint*, a summary of its definition that every transaction reads
 //! again. The check runs after the rows were sent, while our lock on the table blocks any ALTER. A binary
@@ -18,6 +18,7 @@ mod obstacles;
 mod omission;
 mod partitions;
 mod read;
+mod requirements;
 mod sequence;
 mod syntax;
 mod time_zone;
@@ -38,15 +39,16 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
-pub(crate) use identity::check_identity;
+pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
 pub(crate) use objects::read_objects;
-pub(crate) use obstacles::add_obstacles;
+pub(crate) use obstacles::add_missing_permissions;
 pub(crate) use omission::omissions;
 pub(crate) use partitions::partitions_of;
-pub(crate) use read::{RequiredOperations, free_table_name, read};
+pub(crate) use read::{free_table_name, read};
+pub(crate) use requirements::RequiredOperations;
 pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::with_time_zone;
@@ -75,7 +77,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValue
         } else {
             ScalarType::from_oid(*oid, NO_MODIFIER)
         };
-        Some((*name, value::takes_one(kind?)))
+        Some((*name, value::takes_scalar(kind?)))
     });
     built_in.chain(user_defined)
 }
@@ -86,49 +88,31 @@ pub struct Table {
     pub(crate) oid: Oid,
     pub(crate) schema: String,
     pub(crate) name: String,
+    /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
+    /// type, modifier, nullability and generation.
+    pub(crate) fingerprint: String,
+    /// Set if this describes a custom statement from the configuration instead of a table.
+    pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
+
+    // The columns.
     /// All columns that have not been dropped, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, the type in which its values are sent, or `None` if the sink cannot write it.
     pub(crate) types: Vec<Option<ColumnType>>,
     /// For each column in the catalog, the SQL that is equivalent to omitting it from an INSERT or UPDATE.
     pub(crate) omissions: Vec<omission::Omission>,
-    /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
-    /// type, modifier, nullability and generation.
-    pub(crate) fingerprint: String,
-    /// Whether row-level security applies to our role. The server then rejects COPY but allows INSERT.
-    pub(crate) row_security: bool,
-    /// Whether deleting a row can affect other rows of this table through foreign keys.
-    pub(crate) cascades: bool,
-    /// The triggers, constraints and similar objects that can make this table differ from a source table that
-    /// it mirrors, or that can compute in the wrong time zone.
-    pub(crate) objects: Vec<TableObject>,
-    /// What the table's triggers, constraints and defaults can observe of the statements that write it.
-    pub(crate) behaviour: TableBehaviour,
-    /// For each trigger of another table that our writes can fire, how they reach it. Triggers that only set
-    /// a timestamp are left out.
-    pub(crate) indirect_triggers: Vec<triggers::Route>,
+    /// For each column in the catalog, its quoted collation, unless that is the default of its type.
+    pub(crate) collations: Vec<Option<String>>,
+    /// The columns with a nondeterministic collation, under which different strings can be equal.
+    pub(crate) nondeterministic: Vec<String>,
     /// The columns whose defaults take numbers from a sequence.
     pub(crate) sequences: Vec<SequenceColumn>,
-    /// The columns that our role may both read and insert.
-    pub(crate) copyable: Vec<usize>,
-    /// Whether a write can run a user's code, apart from policies and triggers.
-    pub(crate) runs_user_code: bool,
-    /// Whether the database has any publication for logical replication, which could include this table.
-    pub(crate) may_be_published: bool,
-    /// Whether our role cannot run PL/pgSQL, which we use to send many single-row statements at once.
-    pub(crate) lacks_plpgsql: bool,
-    /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
-    pub(crate) may_lock: bool,
-    /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
-    pub(crate) has_children: bool,
-    /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
-    pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// The combinations of columns that have been allowed a statement of their own, although only a few rows
-    /// set them. Optional fields can produce thousands of combinations, and each statement adds an entry to
-    /// the server's statement statistics, so only a limited number are allowed.
-    pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
-    /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
-    pub(crate) overriding: bool,
+    /// Whether a column is GENERATED ALWAYS AS IDENTITY, so that an INSERT needs OVERRIDING SYSTEM VALUE.
+    pub(crate) has_always_identity: bool,
+
+    // Indexes and partitions.
+    /// The columns of the primary key.
+    pub(crate) primary: Vec<String>,
     /// The columns of each unique index that is not partial, deferrable or on an expression.
     pub(crate) unique: Vec<Vec<String>>,
     /// The partition key, which limits the unique indexes that the table can have.
@@ -139,14 +123,41 @@ pub struct Table {
     pub(crate) partition_count: usize,
     /// The leading column of each non-unique index of a partitioned table.
     pub(crate) indexed_columns: Vec<String>,
-    /// For each column in the catalog, its quoted collation, unless that is the default of its type.
-    pub(crate) collations: Vec<Option<String>>,
-    /// The columns with a nondeterministic collation, under which different strings can be equal.
-    pub(crate) nondeterministic: Vec<String>,
-    /// The columns of the primary key.
-    pub(crate) primary: Vec<String>,
-    /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
+    /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
+    pub(crate) has_children: bool,
+
+    // The effects of a write.
+    /// What the table's triggers, constraints and defaults can observe of the statements that write it.
+    pub(crate) behaviour: TableBehaviour,
+    /// For each trigger of another table that our writes can fire, how they reach it. Triggers that only set
+    /// a timestamp are left out.
+    pub(crate) indirect_triggers: Vec<triggers::Route>,
+    /// Whether a write can run a user's code, apart from policies and triggers.
+    pub(crate) runs_user_code: bool,
+    /// Whether deleting a row can affect other rows of this table through foreign keys.
+    pub(crate) cascades: bool,
+    /// Whether the database has any publication for logical replication, which could include this table.
+    pub(crate) may_be_published: bool,
+    /// The triggers, constraints and similar objects that can make this table differ from a source table that
+    /// it mirrors, or that can compute in the wrong time zone.
+    pub(crate) objects: Vec<TableObject>,
+
+    // The privileges of our role.
+    /// Whether row-level security applies to our role. The server then rejects COPY but allows INSERT.
+    pub(crate) row_security: bool,
+    /// The columns that our role may both read and insert.
+    pub(crate) readable_and_insertable: Vec<usize>,
+    /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
+    pub(crate) may_lock: bool,
+    /// Whether our role cannot run PL/pgSQL, which we use to send many single-row statements at once.
+    pub(crate) lacks_plpgsql: bool,
+
+    // State that changes while the sink runs.
+    /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
+    pub(crate) rejects_row_locks: Arc<AtomicBool>,
+    /// The lists of columns that have got a statement of their own, although few rows set them. `encode.rs`
+    /// adds them up to a limit, because each statement takes an entry in the server's statement statistics.
+    pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
 }
 
 impl Table {
@@ -266,6 +277,7 @@ impl plan::Table for Table {
         attributes
     }
 
+    // The text of an error completes the sentence "field x: ... does not fit column y".
     fn encode(
         &self,
         column: usize,

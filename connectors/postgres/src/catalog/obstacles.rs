@@ -55,7 +55,7 @@ fn add_wasted_sequences(table: &mut Table) {
         return;
     }
 
-    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && !sequence.may_copy) {
+    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && !sequence.may_reuse_id) {
         let column = table.columns[sequence.column].name.clone();
         let name = quote::identifier(&column);
         let role = quote::identifier(&sequence.role);
@@ -73,14 +73,14 @@ fn add_unusable_sequences(table: &mut Table) {
         return;
     }
 
-    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && sequence.may_copy) {
+    for sequence in table.sequences.iter().filter(|sequence| sequence.can_run_out && sequence.may_reuse_id) {
         let Some(fix) = sequence.missing_grant.clone() else { continue };
         let column = table.columns[sequence.column].name.clone();
         table.objects.push(TableObject::UnusableSequence { column, fix });
     }
 }
 
-pub(crate) async fn add_obstacles(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
+pub(crate) async fn add_missing_permissions(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     add_wasted_sequences(table);
     add_unusable_sequences(table);
     add_unusable_types(tx, table).await?;

@@ -1,5 +1,4 @@
-//! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
-//! the fix.
+//! Builds a [`Table`] from the catalog. [`read`] runs the queries in order, starting with [`relation_query`].
 //!
 //! A word such as `@partitions` in a query is a placeholder, and is replaced with SQL before the query runs.
 //!
@@ -8,44 +7,45 @@
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::internal::sink::NewRowRules;
-use oncesink_sql::plan::{AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
+use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
 use super::omission::{self, Omission};
+use super::requirements::{RequiredOperations, check_relation, table_error};
 use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use super::{Table, fingerprint, partitions_of};
 use crate::store::Tx;
-use crate::{quote, value};
+use crate::value;
 
-/// Finds the relation with a given name, together with our privileges on it. Names are bound as parameters.
-/// Without a schema, the session's `search_path` decides. `$3` says whether the store is in replica mode.
+/// Finds a relation by its name, together with our privileges on it. [`relation_query`] lists the parameters.
+///
+/// The final CASE decides which schema matches. The condition on `relnamespace` before it only narrows the
+/// search, because many schemas may have a table of this name.
 ///
 /// The catalog's codes have these meanings:
 /// - `relkind`: `r` is a table, `p` a partitioned table, `v` a view, `m` a materialized view and `f` a
 ///   foreign table.
 /// - `relpersistence`: `p` is permanent, `u` unlogged and `t` temporary.
-/// - `confdeltype`: `c`, `n` and `d` are ON DELETE CASCADE, SET NULL and SET DEFAULT. `cascades` is true if a
-///   chain of such foreign keys leads back to this table.
 /// - `tgtype & 7 = 7`: the trigger is BEFORE INSERT FOR EACH ROW, so it can fill in any column.
 /// - `tgenabled`: `A` and `R` are the triggers that fire in replica mode.
 const RELATION: &str = "
-    SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, c.relkind::text AS kind, c.relpersistence::text AS persistence,
+    SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, \
+           c.relkind::text AS kind, c.relpersistence::text AS persistence,
            has_schema_privilege(n.oid, 'USAGE') AS may_use_schema,
-           has_any_column_privilege(c.oid, 'SELECT') AS may_select, has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
-           has_any_column_privilege(c.oid, 'UPDATE') AS may_update, has_table_privilege(c.oid, 'DELETE') AS may_delete,
+           has_any_column_privilege(c.oid, 'SELECT') AS may_select, \
+           has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
+           has_any_column_privilege(c.oid, 'UPDATE') AS may_update, \
+           has_table_privilege(c.oid, 'DELETE') AS may_delete,
            has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
-           (SELECT has_language_privilege(l.oid, 'USAGE') FROM pg_catalog.pg_language l WHERE l.lanname = 'plpgsql') IS NOT TRUE AS lacks_plpgsql,
-           row_security_active(c.oid) AS row_security, c.relkind = 'r' AND c.relhassubclass AS has_children,
-           (WITH RECURSIVE reached (oid) AS (
-                SELECT k.confrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
-                UNION
-                SELECT UNNEST(ARRAY(SELECT k.confrelid FROM pg_catalog.pg_constraint k
-                                     WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
-            SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
+           (SELECT has_language_privilege(l.oid, 'USAGE') FROM pg_catalog.pg_language l WHERE l.lanname = 'plpgsql') \
+               IS NOT TRUE AS lacks_plpgsql,
+           row_security_active(c.oid) AS row_security, \
+           c.relkind = 'r' AND c.relhassubclass AS has_children,
+           @cascades AS cascades,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND @is_user_trigger
                       AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS has_before_insert_trigger,
@@ -55,18 +55,35 @@ const RELATION: &str = "
            EXISTS (SELECT FROM pg_catalog.pg_publication) AS has_publications, current_user::text AS role
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
      WHERE c.relname = $2::text AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
-       AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
+       AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s \
+                                       WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
+
+/// Says whether a delete in the table `c` can come back to it through a chain of foreign keys. The codes `c`,
+/// `n` and `d` of `confdeltype` are ON DELETE CASCADE, SET NULL and SET DEFAULT.
+const CASCADES: &str = "\
+           (WITH RECURSIVE reached (oid) AS (
+                SELECT k.confrelid FROM pg_catalog.pg_constraint k \
+                 WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
+                UNION
+                SELECT UNNEST(ARRAY(SELECT k.confrelid FROM pg_catalog.pg_constraint k
+                                     WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
+            SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid))";
 
 /// Lists the columns of the table `$1` in their order. `has_default` and `needs_value` also look at the
 /// column's type, because a domain can have a default and be NOT NULL.
 const COLUMNS: &str = "
-    SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
-           a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
+    SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, \
+           a.attnotnull AS not_null,
+           a.attgenerated::text AS generated, a.attidentity::text AS identity, \
+           format_type(a.atttypid, a.atttypmod) AS type_name,
            a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
-           a.attnotnull OR t.typnotnull AS needs_value, has_column_privilege(a.attrelid, a.attnum, 'SELECT') AS readable,
-           has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
-           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS is_nondeterministic,
+           a.attnotnull OR t.typnotnull AS needs_value, \
+           has_column_privilege(a.attrelid, a.attnum, 'SELECT') AS readable,
+           has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, \
+           has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
+           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) \
+               AS is_nondeterministic,
            (SELECT format('%s.%I', c.collnamespace::regnamespace, c.collname) FROM pg_catalog.pg_collation c
              WHERE c.oid = a.attcollation AND c.oid <> t.typcollation) AS own_collation,
            @omission
@@ -81,7 +98,8 @@ const UNIQUE: &str = "
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
                   WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns, i.indisprimary AS is_primary
       FROM pg_catalog.pg_index i
-     WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
+     WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid \
+       AND i.indpred IS NULL AND i.indexprs IS NULL";
 
 /// Lists the columns by which the table `$1` and its partitions are partitioned. Each row has the column's
 /// name (NULL for an expression), whether it is hashed together with others, and the number of partitions.
@@ -105,72 +123,6 @@ const SIMILAR: &str = "
       FROM (SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
              WHERE lower(c.relname::text) = lower($1) AND c.relkind IN ('r', 'p') ORDER BY 1, 2 LIMIT 3) s";
 
-/// The SQL operations that a mapping performs on its table.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct RequiredOperations {
-    insert: bool,
-    update: bool,
-    delete: bool,
-    select: bool,
-}
-
-/// What one SQL operation requires of a table.
-struct Requirement {
-    /// The name of the operation, which is also that of its privilege.
-    privilege: &'static str,
-    /// The column of [`RELATION`] that says whether our role has the privilege.
-    granted_column: &'static str,
-    /// The `pg_rewrite.ev_type` of a rule that would rewrite the operation. Only views have rules on SELECT.
-    rule_event: Option<&'static str>,
-}
-
-const SELECT: Requirement =
-    Requirement { privilege: "SELECT", granted_column: "may_select", rule_event: None };
-const INSERT: Requirement =
-    Requirement { privilege: "INSERT", granted_column: "may_insert", rule_event: Some("3") };
-const UPDATE: Requirement =
-    Requirement { privilege: "UPDATE", granted_column: "may_update", rule_event: Some("2") };
-const DELETE: Requirement =
-    Requirement { privilege: "DELETE", granted_column: "may_delete", rule_event: Some("4") };
-
-impl RequiredOperations {
-    /// Returns the operations that a section's options require.
-    pub(crate) fn from_section(config: &TableMappingSection) -> Self {
-        if config.is_read_only() {
-            return Self { insert: false, update: false, delete: false, select: true };
-        }
-
-        let delete = config.deletes();
-        Self {
-            insert: config.mode() != Mode::Update,
-            update: config.mode().folds(),
-            delete,
-            select: delete || config.mode() != Mode::Insert,
-        }
-    }
-
-    /// Returns whether existing rows are updated or deleted.
-    pub(super) const fn changes(self) -> bool {
-        self.update || self.delete
-    }
-
-    /// Returns whether the table needs a replica identity, given what its publications include.
-    pub(super) const fn needs_replica_identity(
-        self,
-        publishes_updates: bool,
-        publishes_deletes: bool,
-    ) -> bool {
-        (self.update && publishes_updates) || (self.delete && publishes_deletes)
-    }
-
-    /// Returns the requirement of each of these operations.
-    fn requirements(self) -> impl Iterator<Item = Requirement> {
-        [(self.select, SELECT), (self.insert, INSERT), (self.update, UPDATE), (self.delete, DELETE)]
-            .into_iter()
-            .filter_map(|(is_needed, requirement)| is_needed.then_some(requirement))
-    }
-}
-
 /// Reads a table from the catalog. `section` names the configuration section for error messages.
 ///
 /// # Errors
@@ -190,8 +142,9 @@ pub(crate) async fn read(
     check_relation(&table, &relation, needs)?;
 
     triggers::add(&mut table, relation.try_get("triggers")?)?;
-    let rules = read_columns(tx, &mut table, relation.try_get("has_before_insert_trigger")?).await?;
-    super::behaviour::read(tx, &mut table, rules).await?;
+    let has_before_insert_trigger: bool = relation.try_get("has_before_insert_trigger")?;
+    let new_row_rules = read_columns(tx, &mut table, has_before_insert_trigger).await?;
+    super::behaviour::read(tx, &mut table, new_row_rules).await?;
     add_unique_indexes(&mut table, relation.try_get("unique_indexes")?)?;
 
     let is_partitioned = relation.try_get::<String, _>("kind")? == "p";
@@ -251,17 +204,17 @@ async fn read_columns(
     let type_oids = rows.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
     let types = TypeCatalog::read(tx, &type_oids).await?;
 
-    let mut rules = NewRowRules::default();
+    let mut new_row_rules = NewRowRules::default();
     for (column, row) in rows.iter().enumerate() {
         add_column(table, row, &types, has_before_insert_trigger)?;
         if row.try_get("has_default")? {
-            rules.with_default.push(column);
+            new_row_rules.with_default.push(column);
         }
         if row.try_get("needs_value")? {
-            rules.not_null.push(column);
+            new_row_rules.not_null.push(column);
         }
     }
-    Ok(rules)
+    Ok(new_row_rules)
 }
 
 /// Adds the column that a row of [`COLUMNS`] describes. A BEFORE INSERT trigger can fill in any column, so
@@ -289,10 +242,10 @@ fn add_column(
         table.nondeterministic.push(name.clone());
     }
     if row.try_get("readable")? && row.try_get("insertable")? {
-        table.copyable.push(table.columns.len());
+        table.readable_and_insertable.push(table.columns.len());
     }
     table.collations.push(row.try_get("own_collation")?);
-    table.overriding |= is_always_identity;
+    table.has_always_identity |= is_always_identity;
     table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);
 
@@ -351,14 +304,25 @@ async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::E
     Ok(())
 }
 
-/// Returns a query that extends [`RELATION`] with the table's triggers, fingerprint and unique indexes, and
-/// with whether it runs a user's code. This saves round trips. `$4` is the schema of our own tables.
+/// Returns one query that extends [`RELATION`] with several others, to save round trips. It has this shape:
+///
+/// ```text
+/// SELECT found.*,
+///        (WITH RECURSIVE reached AS (..), tree AS (..), .. SELECT ..) AS runs_user_code,
+///        (WITH RECURSIVE reached AS (..) SELECT ..) AS triggers,
+///        .. AS fingerprint, .. AS unique_indexes
+///   FROM (RELATION) found
+/// ```
+///
+/// `$1` is the schema, or NULL to use the `search_path`. `$2` is the table's name, and `$3` says whether the
+/// store is in replica mode. `$4` is the schema of our own tables, for [`REACHED_TABLES`].
 ///
 /// The fingerprint is read before the columns. If the table is altered between the two queries, the first
 /// transaction therefore notices that the description is outdated, instead of trusting it.
 fn relation_query() -> String {
     let fingerprint = fingerprint::query("ARRAY[found.oid]");
-    let relation = RELATION.replace("@partitions", &partitions_of("c.oid"));
+    let relation = RELATION.replace("@cascades", CASCADES).replace("@partitions", &partitions_of("c.oid"));
+
     with_user_triggers(&format!(
         "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
                 ({REACHED_TABLES} {TRIGGERS}) AS triggers,
@@ -398,89 +362,4 @@ async fn missing_table_failure(tx: &mut Tx, name: &TableName, section: &str) -> 
         "no table {}{searched}{hint}. Create it, or name another in {section} table = \"schema.table\"",
         name.display()
     )))
-}
-
-/// Rejects a relation whose rows would not commit and survive a crash together with the offsets, or that our
-/// role cannot write with plain statements. [`RELATION`] explains the one-letter codes.
-fn check_relation(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
-    let kind: String = relation.try_get("kind")?;
-    let persistence: String = relation.try_get("persistence")?;
-    let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
-
-    let problem = match (kind.as_str(), persistence.as_str(), unfit_partition) {
-        ("v", _, _) => "is a view; name its underlying table".to_owned(),
-        ("m", _, _) => "is a materialized view; name a table".to_owned(),
-        ("f", _, _) => {
-            "is a foreign table, so its rows are not written in the same transaction as the offsets; name a \
-             table on this server"
-                .to_owned()
-        }
-        (_, "u", _) => format!(
-            "is unlogged: a crash would empty it and keep the offsets. ALTER TABLE {} SET LOGGED",
-            table.sql()
-        ),
-        (_, "t", _) => {
-            "is a temporary table, which is dropped when its session ends; name a permanent one".to_owned()
-        }
-        (_, _, Some(partition)) => format!(
-            "has a partition {partition} that is foreign or unlogged: its rows could be lost while the \
-             offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it"
-        ),
-        _ if !relation.try_get::<bool, _>("may_use_schema")? => {
-            let role: String = relation.try_get("role")?;
-            let schema = quote::identifier(&table.schema);
-            format!(
-                "is in a schema that role {role} may not use. GRANT USAGE ON SCHEMA {schema} TO {}",
-                quote::identifier(&role)
-            )
-        }
-        _ => return check_rules_and_privileges(table, relation, needs),
-    };
-    Err(table_error(table, &problem))
-}
-
-/// Returns a fatal error whose message is the table's name followed by `problem`.
-fn table_error(table: &Table, problem: &str) -> SinkError {
-    Failure::fatal(format!("table {} {problem}", oncesink_sql::plan::Table::display(table))).into()
-}
-
-/// Rejects a table that has a rule on one of our operations, because the rule would rewrite it. Otherwise it
-/// reports all missing privileges at once.
-fn check_rules_and_privileges(
-    table: &Table,
-    relation: &PgRow,
-    needs: RequiredOperations,
-) -> Result<(), SinkError> {
-    let rule_events: Vec<String> = relation.try_get("rules")?;
-    let role: String = relation.try_get("role")?;
-
-    let mut lacking = Vec::new();
-    for Requirement { privilege, granted_column, rule_event } in needs.requirements() {
-        if rule_events.iter().any(|event| Some(event.as_str()) == rule_event) {
-            let problem = format!(
-                "has a rule on {privilege}; COPY and ON CONFLICT do not work with rules. Replace it with a \
-                 trigger"
-            );
-            return Err(table_error(table, &problem));
-        }
-        if !relation.try_get::<bool, _>(granted_column)? {
-            lacking.push(privilege);
-        }
-    }
-    if lacking.is_empty() {
-        return Ok(());
-    }
-
-    // Even if writing does not need SELECT, a sink's first start needs it to check for existing rows. Report
-    // it now, to save the operator a second attempt.
-    if !lacking.contains(&"SELECT") && !relation.try_get::<bool, _>("may_select")? {
-        lacking.push("SELECT");
-    }
-
-    let privileges = lacking.join(", ");
-    let role_sql = quote::identifier(&role);
-    Err(table_error(
-        table,
-        &format!("does not let role {role} write. GRANT {privileges} ON {} TO {role_sql}", table.sql()),
-    ))
 }

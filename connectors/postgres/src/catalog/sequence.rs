@@ -43,7 +43,7 @@ pub(crate) struct SequenceColumn {
     /// Whether updates could use up all numbers.
     pub(crate) can_run_out: bool,
     /// Whether our role may read the stored value, and propose it in place of the default.
-    pub(crate) may_copy: bool,
+    pub(crate) may_reuse_id: bool,
     /// The sequence, if the default is just its next value and our role may draw that value itself.
     pub(crate) callable: Option<Oid>,
     /// The statement that would make the sequence of an identity column callable.
@@ -60,7 +60,7 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<SequenceColum
         sequences.push(SequenceColumn {
             column,
             can_run_out: row.try_get("can_run_out")?,
-            may_copy: table.copyable.contains(&column),
+            may_reuse_id: table.readable_and_insertable.contains(&column),
             callable: row.try_get("callable")?,
             missing_grant: row.try_get("missing_grant")?,
             role: row.try_get("role")?,

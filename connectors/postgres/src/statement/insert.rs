@@ -64,6 +64,6 @@ pub(super) fn from_parameters(run: &Run<'_>) -> Vec<WriteStatement> {
 
 /// Returns the target of an INSERT: the table, the columns and, if needed, `OVERRIDING SYSTEM VALUE`.
 pub(super) fn into(table: &Table, columns: &[usize]) -> String {
-    let overriding = if table.overriding { " OVERRIDING SYSTEM VALUE" } else { "" };
+    let overriding = if table.has_always_identity { " OVERRIDING SYSTEM VALUE" } else { "" };
     format!("{} AS t ({}){overriding}", table.sql(), quote::list(table.names(columns)))
 }

@@ -40,7 +40,7 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
     let mut columns = stored.to_vec();
     let mut oids = Vec::new();
     for sequence in sequences {
-        oids.push(sequence.callable.filter(|_| sequence.may_copy)?.0);
+        oids.push(sequence.callable.filter(|_| sequence.may_reuse_id)?.0);
         columns.push(sequence.column);
     }
 

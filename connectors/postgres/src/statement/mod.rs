@@ -26,7 +26,7 @@ use oncesink_sql::plan::Mode;
 use crate::catalog::SequenceColumn;
 use crate::sink::{Run, TableChanges};
 
-/// The maximum number of parameters in one statement. The protocol counts them in 16 bits.
+/// The maximum number of parameters in one statement. It fits the protocol's 16-bit count even if signed.
 pub(crate) const PARAMETERS_MAX: usize = 32_000;
 
 /// One write operation on a table, ready to be sent.
@@ -198,7 +198,8 @@ fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     }
 
     // A single row spares a sequence in the same two ways: by an update, or by reusing its stored ID.
-    let can_be_spared = |sequence: &SequenceColumn| may_update || (sequence.may_copy && !table.lacks_plpgsql);
+    let can_be_spared =
+        |sequence: &SequenceColumn| may_update || (sequence.may_reuse_id && !table.lacks_plpgsql);
 
     // Single rows are slow, so they are used only for a sequence that can run out.
     let single_rows_help = sequences.iter().any(|sequence| sequence.can_run_out && can_be_spared(sequence));

@@ -133,7 +133,8 @@ impl RowStatements<'_> {
             return self.look_up(self.update(), Some(self.insert(&[])));
         }
 
-        let copied = sequences.iter().filter(|sequence| sequence.may_copy).map(|sequence| sequence.column);
+        let copied =
+            sequences.iter().filter(|sequence| sequence.may_reuse_id).map(|sequence| sequence.column);
         match &Vec::from_iter(copied)[..] {
             [] => only(self.insert(&[])),
             copied => self.look_up(Some(self.by_key(self.insert(copied))), Some(self.insert(&[]))),
@@ -195,7 +196,7 @@ impl RowStatements<'_> {
         let table = &*table_changes.table;
         let stored = self.stored();
         let mut copied = table_changes.omitted_columns(&stored);
-        copied.retain(|column| table.copyable.contains(column));
+        copied.retain(|column| table.readable_and_insertable.contains(column));
 
         let old = by_key::column_of(table, "t");
         let mut values =

@@ -10,19 +10,17 @@
 //! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
 //! connection.
 
+// The configuration.
 mod config;
-mod unnamed;
-pub use config::{PostgresConfig, Timeouts};
-
 mod left_open;
-
 mod names;
-mod operable;
-mod sql_transaction;
 mod url;
 mod url_parameters;
+pub use config::{PostgresConfig, Timeouts};
 pub use url::check_url;
 
+// Connections and their errors.
+mod classify;
 mod connect;
 mod connect_failure;
 mod encryption;
@@ -31,38 +29,35 @@ mod session;
 mod session_settings;
 mod sharing;
 mod time_zone;
+mod unnamed;
+pub(crate) use classify::CaughtError;
 pub use session::{Session, SessionId};
 
-mod control_transaction;
-mod outbox;
-mod partition_lists;
-
-mod claim;
-mod frozen_sessions;
-
+// The transaction of a writer.
+mod dead_letters;
+mod driver;
 mod guard;
+mod handlers;
+mod serializable;
 mod tx;
 pub use tx::Tx;
-mod driver;
-mod handlers;
 
-mod dead_letters;
-
+// Claims, and the other work on oncesink's own tables.
+mod claim;
+mod control_transaction;
+mod frozen_sessions;
 mod inbox;
-
-mod serializable;
-
+mod operable;
+mod outbox;
+mod partition_lists;
 mod settle;
-
+mod sql_transaction;
 mod tables;
 
-pub(crate) mod storage;
-
+// Checks of the server and its tables.
 mod advice;
 mod check;
-
-mod classify;
-pub(crate) use classify::CaughtError;
+pub(crate) mod storage;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -280,7 +275,8 @@ impl Postgres {
             "a pooler has replaced or reset the database session, so oncesink switches to pooled mode";
 
         if session.id.is_pooled() {
-            return open_transaction(session, begin_sql(self.enter_pooled_mode()?)).await;
+            let pooled_settings = self.enter_pooled_mode()?;
+            return open_transaction(session, begin_sql(pooled_settings)).await;
         }
 
         let was_used_by_sink = session.was_used;
@@ -471,7 +467,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
-            tx::guard(tx).await
+            tx::check_before_commit(tx).await
         }
 
         async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {

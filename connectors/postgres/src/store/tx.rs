@@ -1,12 +1,12 @@
-//! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit. It wraps
+//! The transaction that a sink writes its rows in, with its steps begin, advance, check and commit. It wraps
 //! the connection and offers a connector no way to commit.
 //!
-//! [`advance`] moves the stored offsets. [`guard`] checks before the commit that the connector's statements
+//! [`advance`] moves the stored offsets. [`check_before_commit`] checks that the connector's statements
 //! have neither failed nor ended the transaction. It uses the transaction's [`Guard`], whose savepoint
 //! reveals a ROLLBACK. For custom code, the `Guard` also opens a cursor that blocks COMMIT until we close it.
 //!
 //! Invariants: the driver sees this transaction as the outermost, so one that a connector begins becomes a
-//! savepoint. COMMIT is sent once, only by [`commit`], and only after the guard has passed.
+//! savepoint. COMMIT is sent once, only by [`commit`], and only after the check has passed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -41,9 +41,9 @@ const NESTED_TRANSACTION_LEFT_OPEN: &str =
 /// the connection, and the server rolls it back.
 pub struct Tx {
     pub(super) session: Session,
-    /// Whether [`guard`] must ask the server, because a statement may have failed, ended the transaction or
-    /// deferred a constraint check. [`Self::sql`] always sets this. Code that knows all effects of its
-    /// statements may restore the earlier value, which saves that round trip.
+    /// Whether [`check_before_commit`] must ask the server, because a statement may have failed, ended the
+    /// transaction or deferred a constraint check. [`Self::sql`] always sets this. Code that knows all
+    /// effects of its statements may restore the earlier value, which saves that round trip.
     pub(crate) needs_guard: bool,
     pub(super) guard: Guard,
     pub(super) is_serializable: bool,
@@ -235,15 +235,16 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
 pub(super) const RECORD_TIMESTAMP: &str = "TIMESTAMPTZ 'epoch' + w.milliseconds / 1000 * INTERVAL '1 second' \
                                            + w.milliseconds % 1000 * INTERVAL '1 millisecond'";
 
-/// Returns a record's timestamp if it is between 4713 BC, where `timestamptz` begins, and the end of the
-/// year 9999, where `jiff::Timestamp` ends. Producers can write any number, and that must not prevent an
-/// offset from advancing.
+/// Returns a record's timestamp if we can store it and read it again. Producers can write any number, and
+/// that must not prevent an offset from advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<i64> {
-    (-210_866_803_200_000..253_402_207_200_000).contains(&milliseconds).then_some(milliseconds)
+    const TIMESTAMPTZ_START: i64 = -210_866_803_200_000; // 24 November 4714 BC
+    const JIFF_TIMESTAMP_END: i64 = 253_402_207_200_000; // 30 December 9999
+    (TIMESTAMPTZ_START..JIFF_TIMESTAMP_END).contains(&milliseconds).then_some(milliseconds)
 }
 
 /// Checks that the transaction is still ours and can be committed. See [`Guard::check`].
-pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
+pub(super) async fn check_before_commit(tx: &mut Tx) -> Result<(), Failure> {
     match tx.depth() {
         0 => return Err(tx.guard.ended()),
         1 => {}
@@ -260,6 +261,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
 /// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. After any other
 /// failure, the outcome is in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
+    // `check_before_commit` rejects any other depth. Without that check, the connector may have committed.
     if tx.depth() != 1 {
         return Err(CommitFailure::InDoubt(Failure::fatal(NESTED_TRANSACTION_LEFT_OPEN)));
     }

@@ -146,14 +146,14 @@ fn storable(text: &str) -> Result<&str, ConversionError> {
 /// Returns the category of values that a column accepts, which decides the options that apply to it. An array
 /// has the category of its elements, except that it never counts as a JSON document.
 pub(crate) fn takes(column_type: &ColumnType) -> AcceptedValueKind {
-    match takes_one(column_type.kind) {
+    match takes_scalar(column_type.kind) {
         AcceptedValueKind::Json if column_type.element.is_some() => AcceptedValueKind::Plain,
         takes => takes,
     }
 }
 
 /// Returns the category of values that a scalar type accepts.
-pub(crate) const fn takes_one(kind: ScalarType) -> AcceptedValueKind {
+pub(crate) const fn takes_scalar(kind: ScalarType) -> AcceptedValueKind {
     match kind {
         ScalarType::TimestampTz(_) | ScalarType::Timestamp(_) | ScalarType::Date | ScalarType::Time(_) => {
             AcceptedValueKind::Time
