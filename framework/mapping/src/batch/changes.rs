@@ -2,7 +2,7 @@
 
 use super::merge::MergeRules;
 use super::order::{ChangeSequence, WriteOrder};
-use super::rows::{RowGroup, RowGroups};
+use super::rows::{RowGroup, RowGroups, RowPosition};
 
 /// The index of the only group that the sets of deletes have.
 pub(crate) const DELETES_GROUP: usize = 0;
@@ -167,14 +167,16 @@ impl Changes {
         Self { rows: rows.collect(), order, has_one_row_per_record: true, ..Self::empty(groups) }
     }
 
-    /// Adds a row of a group to a set, and returns the set's selection from that group.
-    pub(crate) fn select(
+    /// Adds an encoded row to a set, so that it is written. `sources` are the records that are bad if the row
+    /// does not exist. They must be given for all rows that a set has from one group, or for none.
+    #[inline]
+    pub(crate) fn add_row(
         &mut self,
         set: RowSet,
-        group: usize,
-        row: usize,
+        RowPosition { group, row }: RowPosition,
         sequence: ChangeSequence,
-    ) -> &mut RowSelection {
+        sources: Option<Vec<RecordPosition>>,
+    ) {
         let selection = match set {
             RowSet::ChangedBeforeDeletes => &mut self.before,
             RowSet::Deletes => &mut self.deletes,
@@ -183,7 +185,20 @@ impl Changes {
         };
         self.order.push(SequencedRow::new(set, group, selection.rows.len(), sequence));
         selection.rows.push(row);
-        selection
+        if let Some(sources) = sources {
+            selection.sources.push(sources);
+        }
+    }
+
+    /// Merges encoded rows as [`RowGroups::merge`] does. The result is in no set yet.
+    pub(crate) fn merge_rows(&mut self, columns: usize, rows: &[RowPosition], key: &[usize]) -> RowPosition {
+        let merged = self.groups.merge(columns, rows, key);
+
+        // The merged row may have begun a new group, and each group needs its own selections.
+        for selections in [&mut self.rows, &mut self.updates] {
+            selections.resize_with(self.groups.groups().len(), Default::default);
+        }
+        merged
     }
 
     /// Returns the rows that a set has selected from a group.

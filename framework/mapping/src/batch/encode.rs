@@ -11,7 +11,7 @@ use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Writt
 
 use super::changes::{Changes, RecordPosition};
 use super::equal_keys::EqualKeys;
-use super::stages::StageBuilder;
+use super::stages::{StageBuilder, Staging};
 use crate::map::mapping::Mapping;
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
@@ -126,7 +126,7 @@ impl<T: Table> TopicMappings<T> {
     /// # Errors
     /// Returns the same errors as [`TopicMappings::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
-        self.encode_stages(batch, StageBuilder::new(self.targets.len(), batch, same))
+        self.encode_stages(batch, same, Staging::Shared)
     }
 
     /// Encodes each record of a batch as changes of its own, in the order of the records.
@@ -134,18 +134,16 @@ impl<T: Table> TopicMappings<T> {
     /// # Errors
     /// Returns the same errors as [`TopicMappings::encode`].
     pub fn encode_by_record(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
-        let same = EqualKeys::default();
-        let mut stages = StageBuilder::new(self.targets.len(), batch, &same);
-        stages.is_by_record = true;
-        self.encode_stages(batch, stages)
+        self.encode_stages(batch, &EqualKeys::default(), Staging::ByRecord)
     }
 
-    fn encode_stages<'m>(
-        &'m self,
+    fn encode_stages(
+        &self,
         batch: &Batch,
-        mut stages: StageBuilder<'m, T>,
+        same: &EqualKeys,
+        staging: Staging,
     ) -> Result<EncodedBatch, SinkError> {
-        stages.leaves_missing_rows_to_database = self.leaves_missing_rows_to_database;
+        let mut stages = StageBuilder::new(self, batch, same, staging);
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }

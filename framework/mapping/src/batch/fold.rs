@@ -1,29 +1,24 @@
 //! Folds the records of a stage into one net change per key.
 //!
-//! For example, an upsert of key 1, a delete of key 1 and two further upserts become one delete and one row.
+//! For example, take an upsert of key 1, a delete of key 1 and two further upserts. The delete discards the
+//! first upsert, and the last upsert overwrites the one before it. [`KeyFolder::finish`] then returns one key
+//! in [`RowSet::Deletes`] and one row in [`RowSet::Writes`]. The two other records count as *collapsed*.
 //!
 //! Invariant: applying the folded deletes and then the folded rows gives the same table as applying the
 //! records one by one. A row that was deleted and recreated is deleted and recreated, a column that no record
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
-//! collapsed into another record with the same key.
+//! collapsed.
 //!
-//! Two changes of a key are sometimes kept apart. The later one then goes to the next *pass*, which is
-//! another fold that is written after this one. See [`stages`](super::stages).
+//! A change that cannot be merged with the earlier ones of its key is refused. The [caller](super::stages)
+//! then adds it to the next *pass*, which is another fold that is written after this one. Two of the table's
+//! [`OrderRules`] restrict merging:
 //!
-//! A net change has one [`ChangeSequence`]. If the table observes the order of all changes, it is that of the
-//! key's last record, and otherwise that of its first. Folding thus moves one change past the records of
-//! other keys, and two terms describe when that is unsafe:
+//! - Without `may_merge_rows`, nothing is merged, because a trigger may need each record.
+//! - With `merges_only_postponable_rows`, a later change can replace a write only if it directly follows that
+//!   write, or if the write can be postponed.
 //!
-//! - The *related columns* are those through which rows depend on each other, such as a column with a unique
-//!   index. A change to one of them is not moved.
-//! - A write *can be postponed* if nothing depends on when it happens. That may not hold for the first write
-//!   of a key, which may draw an ID or create a row that others refer to. If the table can tell the
-//!   difference, such a write is written alone, and the later writes of its key are folded in the next pass.
-//!
-//! The encoded rows are kept in *groups*, and the rows of a group have the same columns. The fold decides
-//! which of them are needed, and puts each of those into a [`RowSet`], such as the deletes or the writes. A
-//! *selection* lists the rows of one group that are in one set. For rows that must exist, its `sources` name
-//! the records that are bad if the row is missing.
+//! A write *can be postponed* if nothing depends on when it happens. That may not hold for the first write of
+//! a key, which may draw an ID or create a row that others refer to.
 
 mod overwrite;
 mod totals;
@@ -58,8 +53,8 @@ pub(crate) enum MissingRowAction {
 pub(crate) struct CountedRecord {
     /// The index of the batch part whose counts include the record.
     pub(crate) part: usize,
-    /// Whether it was counted as deleted, and not as written.
-    pub(crate) is_delete: bool,
+    /// Whether it was counted as deleted, and not as written. That includes a soft delete.
+    pub(crate) counted_as_deleted: bool,
 }
 
 /// A *step* to fold into the change of its key. A step is one write or delete that a record asks for.
@@ -74,8 +69,8 @@ pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) row: &'e RowBuilder<'b>,
     pub(crate) sequence: ChangeSequence,
     pub(crate) rules: &'e OrderRules,
-    /// Whether the write can be postponed. It is read only for the first write of a key in this fold.
-    pub(crate) can_be_postponed: bool,
+    /// Whether the previous pass has refused this write with [`FoldOutcome::EarlierRowNotPostponable`].
+    pub(crate) follows_first_write: bool,
     /// Whether this fold is the first pass of its target in the stage.
     pub(crate) is_first_pass: bool,
 }
@@ -100,7 +95,8 @@ pub(crate) enum FoldOutcome {
 struct NetChange {
     delete: Option<PendingDelete>,
     write: Option<PendingWrite>,
-    /// When `write` takes effect in the batch.
+    /// When `write` takes effect in the batch. That is at its first record, unless a later one directly
+    /// follows it or the order is [`WriteOrder::AllByRecord`].
     sequence: ChangeSequence,
     /// Whether `write` can be postponed until a later record of its key.
     can_be_postponed: bool,
@@ -209,7 +205,8 @@ impl KeyFolder {
         &self.deletes.columns
     }
 
-    /// Folds a written row into the change of its key.
+    /// Folds a written row into the change of its key. The fold keeps only the position of the row, whose
+    /// encoded cells are in `groups`.
     pub(crate) fn put<T: Table>(
         &mut self,
         input: &FoldInput<'_, '_, T>,
@@ -220,37 +217,27 @@ impl KeyFolder {
     ) -> FoldOutcome {
         let change = self.by_key.entry(input.key);
         let write = PendingWrite { row, if_missing, counted: input.counted };
-        let is_surely_deleted = change.delete.is_some_and(|delete| !delete.has_version);
 
-        match (self.rule, change.write) {
-            (FoldRule::All, _) => change.extras().rows.push((row, input.sequence)),
-            (_, None) if if_missing == MissingRowAction::Reject && is_surely_deleted => {
-                return FoldOutcome::RowDeleted;
+        let outcome = match (self.rule, change.write) {
+            (FoldRule::All, _) => {
+                change.extras().rows.push((row, input.sequence));
+                FoldOutcome::Accepted
             }
-            (_, None) => {
-                // The key has no pending write. `accumulate` begins its totals and merged fields. That cannot
-                // fail, because there is no earlier row to combine them with.
-                change.accumulate(input);
-                change.sequence = input.sequence;
-                change.can_be_postponed = input.can_be_postponed;
-                change.set_write(write, &input.row.version);
+            (FoldRule::First | FoldRule::Last, None) => change.begin_write(write, input),
+            (FoldRule::First, Some(_)) if input.rules.may_merge_rows => {
+                collapse(counts, input.counted);
+                FoldOutcome::Accepted
             }
-            (_, Some(_)) if !input.rules.may_merge_rows => return FoldOutcome::NeedsNextPass,
-            (FoldRule::First, Some(_)) => collapse(counts, input.counted),
-            (FoldRule::Last, Some(earlier)) => {
-                let outcome = change.overwrite(earlier, write, input, groups, counts);
-                if outcome != FoldOutcome::Accepted {
-                    return outcome;
-                }
+            (FoldRule::Last, Some(earlier)) if input.rules.may_merge_rows => {
+                change.overwrite(earlier, write, input, groups, counts)
             }
-        }
+            (FoldRule::First | FoldRule::Last, Some(_)) => FoldOutcome::NeedsNextPass,
+        };
 
-        // Remember a record that is bad if its row is missing, unless an earlier record has created the row.
-        change.is_created |= if_missing == MissingRowAction::Insert;
-        if if_missing == MissingRowAction::Reject && !change.is_created {
-            change.extras().records_requiring_row.push(input.from);
+        if outcome == FoldOutcome::Accepted {
+            change.note_need_for_row(if_missing, input.from);
         }
-        FoldOutcome::Accepted
+        outcome
     }
 
     /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
@@ -311,12 +298,7 @@ impl NetChangeExtras {
 
         if !self.earlier_rows.is_empty() {
             self.earlier_rows.push(row);
-            row = changes.groups.merge(mapping.table.columns().len(), &self.earlier_rows, &mapping.key);
-
-            // The merged row may have begun a new group, and each group needs its own selections.
-            for selections in [&mut changes.rows, &mut changes.updates] {
-                selections.resize_with(changes.groups.groups().len(), Default::default);
-            }
+            row = changes.merge_rows(mapping.table.columns().len(), &self.earlier_rows, &mapping.key);
         }
 
         if self.sums.iter().any(RunningTotal::has_several_amounts) {
@@ -337,21 +319,48 @@ impl NetChangeExtras {
 }
 
 impl NetChange {
+    /// Takes the write of a key that has none, because the key is new or its last change was a delete.
+    #[inline]
+    fn begin_write<T: Table>(&mut self, write: PendingWrite, input: &FoldInput<'_, '_, T>) -> FoldOutcome {
+        let is_surely_deleted = self.delete.is_some_and(|delete| !delete.has_version);
+        if is_surely_deleted && write.if_missing == MissingRowAction::Reject {
+            return FoldOutcome::RowDeleted;
+        }
+
+        // This begins the totals and merged fields. It cannot fail, because there is nothing to combine yet.
+        self.accumulate(input);
+        self.sequence = input.sequence;
+        self.can_be_postponed = input.follows_first_write || input.rules.first_row_can_be_postponed;
+        self.set_write(write, &input.row.version);
+        FoldOutcome::Accepted
+    }
+
+    /// Remembers a record that is bad if its row is missing, unless an earlier record has created the row.
+    #[inline]
+    fn note_need_for_row(&mut self, if_missing: MissingRowAction, from: RecordPosition) {
+        self.is_created |= if_missing == MissingRowAction::Insert;
+        if if_missing == MissingRowAction::Reject && !self.is_created {
+            self.extras().records_requiring_row.push(from);
+        }
+    }
+
     /// Adds the delete and the rows of this key to the changes that are written.
     #[inline]
     fn add_to<T: Table>(self, changes: &mut Changes, mapping: &Mapping<T>) {
         let mut extras = self.extras.map(|extras| *extras).unwrap_or_default();
 
         if let Some(PendingDelete { row, sequence, .. }) = self.delete {
-            if !extras.records_requiring_deleted_row.is_empty() {
-                let selection = changes.select(RowSet::ChangedBeforeDeletes, DELETES_GROUP, row, sequence);
-                selection.sources.push(std::mem::take(&mut extras.records_requiring_deleted_row));
+            let key = RowPosition { group: DELETES_GROUP, row };
+            let updaters = std::mem::take(&mut extras.records_requiring_deleted_row);
+            if !updaters.is_empty() {
+                // Their updates were discarded, so the connector only checks that the row exists.
+                changes.add_row(RowSet::ChangedBeforeDeletes, key, sequence, Some(updaters));
             }
-            changes.select(RowSet::Deletes, DELETES_GROUP, row, sequence);
+            changes.add_row(RowSet::Deletes, key, sequence, None);
         }
 
-        for (encoded, sequence) in &extras.rows {
-            changes.select(RowSet::Writes, encoded.group, encoded.row, *sequence);
+        for &(row, sequence) in &extras.rows {
+            changes.add_row(RowSet::Writes, row, sequence, None);
         }
 
         let Some(PendingWrite { row, if_missing, .. }) = self.write else { return };
@@ -362,38 +371,48 @@ impl NetChange {
         let set =
             if may_insert || mapping.mode == Mode::Update { RowSet::Writes } else { RowSet::UpdateOnly };
 
-        let selection = changes.select(set, encoded.group, encoded.row, self.sequence);
-        if !may_insert {
-            selection.sources.push(extras.records_requiring_row);
-        }
+        let sources = (!may_insert).then_some(extras.records_requiring_row);
+        changes.add_row(set, encoded, self.sequence, sources);
     }
 
     /// Returns whether a delete can take the place of the changes so far.
     fn can_absorb_delete<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        // The effect of a delete with a version depends on the stored row.
+        // An earlier delete with a version may leave the row in place, so it cannot stand for this one.
         if self.delete.is_some_and(|delete| delete.has_version) {
             return false;
         }
-        if self.write.is_none() {
-            return true;
-        }
+
+        self.write.is_none() || self.can_discard_write(input)
+    }
+
+    /// Returns whether the delete in `input` makes `write` unnecessary.
+    fn can_discard_write<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        // A delete with a version may leave the row in place, and the write is then still needed.
         if input.row.version.is_some() {
             return false;
         }
 
         // If no other change lies between the write and the delete, nothing can depend on the write.
-        let must_keep_write = self.must_be_written_alone(input) || self.would_delete_too_late(input);
-        !must_keep_write || self.is_directly_before(input)
+        if self.is_directly_before(input) {
+            return true;
+        }
+
+        !self.must_be_written_alone(input) && self.delete_frees_unique_values_in_time(input)
     }
 
-    /// Returns whether a delete that replaces `write` would free a unique value later than `write` does.
+    /// Returns whether the delete in `input` frees a unique value no later than `write` would have.
     ///
     /// For example, record 1 changes the unique name of row A from `x` to `y`, record 2 gives the name `x` to
     /// row B, and record 3 deletes A. Record 1 can be dropped only if A is deleted before record 2 is
     /// written. That holds in the first pass, whose deletes run before all rows, and if A already has an
-    /// earlier delete.
-    fn would_delete_too_late<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        input.rules.order == WriteOrder::RowsByRecord && !input.is_first_pass && self.delete.is_none()
+    /// earlier delete. Otherwise, record 2 may be in an earlier pass.
+    fn delete_frees_unique_values_in_time<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+        // `ByKey` keeps no order between rows, and under `AllByRecord` such a write cannot be postponed.
+        if input.rules.order != WriteOrder::RowsByRecord {
+            return true;
+        }
+
+        input.is_first_pass || self.delete.is_some()
     }
 
     /// Forgets the row to write, because a delete follows. Its updates still require that the row existed.
@@ -435,10 +454,10 @@ impl NetChange {
 
 /// Recounts a written or deleted record as collapsed into another one.
 fn collapse(counts: &mut [Counts], counted: Option<CountedRecord>) {
-    let Some(CountedRecord { part, is_delete }) = counted else { return };
+    let Some(CountedRecord { part, counted_as_deleted }) = counted else { return };
     let counts = &mut counts[part];
 
-    if is_delete {
+    if counted_as_deleted {
         counts.deleted -= 1;
     } else {
         counts.records -= 1;

@@ -1,7 +1,9 @@
 //! Decides whether two writes of one key can become one write, and merges them.
 //!
 //! The later row *covers* the earlier one if it has a value for every column that the earlier one has. The
-//! [parent module](super) defines the other terms.
+//! *related columns* are those through which rows depend on each other, such as a column with a unique index.
+//! Merging must not move a change to one of them past the records of other keys. The [parent module](super)
+//! defines the other terms.
 
 use oncesink_engine::Counts;
 

@@ -20,6 +20,15 @@ use crate::table::mode::Mode;
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
 const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
 
+/// The place of a target that a step would overtake, relative to the step's own target.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Overtaken {
+    /// Its table mapping comes later, so any step runs before its writes. It is taken to be a child table.
+    LaterTarget,
+    /// Its table mapping comes earlier, so only a step that removes rows runs before its changes.
+    EarlierTarget,
+}
+
 /// The changes that the current stage has collected for one target.
 pub(super) struct TargetStage<'m, T> {
     /// The passes in the order in which they are written. There is at least one.
@@ -51,18 +60,23 @@ impl<'m, T: Table> TargetStage<'m, T> {
             self.passes.push(Pass::new(pending.mapping, capacity, pending.row.clears_version));
         }
 
-        self.has_deletes |= pending.is_delete;
-        self.has_rows |= !pending.is_delete;
+        self.has_deletes |= pending.removes_rows;
+        self.has_rows |= !pending.removes_rows;
+    }
+
+    /// Sends the later steps with this key to the pass with this index.
+    pub(super) fn move_key_to_pass(&mut self, key: &[u8], pass_index: usize) {
+        *self.pass_of_key.entry(key) = pass_index;
     }
 
     /// Returns whether a step for the same target cannot join these changes.
     #[inline]
     pub(super) fn must_end_before(&self, pending: &PendingStep<'_, '_, '_, T>) -> bool {
-        let PendingStep { step, row, is_delete, .. } = *pending;
+        let PendingStep { step, row, removes_rows, .. } = *pending;
 
         // If a delete can affect rows with other keys, it must run after the earlier records and before the
         // later ones.
-        let mixes_writes_and_deletes = if is_delete { self.has_rows } else { self.has_deletes };
+        let mixes_writes_and_deletes = if removes_rows { self.has_rows } else { self.has_deletes };
 
         step.action == RowAction::Truncate
             || self.passes[0].clears_versions != row.clears_version
@@ -70,13 +84,12 @@ impl<'m, T: Table> TargetStage<'m, T> {
     }
 
     /// Returns whether the result could differ if a step for another target ran before these changes.
-    /// `is_later_target` says that the mapping of these changes follows that of the step.
     pub(super) fn must_not_be_overtaken(
         &self,
         pending: &PendingStep<'_, '_, '_, T>,
-        is_later_target: bool,
+        overtaken: Overtaken,
     ) -> Result<bool, Box<BadRecord>> {
-        let PendingStep { step, row, is_delete, .. } = *pending;
+        let PendingStep { step, row, removes_rows, .. } = *pending;
         let pass = &self.passes[0];
         let mapping = step.mapping;
 
@@ -94,8 +107,9 @@ impl<'m, T: Table> TargetStage<'m, T> {
 
         // A delete may touch the children of its row, unless the same record also clears those children.
         let is_cleared = pass.mapping.replaces() && step.input.is_taken_by(pass.mapping);
+        let is_later_target = overtaken == Overtaken::LaterTarget;
         let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
-        Ok(is_delete && self.has_rows && !is_cleared && may_be_child())
+        Ok(removes_rows && self.has_rows && !is_cleared && may_be_child())
     }
 }
 
