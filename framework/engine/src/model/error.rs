@@ -168,7 +168,8 @@ impl Failure {
         self
     }
 
-    /// Adds the underlying error.
+    /// Sets the underlying error. It replaces any earlier one, including the marker that
+    /// [`Failure::configuration`] sets.
     #[must_use]
     pub fn with_source(mut self, source: impl Into<BoxedError>) -> Self {
         self.source = Some(source.into());
@@ -293,7 +294,7 @@ impl Reason {
 
     /// Returns the category that is stored with a dead letter. It is `decode` if the payload cannot be read,
     /// `value` if a field does not fit its column, `constraint` if the row breaks a rule of the target, and
-    /// `mapping` if the fields do not match the columns.
+    /// `mapping` if the fields do not match the columns. It is unrelated to the [`Class`] of a failure.
     pub const fn class(self) -> &'static str {
         match self {
             Self::InvalidJson | Self::InvalidUtf8 | Self::Tombstone | Self::NoKey | Self::NullInKey => {

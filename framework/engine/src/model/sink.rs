@@ -80,8 +80,9 @@ pub enum Isolation {
 /// and an ignored SQL error stop that partition. After a timeout or [`Record::retry`], it waits at the
 /// record.
 ///
-/// `write` may return at the first record that it rejects. If it reports several records together, it must
-/// have judged each in the order of the batch, without the effects of the rejected records before it.
+/// `write` may return at the first record that it rejects. It may report several records together only if it
+/// tries them in the order of the batch, and undoes each rejected one before it continues. If two records
+/// have the same unique key and the first is rejected, the second must not be rejected as its duplicate.
 #[async_trait]
 pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// The value of `kind` in `[sinks.<name>.target]` that selects this sink.

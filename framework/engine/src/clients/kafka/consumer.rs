@@ -20,7 +20,8 @@
 //! - `StreamConsumer` can lose wake-ups.
 //! - A paused partition can stay paused after it is resumed.
 //! - `position()` is not needed, because the writers track the next offset of each partition.
-//! - The only seek is to the start offset itself, which makes librdkafka validate the leader epoch.
+//! - `seek()` is not used to move a partition. `assignment.rs` seeks only to the start offset itself, which
+//!   makes librdkafka validate the leader epoch.
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -326,7 +327,7 @@ impl ConsumerThread {
         builder.spawn(run).map_err(|error| ClientError::new(&error))
     }
 
-    /// Runs the loop until it ends, and then closes the client.
+    /// Runs the loop until it ends, and then closes the client with `close`, which is in `close.rs`.
     fn run(mut self) {
         let exit = loop {
             if let Err(exit) = self.run_iteration() {

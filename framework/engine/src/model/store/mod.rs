@@ -23,9 +23,9 @@
 //! | Recover from a failed transaction | `locked`, `settle`, `is_conflict` |
 //! | Inform operators and readers | `record`, `note_state`, `note_complete`, `let_go` |
 //!
-//! Invariant: a stored offset moves only in [`Store::advance`], in the transaction that holds the rows of
-//! exactly the offsets that it passes. It moves only if the offset row is ours and is still at the expected
-//! offset.
+//! Invariant: a sink moves an offset only in [`Store::advance`], in the transaction that holds the rows of
+//! exactly the offsets that it passes. The exception is [`Store::forward`], for records that Kafka has
+//! deleted. Both move an offset only if its row is ours and is still at the expected offset.
 
 use std::fmt;
 use std::sync::Arc;
@@ -234,7 +234,7 @@ pub trait Store: Send + Sync + 'static {
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
 
     /// Begins a transaction like [`begin`](Store::begin), for a sink whose statements cannot run COMMIT. The
-    /// transaction is plain in that the store may leave out its protection against such a COMMIT.
+    /// store may leave out its protection against such a COMMIT. [`begin_for`] chooses between the two.
     #[doc(hidden)]
     async fn begin_plain(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure> {
         self.begin(session, statements).await

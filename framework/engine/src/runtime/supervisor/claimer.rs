@@ -202,11 +202,11 @@ struct RegisteredTopics {
 
 impl<S: Store> Claimer<S> {
     /// Claims these partitions. All unlocked rows are claimed in one transaction, and the others one by one.
-    /// `attempts` counts their earlier failures, and determines the delay before the first try.
-    pub(crate) async fn claim(self: Arc<Self>, mut requests: Vec<ClaimRequest>, attempts: u32) {
+    /// `earlier_failures` determines only the delay before the first try.
+    pub(crate) async fn claim(self: Arc<Self>, mut requests: Vec<ClaimRequest>, earlier_failures: u32) {
         let began = Instant::now();
-        if attempts > 0 {
-            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
+        if earlier_failures > 0 {
+            tokio::time::sleep(back_off(RETRY_DELAY, earlier_failures)).await;
         }
 
         let mut failures = 0;
@@ -223,6 +223,7 @@ impl<S: Store> Claimer<S> {
                         tokio::spawn(Arc::clone(&self).claim_locked_row(request, began));
                     }
 
+                    // Only the partitions whose topics could not be identified are tried again here.
                     let Some(failure) = unclaimed.failure else { return };
                     requests = unclaimed.unidentified;
                     failure
@@ -245,7 +246,8 @@ impl<S: Store> Claimer<S> {
         });
 
         let places = requests.iter().map(|request| &request.place);
-        if self.report_stall(places, &stall_kind(failure), &format!("claim: {failure}")) && !is_logged {
+        let is_new = self.report_stall(places, &stall_kind(failure), &format!("claim: {failure}"));
+        if is_new && !is_logged {
             tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
         }
     }
@@ -272,10 +274,10 @@ impl<S: Store> Claimer<S> {
     /// Restarts a claim from the beginning, because the row or its topic may have changed.
     fn restart_claim(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
         // This counts as a failure, so that the new claim begins with a delay.
-        let attempts = 1;
+        let earlier_failures = 1;
         // The future is boxed, because the call is recursive.
         let again: Pin<Box<dyn Future<Output = ()> + Send>> =
-            Box::pin(Arc::clone(self).claim(vec![ClaimRequest { place, claim }], attempts));
+            Box::pin(Arc::clone(self).claim(vec![ClaimRequest { place, claim }], earlier_failures));
         tokio::spawn(again);
     }
 
@@ -404,7 +406,7 @@ impl<S: Store> Claimer<S> {
         self.with_timeout(action, query).await
     }
 
-    /// Tells the supervisor that a partition cannot run, because its row is refused or missing.
+    /// Tells the supervisor that a partition cannot run. `answer` is `Claim::Refused` or `Claim::Missing`.
     fn send_halt(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
         let (halt, found) = match answer {
             Claim::Refused(refusal) => {

@@ -22,6 +22,7 @@ mod emptied;
 mod expired_history;
 mod filled_targets;
 mod matches;
+mod new_targets;
 mod other_groups;
 mod registration;
 mod steps;
@@ -38,13 +39,15 @@ pub(crate) use self::connector::refuse_other_connector;
 use self::copied_topics::CopyCheck;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::refuse_filled_targets;
-use self::matches::PatternMatches;
-use self::steps::StartupChecks;
+use self::matches::{MatchedTopic, PatternMatches};
+pub(crate) use self::new_targets::check_new_targets;
+use self::steps::{ClusterFacts, StartupChecks};
 use self::table_facts::record_table_facts;
+use self::takeover::InheritedTables;
 use crate::clients::kafka::Monitor;
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::{Class, Failure};
-use crate::model::inbox;
+use crate::model::inbox::{self, SeenIds};
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
@@ -60,7 +63,7 @@ use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::writer::{ConfigSource, open_on};
 
-/// The name of a topic, and the name of its target.
+/// The name of a topic, and the name of its target as messages display it.
 pub(crate) type TopicAndTarget = (Arc<str>, String);
 
 /// The results of a sink's startup checks.
@@ -70,11 +73,13 @@ pub struct StartupCheckReport {
     pub monitor: Monitor,
     /// The identity that the sink's offset rows will have.
     pub identity: Identity,
-    /// The target of each topic, including the topics that currently match a pattern.
+    /// The target of each topic, including the topics that currently match a pattern. Its name has the form
+    /// that offset rows store, which begins with the sink's name.
     pub targets: BTreeMap<Arc<str>, Arc<str>>,
     /// The partition count of each topic that exists.
     pub partitions: BTreeMap<Arc<str>, i32>,
-    /// The last stable offsets at the start. They are read only with `until_end`.
+    /// The offsets at which a run with `until_end` ends, which are the last stable offsets at its start. It
+    /// is empty for any other run.
     pub ends: BTreeMap<TopicPartition, i64>,
     /// The message that describes the takeover, if the option `start` names a consumer group.
     #[doc(hidden)]
@@ -166,62 +171,50 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let selection = settings.selection()?;
     let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
 
-    let is_real_start = live.is_some();
     let retry = StartupRetry { live, until_end: settings.until_end };
     let checks = StartupChecks { settings, store, monitor: &monitor, selection: &selection, live, retry };
-
-    // Find the topics, and open the sink for those that can be written.
-    let cluster = checks.examine_cluster().await?;
-    let patterns = PatternMatches::<S, K> { settings, store, config: target_config, topics: &selection };
-    let writable = checks.open_writable(&patterns, &cluster.matched).await?;
-    let offsets_table = checks.check_internal_tables(event_id_store.as_deref()).await?;
-    let (opened, topics) = checks.select_topics(&patterns, writable, &cluster).await?;
+    let FoundTopics { cluster, topics, opened, offsets_table } =
+        find_topics::<S, K>(&checks, target_config, event_id_store.as_deref()).await?;
 
     // Take possession of the store, and announce what the sink guarantees.
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
-    // Refuse a start that would lose or duplicate rows.
-    let handover = checks.guard_handover(&topics.watched, &identity).await?;
-    let HandoverFindings { takeover, mirror } = retry.kafka(|| handover.inspect(settings, &**store)).await?;
-    let inherited_tables = checks.find_inherited_tables(&opened, &topics.partitions, &takeover).await?;
-    checks.refuse_duplicates(&opened, &topics.partitions, &takeover).await?;
-    retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
+    let CheckedHandover { handover, findings, inherited_tables } =
+        refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
-    let sink = opened.sink.map(Arc::new);
-    let samples = checks.examine_tables(sink.as_ref(), &opened.topic_targets, &topics.partitions).await?;
+    let OpenedTargets { sink, topic_targets } = opened;
+    let sink = sink.map(Arc::new);
+    let samples = checks.examine_tables(sink.as_ref(), &topic_targets, &topics.partitions).await?;
     let expired_history = checks.find_expired_history(&topics.partitions).await?;
 
     // Store what the running sink and later starts rely on.
-    let targets: BTreeMap<Arc<str>, Arc<str>> = opened
-        .topic_targets
-        .iter()
-        .map(|(topic, table)| (Arc::clone(topic), settings.stored_target_name(table)))
-        .collect();
+    let stored_targets = with_stored_names(settings, &topic_targets);
     let claimed_topics = TopicSet::default();
-    if is_real_start {
-        retry
-            .database(|| record_table_facts(settings, &**store, sink.as_deref(), &opened.topic_targets))
+    if checks.is_real_start() {
+        retry.database(|| record_table_facts(settings, &**store, sink.as_deref(), &topic_targets)).await?;
+        checks
+            .store_takeover(&inherited_tables, &handover, &identity, &stored_targets, &claimed_topics)
             .await?;
-        checks.store_takeover(&inherited_tables, &handover, &identity, &targets, &claimed_topics).await?;
-        checks.register_topics(&identity, &targets, &cluster.named.missing, &topics.matched).await?;
+        checks.register_topics(&identity, &stored_targets, &cluster.named.missing, &topics.matched).await?;
     }
 
+    // Prepare the state that the running sink takes over.
     let completeness = Arc::new(CompletenessTracker::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
     let ends = checks.read_ends(&completeness, &topics.partitions).await?;
-    let subscription = Subscription::new(targets.clone());
-    record_origin_columns(&subscription, sink.as_deref(), targets.keys());
-    let takeover_message = handover.previous_group.as_ref().map(|group| group.describe(&takeover));
+    let subscription = Subscription::new(stored_targets.clone());
+    record_origin_columns(&subscription, sink.as_deref(), stored_targets.keys());
+    let takeover_message = handover.previous_group.as_ref().map(|group| group.describe(&findings.takeover));
 
     Ok(StartupCheckReport {
         monitor,
         identity,
-        targets,
+        targets: stored_targets,
         partitions: topics.partitions,
         ends,
         start: takeover_message,
-        mirror: if settings.mirror_offsets { mirror } else { None },
+        mirror: if settings.mirror_offsets { findings.mirror } else { None },
         left_out: topics.left_out,
         expired_history,
         handover,
@@ -233,41 +226,77 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     })
 }
 
-/// Opens the sink for new topics and checks that their targets may be filled. Returns the target of each. New
-/// topics are read from their beginning, whatever the start policy is.
-pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
-    settings: &SinkConfig,
-    store: &Arc<S>,
+/// The result of [`find_topics`].
+struct FoundTopics<K> {
+    /// What the brokers report, before any topic is left out.
+    cluster: ClusterFacts,
+    topics: SelectedTopics,
+    opened: OpenedTargets<K>,
+    /// The name of the table that holds the offsets, for messages.
+    offsets_table: String,
+}
+
+/// The existing topics of a sink, divided into those that it reads and those that it leaves out.
+struct SelectedTopics {
+    /// The named and the matched topics to read, with their partition counts.
+    partitions: BTreeMap<Arc<str>, i32>,
+    /// The topics in `partitions` that are matched and not named.
+    matched: Vec<MatchedTopic>,
+    /// The matched topics that cannot be written now, each with the reason.
+    left_out: BTreeMap<Arc<str>, String>,
+    /// The partition counts of the topics in `partitions` and in `left_out`.
+    with_left_out: BTreeMap<Arc<str>, i32>,
+}
+
+/// Finds the topics, opens the sink for those that can be written, and checks oncesink's own tables.
+async fn find_topics<S: Store, K: Sink<S>>(
+    checks: &StartupChecks<'_, S>,
     target_config: &ConfigSource<K::Config>,
-    partitions: &BTreeMap<Arc<str>, i32>,
-    checked: &StartupCheckReport,
-) -> Result<Vec<TopicAndTarget>, Failure> {
-    let StartupCheckReport { subscription, monitor, identity, .. } = checked;
-    let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
-    let opened = open_targets::<S, K>(settings, store, target_config, &names).await?;
+    event_id_store: Option<&dyn SeenIds<S::Tx>>,
+) -> Result<FoundTopics<K>, Failure> {
+    let StartupChecks { settings, store, selection, .. } = *checks;
+    let cluster = checks.examine_cluster().await?;
 
-    // A topic that is a copy from another cluster may have records that are in the target already.
-    let copy_check =
-        CopyCheck { sink: &settings.name, store: &**store, monitor, cluster_id: &identity.cluster_id };
-    let mut copies = copy_check.possible_copies(&opened.topic_targets, partitions).await?;
-    if let Some((_topic, reason)) = copies.pop_first() {
-        return Err(Failure::fatal(reason));
-    }
+    let patterns = PatternMatches::<S, K> { settings, store, config: target_config, topics: selection };
+    let writable = checks.open_writable(&patterns, &cluster.candidates).await?;
+    let offsets_table = checks.check_internal_tables(event_id_store).await?;
 
-    // A table that another topic of this sink already fills is allowed to have rows.
-    let known = subscription.topics().into_iter().filter_map(|topic| {
-        let target = subscription.target(&topic)?;
-        Some((topic, settings.displayed_target_name(&target).to_owned()))
-    });
-    let tables: Vec<TopicAndTarget> = known.chain(opened.topic_targets.iter().cloned()).collect();
-    let read_from_start = partitions.keys().cloned().collect();
-    refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &read_from_start)
-        .await?;
+    let (opened, topics) = checks.select_topics(&patterns, writable, &cluster).await?;
+    Ok(FoundTopics { cluster, topics, opened, offsets_table })
+}
 
-    record_table_facts(settings, &**store, opened.sink.as_ref(), &tables).await?;
-    record_origin_columns(subscription, opened.sink.as_ref(), partitions.keys());
-    warn_about_tables(opened.sink.as_ref(), &tables);
-    Ok(opened.topic_targets)
+/// The result of [`refuse_unsafe_start`].
+struct CheckedHandover {
+    handover: HandoverGuard,
+    /// The offsets of a takeover, and whether the mirrored offsets match the stored ones.
+    findings: HandoverFindings,
+    inherited_tables: InheritedTables,
+}
+
+/// Refuses a start that would lose or duplicate rows, for example because another program writes them too.
+async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
+    checks: &StartupChecks<'_, S>,
+    opened: &OpenedTargets<K>,
+    topics: &SelectedTopics,
+    identity: &Identity,
+) -> Result<CheckedHandover, Failure> {
+    let StartupChecks { settings, store, retry, .. } = *checks;
+    let is_real_start = checks.is_real_start();
+
+    // Another consumer group can also advance in a topic that this sink leaves out.
+    let handover = checks.guard_handover(&topics.with_left_out, identity).await?;
+    let findings = retry.kafka(|| handover.inspect(settings, &**store)).await?;
+    let inherited_tables =
+        checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
+
+    checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover).await?;
+    retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
+    Ok(CheckedHandover { handover, findings, inherited_tables })
+}
+
+/// Returns the target of each topic under the name that offset rows store.
+fn with_stored_names(settings: &SinkConfig, targets: &[TopicAndTarget]) -> BTreeMap<Arc<str>, Arc<str>> {
+    targets.iter().map(|(topic, target)| (Arc::clone(topic), settings.stored_target_name(target))).collect()
 }
 
 /// Logs what the sink has to say about its tables.
@@ -314,8 +343,8 @@ async fn open_targets<S: Store, K: Sink<S>>(
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
 
-    let tables = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
-    Ok(OpenedTargets { sink: Some(sink), topic_targets: tables })
+    let topic_targets = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
+    Ok(OpenedTargets { sink: Some(sink), topic_targets })
 }
 
 /// Makes a fatal failure to open the sink retryable, unless the configuration is wrong. Any other cause, such

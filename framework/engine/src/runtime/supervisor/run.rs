@@ -128,7 +128,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         match session_end {
             // A run with `until_end` is over, whether it has reached all end offsets or fallen short of some.
             SessionEnd::Ended(outcome @ (SinkOutcome::Reached | SinkOutcome::Short(_))) => {
-                finish_batch_job(&settings, &store, &checked, samples, &mut shutdown).await;
+                finish_until_end_run(&settings, &store, &checked, samples, &mut shutdown).await;
                 return outcome;
             }
             SessionEnd::Ended(outcome) => return outcome,
@@ -165,14 +165,14 @@ fn report_client_failure(live: &LiveSink, failure: &Failure) {
 }
 
 /// Completes the periodic tasks after a run with `until_end`, which may have ended before their first round.
-async fn finish_batch_job<S: Store>(
+async fn finish_until_end_run<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
     checked: &Arc<StartupCheckReport>,
     mut samples: BackgroundSamples,
     shutdown: &mut Receiver<bool>,
 ) {
-    shutdown::note_complete(&**store, checked).await;
+    self::shutdown::note_complete(&**store, checked).await;
     TableConflictWatcher::new(settings, store).finish().await;
 
     if let Some(dedupe) = &settings.dedupe {

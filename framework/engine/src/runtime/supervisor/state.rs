@@ -17,10 +17,10 @@
 //! - A revoke is answered when all its writers have released their partitions, or when the event loop reports
 //!   that it is overdue.
 
-mod claims;
+mod claims; // Handles assignments and the results of claims.
 mod events;
-mod failures;
-mod release;
+mod failures; // Handles partitions that a writer has given up, and the passing of time.
+mod release; // Handles revokes, releases and the shutdown.
 pub(crate) use events::{
     AfterRelease, HaltCategory, PartitionEffect, PartitionEvent, PartitionHalt, PartitionState, StartPosition,
 };
@@ -371,6 +371,7 @@ impl PartitionMachine {
         for (place, partition) in &self.partitions {
             if let PartitionState::Leaving { writer } = partition.lifecycle {
                 let claim = partition.claim;
+                // Without `finish`, the writer rolls its running transaction back unless COMMIT was sent.
                 effects.push(PartitionEffect::Release { writer, place: place.clone(), claim, finish: false });
             }
         }

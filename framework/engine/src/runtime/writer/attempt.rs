@@ -121,6 +121,7 @@ impl<K> OpenedSink<K> {
         let earlier = batch.last_encoding.as_ref()?;
         let Err(earlier_bad) = &earlier.verdict else { return None };
 
+        // The reduced batch has no `last_encoding`, so this recursion ends after one level.
         match self.encode::<S>(&mut batch.with_only(earlier_bad)) {
             Err(SinkError::Bad(records)) if records.len() == earlier_bad.len() => Some(records),
             _ => None,
@@ -277,8 +278,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         })
     }
 
-    /// Returns the topics of the batch.
-    pub(super) fn topics(&self) -> BTreeSet<String> {
+    pub(super) fn batch_topics(&self) -> BTreeSet<String> {
         self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
     }
 
@@ -287,7 +287,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         &self,
         connection: Option<SinkConnection<S, K>>,
     ) -> Result<SinkConnection<S, K>, Failure> {
-        let mut topics = self.topics();
+        let mut topics = self.batch_topics();
         if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.session_for_open_sink(session).await?
         {
@@ -303,11 +303,14 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             }
         }
 
-        // There is no usable session, or the sink could not be opened on it.
+        // There is no usable session, or the sink could not be opened on it. That failure is dropped, because
+        // a lasting one occurs again here.
         match self.connect_and_open_sink(&topics).await {
             // The missing table of an earlier topic must not block the topics of this batch.
-            Err(failure) if failure.class == Class::SickObject && topics.len() > self.topics().len() => {
-                self.connect_and_open_sink(&self.topics()).await
+            Err(failure)
+                if failure.class == Class::SickObject && topics.len() > self.batch_topics().len() =>
+            {
+                self.connect_and_open_sink(&self.batch_topics()).await
             }
             result => result,
         }

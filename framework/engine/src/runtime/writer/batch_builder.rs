@@ -57,6 +57,7 @@ pub(crate) struct BatchBuilder {
 
     /// The number of records in the batch, which the option `batch.rows` limits.
     rows: usize,
+    /// The sum of the builders' `buffered_bytes`, which the option `batch.bytes` limits.
     bytes: usize,
     /// When the first record of the batch arrived.
     first_record_at: Option<Instant>,
@@ -109,18 +110,19 @@ impl BatchBuilder {
     /// Returns the builder of a partition. A new builder starts at offset `from`.
     fn builder_for(&mut self, place: &TopicPartition, from: i64) -> &mut SliceBuilder {
         if self.builders.get(self.last_slot).is_none_or(|builder| builder.place() != place) {
-            self.last_slot = self.slots.get(place).copied().unwrap_or(self.builders.len());
+            self.last_slot = self.slots.get(place).copied().unwrap_or_else(|| self.add_builder(place, from));
         }
-
-        let is_new_partition = self.last_slot == self.builders.len();
-        if is_new_partition {
-            self.slots.insert(place.clone(), self.last_slot);
-            let builder = SliceBuilder::new(place.clone(), from)
-                .with_capacity(self.average_records, self.average_bytes);
-            self.builders.push(builder.inflating(self.counts_decompressed));
-        }
-
         &mut self.builders[self.last_slot]
+    }
+
+    /// Adds a builder for a partition that is new in this batch, and returns its index.
+    fn add_builder(&mut self, place: &TopicPartition, from: i64) -> usize {
+        let slot = self.builders.len();
+        self.slots.insert(place.clone(), slot);
+        let builder =
+            SliceBuilder::new(place.clone(), from).with_capacity(self.average_records, self.average_bytes);
+        self.builders.push(builder.inflating(self.counts_decompressed));
+        slot
     }
 
     /// Returns the builder of a partition, or the gap if its slice does not end at `offset`.
@@ -166,7 +168,7 @@ impl BatchBuilder {
         self.limits.bytes = bytes;
     }
 
-    /// Returns the bytes that the collected records take.
+    /// Returns the bytes that the collected records take, including a fixed overhead for each.
     pub(crate) fn memory(&self) -> usize {
         self.bytes + self.rows * super::backlog::RECORD_OVERHEAD
     }

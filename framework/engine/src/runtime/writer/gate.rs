@@ -39,6 +39,7 @@ impl CommitGate {
         loop {
             let changed = self.changed.notified();
             tokio::pin!(changed);
+            // Register before reading the state, so that a withdrawal in between is not missed.
             changed.as_mut().enable();
             if self.state.load(Ordering::Acquire) == WITHDRAWN {
                 return;

@@ -79,7 +79,7 @@ pub(crate) enum WriterInstruction {
         /// Whether the partition has failed before, and gets its own transactions until it has committed.
         is_isolated: bool,
         /// Records below this offset have already waited for the rows that their foreign keys refer to.
-        waited: i64,
+        foreign_key_waited_until: i64,
         /// Bad records before this offset are saved as dead letters, whatever the policy is.
         dead_letter_until: i64,
     },
@@ -125,8 +125,8 @@ pub(crate) struct WriterSettings {
     /// The minimum time between two batches that are not full.
     pub(crate) batch_interval: Duration,
     /// The writer stops draining its queue when its closed batches take this many bytes.
-    pub(crate) ahead: usize,
-    /// The sink's share of the process's memory. As it changes, it replaces `ahead` and `batch.bytes`.
+    pub(crate) read_ahead_bytes: usize,
+    /// The sink's varying share of the process's memory. It overrides `read_ahead_bytes` and `batch.bytes`.
     pub(crate) share: Option<Arc<MemoryShare>>,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
@@ -369,7 +369,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 fence,
                 start,
                 is_isolated,
-                waited,
+                foreign_key_waited_until,
                 dead_letter_until,
             } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
@@ -382,7 +382,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     fence,
                     start,
                     is_isolated,
-                    foreign_key_waited_until: waited,
+                    foreign_key_waited_until,
                     dead_letter_until,
                 });
                 self.buffered_counts.hand_over(&partition);

@@ -43,7 +43,7 @@ pub(crate) use self::events::{
     DataErrorDescription, ExaminationFinding, GiveUpReason, OtherRecordsEvidence, ReadInterruption,
     RecordAcceptance, SettleOutcome, SuspectError, WriterEffect, WriterEvent, WriterPhase, WriterReport,
 };
-use self::rejections::RecordPosition;
+use self::rejections::ProvisionalRejections;
 pub(crate) use self::size::{TransactionSize, WriteTiming};
 use self::transactions::{ClaimedPart, PendingTransaction, split};
 use crate::clients::kafka::ClaimNumber;
@@ -100,18 +100,10 @@ pub(crate) struct WriterState {
     phase: WriterPhase,
     /// The releases to acknowledge when the running transaction has ended.
     pending_releases: BTreeSet<(TopicPartition, ClaimNumber)>,
-    /// Limits the number of records in a transaction.
+    /// Limits the number of records in a transaction, by the measured write times and by earlier failures.
     pub(super) size: TransactionSize,
-    /// The records of the current batch that the database rejected after earlier, uncommitted records. An
-    /// earlier record may be the cause, for example by having the same key. If it is dropped, these records
-    /// are therefore tried again.
-    provisional_rejections: BTreeSet<RecordPosition>,
-    /// The lowest partition whose uncommitted records were dropped since the last transaction began.
-    ///
-    /// For example, a record of partition 2 is rejected because a record of partition 1 has the same key. If
-    /// partition 1 is then released, the rejected record must be tried again. Partitions are written in
-    /// sorted order, so this concerns only the provisional rejections of the partitions after this one.
-    first_dropped_partition: Option<TopicPartition>,
+    /// The rejected records of the current batch that may have to be tried again.
+    provisional_rejections: ProvisionalRejections,
 }
 
 impl WriterState {
@@ -131,7 +123,7 @@ impl WriterState {
     }
 
     /// Returns the number of records that a transaction may hold, if larger ones have failed.
-    pub(crate) fn size_limit(&self) -> Option<usize> {
+    pub(crate) fn size_ceiling(&self) -> Option<usize> {
         self.size.ceiling.records()
     }
 
@@ -319,9 +311,11 @@ impl WriterState {
 
     /// Queues the parts of a new batch. Each isolated partition gets a transaction of its own. The other
     /// parts share one transaction, which runs first.
+    ///
+    /// The writer must be [idle](Self::is_idle), or these parts would overtake those of the previous batch.
     fn queue_batch(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
         self.size.ceiling.begin_batch();
-        self.provisional_rejections.clear();
+        self.provisional_rejections.begin_batch();
 
         let mut shared = Vec::new();
         let mut isolated = Vec::new();
@@ -370,7 +364,8 @@ impl WriterState {
         self.start_next(effects);
     }
 
-    /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
+    /// Continues with the first transaction that still has parts. No transaction may be running. A commit in
+    /// doubt, whose last try to settle has failed, is settled again instead of being run again.
     fn start_next(&mut self, effects: &mut Vec<WriterEffect>) {
         while self.queue.front().is_some_and(|transaction| transaction.parts.is_empty()) {
             // All partitions of this transaction have left, so there is nothing to retry or to settle.
@@ -378,43 +373,50 @@ impl WriterState {
             self.phase = WriterPhase::Idle;
         }
 
-        // A transaction in doubt must stay exactly as it was sent.
-        if self.phase != WriterPhase::SettleBackingOff {
-            self.retry_provisional_rejections();
-            self.apply_size_limit();
+        if self.phase == WriterPhase::SettleBackingOff {
+            self.resume_settling(effects);
+        } else {
+            self.run_next(effects);
         }
+    }
+
+    /// Tries again to settle the transaction at the front of the queue. Unlike [`Self::run_next`], this must
+    /// not change the transaction, because the stored offsets are compared with what was sent.
+    fn resume_settling(&mut self, effects: &mut Vec<WriterEffect>) {
+        let Some(transaction) = self.queue.front() else {
+            self.phase = WriterPhase::Idle;
+            return;
+        };
+
+        self.phase = WriterPhase::Settling;
+        effects.push(WriterEffect::Settle { steps: transaction.steps() });
+    }
+
+    /// Runs the transaction at the front of the queue, or becomes idle if there is none.
+    fn run_next(&mut self, effects: &mut Vec<WriterEffect>) {
+        self.retry_provisional_rejections();
+        self.split_if_too_large();
 
         let Some(transaction) = self.queue.front() else {
             self.phase = WriterPhase::Idle;
             return;
         };
 
-        let steps = transaction.parts.iter().map(ClaimedPart::step).collect();
-        if self.phase == WriterPhase::SettleBackingOff {
-            self.phase = WriterPhase::Settling;
-            effects.push(WriterEffect::Settle { steps });
-        } else {
-            self.phase = WriterPhase::Running;
-            let parts = transaction.parts.iter().map(|claimed| claimed.part.clone()).collect();
-            effects.push(WriterEffect::Run {
-                parts,
-                steps,
-                has_reopened_sink: transaction.has_reopened_sink,
-            });
-        }
+        self.phase = WriterPhase::Running;
+        let steps = transaction.steps();
+        let parts = transaction.parts.iter().map(|claimed| claimed.part.clone()).collect();
+        effects.push(WriterEffect::Run { parts, steps, has_reopened_sink: transaction.has_reopened_sink });
     }
 
     /// Cuts the next transaction down to the number of records that `self.size` allows, and queues the rest.
-    /// That number also depends on the measured write times, whereas [`Self::size_limit`] is only the ceiling
-    /// that failures have set.
-    fn apply_size_limit(&mut self) {
+    fn split_if_too_large(&mut self) {
         let Some(mut transaction) = self.queue.pop_front() else { return };
-        let limit = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));
-        let rest = transaction.split_off(limit);
+        let allowed_records = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));
+        let rest = transaction.split_off(allowed_records);
 
-        if rest.is_some() && self.size_limit().is_some() {
-            // Larger transactions have failed before, so one timeout is enough to halve this one.
-            transaction.timeouts = transaction.timeouts.max(TIMEOUTS_BEFORE_SPLIT - 1);
+        let have_larger_ones_failed = self.size_ceiling().is_some();
+        if rest.is_some() && have_larger_ones_failed {
+            transaction.split_at_next_timeout();
         }
 
         self.requeue(transaction, rest);

@@ -36,7 +36,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             return Ok(true);
         }
 
-        let (is_new, topics) = (sink.number == self.next_sink_number, self.topics());
+        let (is_new, topics) = (sink.number == self.next_sink_number, self.batch_topics());
         // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
 

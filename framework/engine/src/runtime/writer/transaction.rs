@@ -36,7 +36,8 @@ pub enum TransactionOutcome {
     /// It was rolled back because some offset rows have another owner or an unexpected offset. Holds whether
     /// each row matched.
     NotMine(Vec<bool>),
-    /// It was rolled back because other transactions have locked these offset rows.
+    /// It was rolled back because other transactions have locked these offset rows. The list is empty if the
+    /// locks were gone before they could be identified.
     Contended(Vec<TopicPartition>),
     /// It was rolled back because one of the event ids is already stored.
     DuplicateId,
@@ -325,8 +326,10 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     /// Decides how the transaction ends after the sink has returned a failure.
     fn abort_for_failed_write(&self, failure: Failure) -> Abort {
+        // If a query of custom code finds no row, that counts as a violated foreign key.
         let failure = if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
-        let rolled_back = |failure| TransactionOutcome::RolledBack(self.with_phase("write", failure));
+        let rolled_back =
+            |failure| TransactionOutcome::RolledBack(self.redact_and_add_phase("write", failure));
 
         if is_cancelled(&failure) {
             return Abort::AbandonSession(rolled_back(failure));
@@ -381,7 +384,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if failure.class == Class::Fatal && !failure.has_cause(FailureCause::StrayCommit) {
             failure = failure.with_source(FailureCause::UnsafeToRestart);
         }
-        Err(Abort::RollBackAndClose(TransactionOutcome::RolledBack(self.with_phase("guard", failure))))
+        Err(Abort::RollBackAndClose(TransactionOutcome::RolledBack(
+            self.redact_and_add_phase("guard", failure),
+        )))
     }
 
     /// Checks that every record that was read is accounted for, and returns the counts.
@@ -430,7 +435,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 TransactionOutcome::NotMine(matched)
             }
             Some(CommitRefusal::Bad(records)) => TransactionOutcome::Bad(records.clone()),
-            _ => TransactionOutcome::RolledBack(self.with_phase("COMMIT", failure)),
+            _ => TransactionOutcome::RolledBack(self.redact_and_add_phase("COMMIT", failure)),
         }
     }
 
@@ -438,7 +443,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     ///
     /// If the store suspects that a record has caused the failure, the writer will now search for that
     /// record. The server's text is then removed from the message, because it may quote the record.
-    fn with_phase(&self, phase: &str, failure: Failure) -> Failure {
+    fn redact_and_add_phase(&self, phase: &str, failure: Failure) -> Failure {
         let failure = failure.caused_by_writing();
         match failure.class {
             Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::kind_on(&self.store))),

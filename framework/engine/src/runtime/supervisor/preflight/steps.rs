@@ -3,13 +3,11 @@
 use super::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
 use super::expired_history::expired_history;
 use super::filled_targets::claimed_from_the_past;
-use super::matches::{MatchedTopic, WritableTopics};
+use super::matches::WritableTopics;
 use super::other_groups::refuse_other_groups;
 use super::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
-use super::takeover::InheritedTables;
 use super::*;
 use crate::clients::kafka::TransactionContents;
-use crate::model::inbox::SeenIds;
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::handover::{TakeoverOffsets, note_mirrored, was_mirrored};
 use crate::runtime::supervisor::starts;
@@ -21,21 +19,8 @@ pub(super) struct ClusterFacts {
     pub(super) id: String,
     /// The topics that the configuration names.
     pub(super) named: ExistingTopics,
-    /// The topics that only a pattern matches.
-    pub(super) matched: Vec<MatchedTopic>,
-}
-
-/// The existing topics of a sink, after those that cannot be written have been left out.
-pub(super) struct SelectedTopics {
-    /// The topics to read, with their partition counts.
-    pub(super) partitions: BTreeMap<Arc<str>, i32>,
-    /// Those of them that only a pattern matches.
-    pub(super) matched: Vec<MatchedTopic>,
-    /// The matched topics that are not read, each with the reason.
-    pub(super) left_out: BTreeMap<Arc<str>, String>,
-    /// The topics to read and those left out. Another consumer group can move on in either kind, so the
-    /// handover watches both.
-    pub(super) watched: BTreeMap<Arc<str>, i32>,
+    /// The topics that only a pattern matches, whether or not they can be written.
+    pub(super) candidates: Vec<MatchedTopic>,
 }
 
 /// The inputs that the steps share.
@@ -51,7 +36,7 @@ pub(super) struct StartupChecks<'c, S> {
 }
 
 impl<S: Store> StartupChecks<'_, S> {
-    fn is_real_start(&self) -> bool {
+    pub(super) fn is_real_start(&self) -> bool {
         self.live.is_some()
     }
 
@@ -61,9 +46,9 @@ impl<S: Store> StartupChecks<'_, S> {
 
         let id = self.check_brokers().await?;
         let named = retry.kafka(|| existing_topics(monitor, selection.names())).await?;
-        let matched =
+        let candidates =
             retry.kafka(|| async { monitor.matching(selection).await.map_err(starts::from_kafka) }).await?;
-        Ok(ClusterFacts { id, named, matched })
+        Ok(ClusterFacts { id, named, candidates })
     }
 
     /// Checks that the brokers answer and support what the sink needs, and returns the cluster id.
@@ -145,10 +130,10 @@ impl<S: Store> StartupChecks<'_, S> {
             .await?;
 
         let WritableTopics { opened, matching: mut matched, left_out } = writable;
-        let watched = named.clone().into_iter().chain(matched.iter().cloned()).collect();
+        let with_left_out = named.clone().into_iter().chain(matched.iter().cloned()).collect();
         matched.retain(|(topic, _)| !left_out.contains_key(topic));
         let partitions = named.clone().into_iter().chain(matched.iter().cloned()).collect();
-        Ok((opened, SelectedTopics { partitions, matched, left_out, watched }))
+        Ok((opened, SelectedTopics { partitions, matched, left_out, with_left_out }))
     }
 
     /// Leaves out the matched topics that may be copies from another cluster. Refuses the start if the

@@ -37,7 +37,7 @@ impl<S: Store> Supervisor<S> {
         match effect {
             PartitionEffect::Claim { place, claim, attempts } => self.claims.push(place, claim, attempts),
             PartitionEffect::HandOver { writer, place, claim, fence, start, is_isolated } => {
-                let waited = self.foreign_key_waits.waited(&place, Instant::now());
+                let foreign_key_waited_until = self.foreign_key_waits.waited(&place, Instant::now());
                 let dead_letter_until = self.claims.dead_letter_ranges().end(&place);
                 let hand_over = WriterInstruction::HandOver {
                     place,
@@ -45,7 +45,7 @@ impl<S: Store> Supervisor<S> {
                     fence,
                     start: start.offset,
                     is_isolated,
-                    waited,
+                    foreign_key_waited_until,
                     dead_letter_until,
                 };
                 self.threads.instruct(writer, hand_over);

@@ -78,10 +78,10 @@ impl<S: Store> Session<S> {
             SessionInputs::<S, K> { settings: initial_settings, store, target_config, live, checked };
 
         let (kafka_sender, kafka) = unbounded_channel();
-        let (writer_sender, writers) = unbounded_channel();
+        let (writer_sender, writer_messages) = unbounded_channel();
         let (claim_sender, claims) = unbounded_channel();
         let (task_sender, observations) = unbounded_channel();
-        let channels = SupervisorChannels { kafka, writers, claims, observations };
+        let channels = SupervisorChannels { kafka, writers: writer_messages, claims, observations };
 
         // Start the Kafka client.
         let topics = checked.subscription.topics();
@@ -200,13 +200,11 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         if let Some(limit) = store.batch_records_max() {
             batch.rows = batch.rows.min(limit.max(1));
         }
-        // A writer stops reading ahead when its waiting batches take a third of its memory for payloads.
-        let read_ahead_bytes = settings.payload_share();
 
         WriterSettings {
             batch,
             batch_interval: settings.options.batch_interval,
-            ahead: read_ahead_bytes,
+            read_ahead_bytes: settings.payload_share(),
             share: share.cloned(),
             call_max: settings.call_max(),
             timeout: settings.timeout,

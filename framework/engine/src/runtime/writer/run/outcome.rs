@@ -142,8 +142,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             return WriterEvent::Bad { records };
         }
 
-        // These records were rejected while they were written, so an earlier record may be the cause. A
-        // custom sink that names only one record may not have looked at the later ones.
+        // `Rejected` is provisional, unlike `Bad`, because an earlier record of the transaction may be the
+        // cause. A custom sink that names only one record may not have looked at the later ones.
         let may_have_more = !K::is_built_in_on(&self.store) && records.len() == 1;
         WriterEvent::Rejected { records, may_have_more }
     }
@@ -185,7 +185,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Counts a conflict, and returns the event for a silent retry. Returns `None` for any other failure, and
-    /// once there have been too many conflicts in a row.
+    /// once there have been too many conflicts in a row. The two kinds share a counter, because none of our
+    /// stores reports both.
     fn event_for_routine_conflict(&mut self, failure: &Failure) -> Option<WriterEvent> {
         // The store has refused the COMMIT because of a conflict.
         if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {

@@ -59,7 +59,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Logs when a size limit outlasts its batch, and when it is lifted.
     pub(super) fn log_size_limit(&mut self) {
-        let limit = self.state.size_limit();
+        let limit = self.state.size_ceiling();
         if !self.state.is_idle() || limit.is_some() == self.has_logged_size_limit {
             return;
         }

@@ -61,7 +61,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     let buffered_counts = BufferedCounts::default();
     let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
-    let ahead = settings.ahead;
+    let read_ahead_bytes = settings.read_ahead_bytes;
 
     let mut state = WriterState::new(settings.policy).with_bad_records_max(settings.bad_records_max);
     state.size = sizing::initial_size(K::is_built_in_on(&store));
@@ -77,7 +77,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         settings,
         to_supervisor,
         runtime,
-        backlog: BatchBacklog::new(ahead),
+        backlog: BatchBacklog::new(read_ahead_bytes),
         starting_batch: None,
         attempt_task: None,
         examination_task: None,

@@ -11,8 +11,7 @@ impl WriterState {
         if transaction.parts.is_empty() {
             return self.start_next(effects);
         }
-        effects
-            .push(WriterEffect::Settle { steps: transaction.parts.iter().map(ClaimedPart::step).collect() });
+        effects.push(WriterEffect::Settle { steps: transaction.steps() });
         self.queue.push_front(transaction);
         self.phase = WriterPhase::Settling;
     }

@@ -15,6 +15,26 @@ use crate::model::error::BadRecord;
 /// The partition and the offset of a record.
 pub(super) type RecordPosition = (TopicPartition, i64);
 
+/// The provisional verdicts of the current batch.
+///
+/// For example, a record of partition 2 is rejected because an uncommitted record of partition 1 has the same
+/// key. If partition 1 is then released, the rejected record must be tried again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct ProvisionalRejections {
+    /// The rejected records.
+    positions: BTreeSet<RecordPosition>,
+    /// The lowest partition whose uncommitted records were dropped since the last transaction began.
+    /// Partitions are written in sorted order, so only the verdicts of later partitions can depend on them.
+    first_dropped_partition: Option<TopicPartition>,
+}
+
+impl ProvisionalRejections {
+    /// Forgets the verdicts of the previous batch.
+    pub(super) fn begin_batch(&mut self) {
+        self.positions.clear();
+    }
+}
+
 fn position(bad: &BadRecord) -> RecordPosition {
     (bad.place.clone(), bad.offset)
 }
@@ -52,7 +72,7 @@ impl WriterState {
 
         self.retract_after_first(&mut transaction, &records);
         records.retain(|bad| transaction.part_with(bad).is_some());
-        self.provisional_rejections.extend(records.iter().map(position));
+        self.provisional_rejections.positions.extend(records.iter().map(position));
         self.decide_all(transaction, records, effects);
     }
 
@@ -65,7 +85,9 @@ impl WriterState {
     ) {
         let in_transaction = records.iter().filter(|bad| transaction.part_with(bad).is_some());
         let Some(first) = in_transaction.map(position).min() else { return };
-        if let Some(at) = self.provisional_rejections.range(&first..).find(|at| **at > first).cloned() {
+        if let Some(at) =
+            self.provisional_rejections.positions.range(&first..).find(|at| **at > first).cloned()
+        {
             self.postpone_from(transaction, &at);
         }
         self.retract_after(&first.0, first.1);
@@ -73,7 +95,7 @@ impl WriterState {
 
     /// Retracts the provisional verdicts of the queued records that follow this position.
     pub(super) fn retract_after(&mut self, place: &TopicPartition, offset: i64) {
-        let retracted = self.provisional_rejections.split_off(&(place.clone(), offset));
+        let retracted = self.provisional_rejections.positions.split_off(&(place.clone(), offset));
         for claimed in self.queue.iter_mut().flat_map(|transaction| &mut transaction.parts) {
             let (place, Interval { from, to }) = (claimed.place().clone(), claimed.part.interval());
             for (_, offset) in retracted.range((place.clone(), from)..(place, to)) {
@@ -85,16 +107,15 @@ impl WriterState {
     /// Notes that uncommitted records of a partition are dropped. The verdicts that may depend on them are
     /// retracted before the next transaction, when all parts are back in the queue.
     pub(super) fn note_dropped_records(&mut self, place: &TopicPartition) {
-        if !self.provisional_rejections.is_empty()
-            && self.first_dropped_partition.as_ref().is_none_or(|first| place < first)
-        {
-            self.first_dropped_partition = Some(place.clone());
+        let ProvisionalRejections { positions, first_dropped_partition } = &mut self.provisional_rejections;
+        if !positions.is_empty() && first_dropped_partition.as_ref().is_none_or(|first| place < first) {
+            *first_dropped_partition = Some(place.clone());
         }
     }
 
     /// Retracts the verdicts that may depend on dropped records, so that their records are written again.
     pub(super) fn retry_provisional_rejections(&mut self) {
-        if let Some(place) = self.first_dropped_partition.take() {
+        if let Some(place) = self.provisional_rejections.first_dropped_partition.take() {
             self.retract_after(&place, i64::MAX);
         }
     }

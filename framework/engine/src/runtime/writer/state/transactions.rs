@@ -60,6 +60,16 @@ impl PendingTransaction {
         self.parts.iter().map(|claimed| claimed.part.read()).sum()
     }
 
+    /// Returns how it moves the offset of each of its partitions.
+    pub(super) fn steps(&self) -> Vec<Step> {
+        self.parts.iter().map(ClaimedPart::step).collect()
+    }
+
+    /// Makes one more timeout enough to halve it, by counting the others as if they had occurred.
+    pub(super) fn split_at_next_timeout(&mut self) {
+        self.timeouts = self.timeouts.max(TIMEOUTS_BEFORE_SPLIT - 1);
+    }
+
     /// Keeps the first `records` records, which must be at least one, and returns the rest if there is any.
     pub(super) fn split_off(&mut self, records: usize) -> Option<Self> {
         let mut room = records;

@@ -91,7 +91,7 @@ fn write_with_failing_records(
         run.iter().any(|record| failing.contains(record))
     });
     assert!(writer.is_idle());
-    assert_eq!(writer.size_limit(), None, "a failing record must not reduce the batch size");
+    assert_eq!(writer.size_ceiling(), None, "a failing record must not reduce the batch size");
 
     result
 }
@@ -104,7 +104,7 @@ fn single_error_retries_the_transaction_on_a_new_connection() {
     assert_eq!(effects, [WriterEffect::Reconnect, WriterEffect::BackOff { attempts: 1 }]);
     assert_eq!(transactions_started(&writer.step(WriterEvent::BackedOff)), [[(0, 0, 8)]]);
     assert_eq!(stored_offsets(&writer.step(WriterEvent::Committed)), [(0, 8)]);
-    assert_eq!(writer.size_limit(), None);
+    assert_eq!(writer.size_ceiling(), None);
 }
 
 #[test]
@@ -252,7 +252,7 @@ fn reduced_batch_size_is_kept_and_grows_back_slowly() {
         for _ in 0..100 {
             next(&mut writer, usize::MAX);
         }
-        assert_eq!((writer.size_limit(), next(&mut writer, usize::MAX).committed), (None, vec![400]));
+        assert_eq!((writer.size_ceiling(), next(&mut writer, usize::MAX).committed), (None, vec![400]));
     }
 }
 
