@@ -55,8 +55,8 @@ const COLUMNS: &str = r"
      CROSS JOIN LATERAL (SELECT COALESCE(d.adbin, own.typdefaultbin)) AS e (tree)
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped";
 
-/// A query for the check constraints, and for whatever else can reject a row. A check that refers to the whole
-/// row cannot be evaluated on another table.
+/// A query for the check constraints, and for whatever else can reject a row. A check that refers to the
+/// whole row cannot be evaluated on another table.
 const RULES: &str = r"
     SELECT (SELECT count(*) FROM pg_catalog.pg_index i WHERE i.indrelid = $1 AND i.indisunique) AS indexes,
            ARRAY(SELECT '(' || pg_get_expr(k.conbin, k.conrelid) || ')'
@@ -68,7 +68,8 @@ const RULES: &str = r"
                OR EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND @is_user_trigger)
                OR EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = $1) AS has_others";
 
-/// A query for the rules of a table, and for the triggers that may write it. The latter come with their bodies.
+/// A query for the rules of a table, and for the triggers that may write it. The latter come with their
+/// bodies.
 const WRITERS: &str = r"
     SELECT r.rulename::text, NULL::text FROM pg_catalog.pg_rewrite r
      WHERE r.ev_class = $1 AND r.ev_type <> '1' AND r.ev_enabled::text IN ('A', $2)

@@ -2,24 +2,21 @@
 //!
 //! A batch is decoded first, and its handlers are then called inside the writer's transaction.
 //!
-//! A handler *rejects* a record by returning an error that makes it a bad record. It can also ask for a
-//! *limited retry*, with `retry_for`, which becomes a rejection when its time is up.
-//!
-//! On Postgres, we see only the errors that a handler returns. A failed call can therefore hide a conflict or
-//! a stray commit, and `write` looks for them by *repeating* calls. `restart_without_conflicts` first rolls
-//! back the rows and the advanced offsets. It then begins a transaction that cannot commit, at READ COMMITTED
-//! and without a lock timeout. After a repetition, `write` always returns an error.
+//! If a call fails, the transaction is always rolled back. On Postgres, the call may be repeated first, to
+//! find out what has really happened. See [`repetition`].
 //!
 //! Invariant: handlers see the records in the order of the batch, on which the writer's rules for rejected
 //! records rely.
 
+mod repetition;
+
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::{self, AfterCommit};
-use oncesink_engine::{Batch, Class, Encoded, Failure, Isolation, Part, Record, Sink, SinkError, Written};
+use oncesink_engine::{Batch, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
 use super::call::TopicHandler;
@@ -27,13 +24,8 @@ use super::context;
 use super::database::HandlerDatabase;
 use super::route::Inputs;
 
-/// The kind of the sink, and its default target. Both are stored.
+/// The kind of the sink, and its default target. It must not change, because the offset rows store it.
 pub(super) const KIND: &str = "handler";
-
-/// The time that a repetition may wait for locks. Postgres reports a deadlock after one second, and the
-/// handler could hide that error again, so this is shorter.
-const REPETITION_LOCK_WAIT: Duration = Duration::from_millis(750);
-const SERIALIZATION_FAILURE: &str = "40001";
 
 /// The handlers of a consumer. The sink is its own configuration.
 pub struct HandlerSink<D: HandlerDatabase> {
@@ -113,125 +105,6 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 
         context::run_calls(outbox, calls).await
     }
-
-    /// Fails if a call has ended the transaction and has then returned success. This runs after a failed call
-    /// has found the transaction ended. `took` is the time that the calls took.
-    ///
-    /// For example, call 1 sends ROLLBACK and succeeds. Postgres then commits each statement of call 2 by
-    /// itself, without the offsets. If call 3 fails, a retry would write those rows twice. But a retry is
-    /// allowed if it was call 3 that sent the ROLLBACK. To tell these cases apart, the calls are repeated,
-    /// and the transaction is checked after each one.
-    async fn ensure_no_stray_commit(
-        &self,
-        tx: &mut D::Tx,
-        batch: &Batch,
-        took: Duration,
-    ) -> Result<(), SinkError> {
-        // Only Postgres gets here, and it always restarts, so the returned flag is not needed.
-        D::restart_without_conflicts(tx, repetition_time_limit(took)).await?;
-
-        match self.call_handlers(tx, batch, self.decode(batch)?).await {
-            // A stray commit ends the session, and the writer stops the partitions for it. Any other failure
-            // that ends the session, such as a cancelled call, is returned as well.
-            Err(SinkError::Failed(failure)) if !failure.session_alive => Err(failure.into()),
-            _ => Ok(()),
-        }
-    }
-
-    /// Returns the error to report for a rejection or a limited retry.
-    ///
-    /// A handler may turn every error into a rejection, as with `.map_err(|_| reject("invalid"))`. A deadlock
-    /// would then make a good record a dead letter. The call is therefore repeated where no conflict can
-    /// occur, and the result of the repetition counts.
-    async fn confirm_rejection(
-        &self,
-        tx: &mut D::Tx,
-        batch: &Batch,
-        rejection: SinkError,
-        took: Duration,
-    ) -> SinkError {
-        let Some(first) = batch.records().next() else { return rejection };
-        let to_repeat = match RejectedRecords::of(&rejection, &first) {
-            RejectedRecords::Several => batch,
-            RejectedRecords::First => &custom_sink::first_record_alone(batch),
-            RejectedRecords::Later => return rejection,
-        };
-
-        let time_limit = repetition_time_limit(took);
-        let can_hide_conflicts = match D::restart_without_conflicts(tx, time_limit).await {
-            Ok(has_restarted) => has_restarted,
-            Err(failure) => return failure.into(),
-        };
-        if !can_hide_conflicts {
-            return rejection;
-        }
-
-        let repetition = async { self.call_handlers(tx, to_repeat, self.decode(to_repeat)?).await };
-        match tokio::time::timeout(time_limit, repetition).await {
-            Ok(Err(repeated_error)) => repeated_error,
-            Ok(Ok(_)) => hidden_conflict().into(),
-            Err(_elapsed) => unconfirmed_rejection(to_repeat, &first).into(),
-        }
-    }
-}
-
-/// Which records of a batch a rejection concerns. That decides which calls are repeated to confirm it.
-enum RejectedRecords {
-    /// Only a batch handler rejects several records at once, and it needs the whole batch to do so again.
-    Several,
-    /// The first record depends on no other record of the batch, so it is repeated alone.
-    First,
-    /// Nothing is repeated yet. The writer first commits the earlier records. The rejected one is then the
-    /// first of the next transaction, and is confirmed there. This also covers an error that names no record.
-    Later,
-}
-
-impl RejectedRecords {
-    fn of(rejection: &SinkError, first: &Record<'_>) -> Self {
-        match rejection {
-            SinkError::Bad(records) if records.len() > 1 => Self::Several,
-            _ if names_record(rejection, first) => Self::First,
-            _ => Self::Later,
-        }
-    }
-}
-
-/// Returns how long it may take to repeat calls that took `took` the first time.
-fn repetition_time_limit(took: Duration) -> Duration {
-    2 * took + REPETITION_LOCK_WAIT
-}
-
-fn is_rejection_or_limited_retry(error: &SinkError) -> bool {
-    custom_sink::is_rejection(error) || custom_sink::record_with_retry_limit(error).is_some()
-}
-
-/// Returns whether a rejection or a limited retry names this record.
-fn names_record(error: &SinkError, record: &Record<'_>) -> bool {
-    let place = record.topic_partition();
-    let offset = record.offset();
-
-    match error {
-        SinkError::Bad(records) => records.iter().any(|bad| bad.place == *place && bad.offset == offset),
-        _ => custom_sink::record_with_retry_limit(error) == Some((place.clone(), offset)),
-    }
-}
-
-/// Returns the failure for a rejection that did not recur. The writer retries it like any other conflict.
-fn hidden_conflict() -> Failure {
-    let conflict =
-        Failure::new(Class::Transient, "the handler rejected a record because of a concurrent transaction");
-    Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
-}
-
-/// Returns the failure for a repetition that has run out of time. The connection is closed, because a
-/// statement may still be running, and the record is tried again later.
-fn unconfirmed_rejection(repeated: &Batch, first: &Record<'_>) -> Failure {
-    let failure = custom_sink::cancelled(
-        "the handler's rejection could not be confirmed, probably because another transaction holds a lock",
-    );
-
-    // If the failure names its record, the writer need not search for it.
-    if repeated.len() == 1 { custom_sink::at_record(failure, first) } else { failure }
 }
 
 #[async_trait]
@@ -279,23 +152,12 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
         }
 
         let began = Instant::now();
-        let called = self.call_handlers(tx, batch, decoded).await;
-        let took = began.elapsed();
-
-        // Only a failed call raises this suspicion. If there was no stray commit, its error is handled below.
-        if D::may_have_ended_transaction(tx) {
-            self.ensure_no_stray_commit(tx, batch, took).await?;
-        }
-
-        match called {
+        match self.call_handlers(tx, batch, decoded).await {
             Ok(after_commit) => {
                 batch.replace_after_commit(after_commit);
                 Ok(Written::records(batch.len()))
             }
-            Err(error) if is_rejection_or_limited_retry(&error) => {
-                Err(self.confirm_rejection(tx, batch, error, took).await)
-            }
-            Err(error) => Err(error),
+            Err(error) => Err(self.examine_failed_call(tx, batch, error, began.elapsed()).await),
         }
     }
 }

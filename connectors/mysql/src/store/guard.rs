@@ -6,8 +6,8 @@
 //! moves the offsets and removes the marks in the round trip of its own COMMIT. Any other commit stores the
 //! stop, even if the process dies at once.
 //!
-//! A savepoint shows whether the transaction has ended, and the server's counters show how. Statements after a
-//! rollback are not stored without a commit, because `autocommit` is off.
+//! A savepoint shows whether the transaction has ended, and the server's counters show how. Statements after
+//! a rollback are not stored without a commit, because `autocommit` is off.
 //!
 //! Invariant: the savepoint is released before the offsets move, so they never move in another transaction.
 
@@ -22,7 +22,7 @@ use oncesink_engine::{Class, CommitFailure, Failure, SinkError, TopicPartition};
 use super::advance::{OffsetRows, for_each_partition, partitions};
 use super::classify;
 use super::names::literal;
-use super::sql::is_recoverable;
+use super::sql::is_conflict_or_outage;
 use crate::error_numbers::{ER_LOCK_DEADLOCK, ER_SP_DOES_NOT_EXIST};
 
 /// The name is constant, because each name would get a digest in the server's statement statistics.
@@ -104,8 +104,8 @@ impl Guard {
         self.has_mark.get_or_insert_with(|| format!("EXISTS ({})", rows.held_query(topic, first)));
     }
 
-    /// Fails if a call that has returned this error has lost its transaction. Its verdict then does not count,
-    /// because it may rest on a hidden deadlock.
+    /// Fails if a call that has returned this error has lost its transaction. Its verdict then does not
+    /// count, because it may rest on a hidden deadlock.
     pub(super) async fn check_failed_call(
         &self,
         db: &mut dyn GuardedConnection,
@@ -194,7 +194,7 @@ fn marked(reason: &str) -> String {
 
 /// Returns whether a call has returned a conflict or an outage.
 pub(super) fn is_retried(error: &SinkError) -> bool {
-    matches!(error, SinkError::Failed(failure) if !is_recoverable(failure))
+    matches!(error, SinkError::Failed(failure) if is_conflict_or_outage(failure))
 }
 
 /// Returns a failure that is retried like a deadlock.

@@ -6,8 +6,8 @@
 //!
 //! All SQL must work on both MySQL 8 and MariaDB 10.11.
 //!
-//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
-//! connection. If the server keeps running the statement, another session terminates it.
+//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes
+//! its connection. If the server keeps running the statement, another session terminates it.
 
 // The configuration.
 mod config;

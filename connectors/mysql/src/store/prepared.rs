@@ -1,7 +1,7 @@
 //! Finds the XA transactions of earlier builds that a crash of the server has left prepared.
 //!
-//! Such a transaction keeps its offset rows locked until an administrator ends it. Its name does not say which
-//! rows these are, so we look for uncommitted changes whose session is gone.
+//! Such a transaction keeps its offset rows locked until an administrator ends it. Its name does not say
+//! which rows these are, so we look for uncommitted changes whose session is gone.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

@@ -23,7 +23,7 @@ use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
 pub(super) use self::counters::Counters;
-pub(super) use self::savepoints::is_recoverable;
+pub(super) use self::savepoints::is_conflict_or_outage;
 use self::savepoints::{SavepointStatement, Savepoints};
 use super::ignored;
 use super::script::{self, Command, Replies};
@@ -59,7 +59,8 @@ impl StatementTracker {
     fn note(&mut self, error: &sqlx::Error) {
         self.open = false;
         let failure = super::classify::classify_borrowed(error);
-        if self.failed.as_ref().is_none_or(|first| is_recoverable(first) && !is_recoverable(&failure)) {
+        let outweighs = |first: &Failure| is_conflict_or_outage(&failure) && !is_conflict_or_outage(first);
+        if self.failed.as_ref().is_none_or(outweighs) {
             self.failed = Some(failure);
         }
     }
@@ -145,7 +146,7 @@ impl SqlExecutor {
     }
 
     /// Returns a failure if the connector ignored an error or left a result unread.
-    pub(super) async fn unhandled_failure(&mut self) -> Option<Failure> {
+    pub(super) async fn unrecovered_error_or_unread_result(&mut self) -> Option<Failure> {
         if let Some(failure) = self.unrecovered_error().await {
             let message = failure.to_string();
             let mut ignored = Failure::fatal(format!(

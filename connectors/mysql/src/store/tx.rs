@@ -7,18 +7,18 @@
 //! keeps it open after most errors. Its [`Protection`] detects both. There are two kinds of error to find:
 //! - An *unrecovered* error has reached us, and no savepoint has undone it. [`SqlExecutor`] records it, even
 //!   if the sink ignores it.
-//! - A *hidden* error was caught by a procedure or a trigger. Only the server's [`Counters`] show it.
+//! - A *hidden* error was caught by a procedure or a trigger. It shows only in the session's [`Counters`],
+//!   which count the statements that the server has rolled back.
 //!
 //! Invariant: COMMIT is sent once, only by [`commit`], and never after an unrecovered error.
 
+mod probe;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
-use async_trait::async_trait;
 use oncesink_engine::internal::FailureCause;
-use oncesink_engine::internal::custom_sink::TransactionProbe;
-use oncesink_engine::{Class, CommitFailure, Failure, Isolation, SinkError, Statements, TopicPartition};
+use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
@@ -28,12 +28,9 @@ use super::guard::{Guard, SAVEPOINT_NAME, commit_failure, hidden_error};
 use super::script::{Command, Replies};
 use super::server::ServerInfo;
 use super::session::{Session, SessionId};
-use super::sql::{Counters, SqlExecutor, is_recoverable};
+use super::sql::{Counters, SqlExecutor};
 use super::{Timeouts, classify, session_settings};
-use crate::error_numbers::{
-    ER_COLUMNACCESS_DENIED_ERROR, ER_DBACCESS_DENIED_ERROR, ER_PROCACCESS_DENIED_ERROR, ER_SP_DOES_NOT_EXIST,
-    ER_TABLEACCESS_DENIED_ERROR, ER_WARNING_NOT_COMPLETE_ROLLBACK,
-};
+use crate::error_numbers::{ER_SP_DOES_NOT_EXIST, ER_WARNING_NOT_COMPLETE_ROLLBACK};
 
 /// How a transaction is protected from its own statements. Each level includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -183,86 +180,22 @@ fn begin_failed(error: sqlx::Error) -> Failure {
     Failure::from(error).context("begin")
 }
 
-/// Rolls back to the savepoint of [`begin`]. Returns false if that fails, as it does once the transaction has
-/// ended.
-async fn try_rollback_to_savepoint(tx: &mut Tx) -> bool {
-    tx.connection().execute(&*format!("ROLLBACK TO SAVEPOINT {SAVEPOINT_NAME}")).await.is_ok()
-}
-
-// The engine calls these methods after each call of a handler or a custom sink, to decide whether a record is
-// to blame for a failure.
-#[async_trait]
-impl TransactionProbe for Tx {
-    /// Returns the unrecovered error, unless a record could be blamed for it wrongly. This may roll back the
-    /// work of the transaction, which cannot commit after such an error anyway.
-    async fn unrecovered_error(&mut self) -> Option<Failure> {
-        let failure = self.sql.unrecovered_error().await?;
-
-        let is_conflict_or_outage = !is_recoverable(&failure);
-        if is_conflict_or_outage || self.protection != Protection::Savepoint {
-            return Some(failure);
-        }
-
-        // A custom sink has declared `Statements::Known`, but may still have run DDL, which commits before it
-        // fails. No record is to blame then. The error stays recorded, so the check before COMMIT fails.
-        let is_still_open = try_rollback_to_savepoint(self).await;
-        is_still_open.then_some(failure)
-    }
-
-    /// Fails if code that could commit has returned an error after its transaction had ended.
-    async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
-        let Some(error) = error else { return Ok(()) };
-        if self.protection != Protection::Marks {
-            return Ok(());
-        }
-
-        // The check would have to wait for a statement that the code has left running. That is worthwhile
-        // only if the code has rejected a record, because the offset could then move past that record.
-        let rejects_no_record =
-            matches!(error, SinkError::Failed(failure) if failure.class != Class::BadRecord);
-        if self.sql.is_busy() && rejects_no_record {
-            return Ok(());
-        }
-
-        self.guard.check_failed_call(&mut self.sql, error).await
-    }
-
-    /// Returns whether the statement itself has caused this error, through its values, its names or a missing
-    /// privilege, as opposed to a conflict or an outage.
-    fn is_of_statement(&self, recorded: &Failure) -> bool {
-        // A wrong name can also show as a denial, because that is how the server reports an unknown database
-        // to an ordinary account.
-        let is_denied = [
-            ER_DBACCESS_DENIED_ERROR,
-            ER_TABLEACCESS_DENIED_ERROR,
-            ER_COLUMNACCESS_DENIED_ERROR,
-            ER_PROCACCESS_DENIED_ERROR,
-        ]
-        .into_iter()
-        .any(|number| recorded.has_cause(FailureCause::ErrorNumber(number)));
-        is_denied || matches!(recorded.class, Class::BadRecord | Class::StaleCatalog)
-    }
-
-    async fn is_disconnected(&mut self) -> bool {
-        let answer = self.connection().execute("DO 1").await.map_err(Failure::from);
-        answer.is_err_and(|failure| failure.class != Class::Fatal && !failure.session_alive)
-    }
-}
-
 /// Fails after an unrecovered error or a result that was left unread. With foreign statements, it also fails
 /// after a hidden error. It is [`commit`] that checks that the transaction has not ended.
 pub(super) async fn check_before_commit(tx: &mut Tx) -> Result<(), Failure> {
     let has_foreign_statements = tx.protection != Protection::Savepoint;
 
-    if let Some(failure) = tx.sql.unhandled_failure().await {
+    if let Some(failure) = tx.sql.unrecovered_error_or_unread_result().await {
         if has_foreign_statements {
-            // A retry is safe even if the code has also committed, because the marks pause the partitions.
+            // The writer then searches for the record that causes the error, by writing again. That is safe:
+            // with `Counters` nothing can have committed, and with `Marks` a commit has paused the
+            // partitions.
             return Err(failure.with_source(FailureCause::IgnoredError));
         }
         return Err(failure);
     }
 
-    if has_foreign_statements && tx.sql.has_hidden_rollbacks().await? {
+    if has_foreign_statements && tx.sql.has_hidden_error().await? {
         // If the whole transaction has ended, report that instead.
         tx.guard.require_transaction(&mut tx.sql).await?;
         return Err(hidden_error());
@@ -278,8 +211,9 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
                          that way remains; compare the target with the stored offsets";
 
     if tx.protection != Protection::Savepoint {
-        // The guard releases the savepoint, removes any marks and commits. No statements need to follow.
-        tx.guard.commit(&mut tx.sql, "").await?;
+        // The guard releases the savepoint, removes any marks and commits.
+        let sql_after_commit = "";
+        tx.guard.commit(&mut tx.sql, sql_after_commit).await?;
         return Ok(tx.into_session());
     }
 

@@ -1,5 +1,5 @@
-//! Finds the policies and the privileges that our role lacks. The result does not depend on the mapping, because
-//! the mappings of a table share its description.
+//! Finds the policies and the privileges that our role lacks. The result does not depend on the mapping,
+//! because the mappings of a table share its description.
 
 use oncesink_sql::internal::replica::{SqlCommand, TableObject};
 
@@ -7,8 +7,8 @@ use super::Table;
 use crate::quote;
 use crate::store::Tx;
 
-/// Returns our role, and the commands of the policies that can let it access a row. A restrictive policy allows
-/// nothing by itself, and a policy without USING allows only new rows. The role 0 is PUBLIC.
+/// Returns our role, and the commands of the policies that can let it access a row. A restrictive policy
+/// allows nothing by itself, and a policy without USING allows only new rows. The role 0 is PUBLIC.
 const ALLOWED_COMMANDS: &str = "
     SELECT current_user::text, ARRAY(
         SELECT CASE WHEN p.polqual IS NULL THEN 'a' ELSE p.polcmd::text END

@@ -1,7 +1,7 @@
 //! Builds the statements for a whole run that look each row up by its key.
 //!
-//! Invariant: the lookup and the write are one statement, and an upsert locks the rows that it finds. A row that
-//! another transaction inserts or deletes meanwhile is therefore still written.
+//! Invariant: the lookup and the write are one statement, and an upsert locks the rows that it finds. A row
+//! that another transaction inserts or deletes meanwhile is therefore still written.
 
 use oncesink_sql::plan::{AcceptedValueKind, Mode, Table as _};
 
@@ -56,8 +56,8 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
     })
 }
 
-/// Returns an update of the rows that exist and an insert of the others. The inserts keep their order, but the
-/// updates do not. Returns `None` if the table could notice that.
+/// Returns an update of the rows that exist and an insert of the others. The inserts keep their order, but
+/// the updates do not. Returns `None` if the table could notice that.
 pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     const ROWS: &str = "\"oncesink rows\"";
     const EXISTS: &str = "\"oncesink exists\"";

@@ -71,7 +71,8 @@ impl Shape {
 #[derive(Debug)]
 pub(crate) struct RowCommands {
     pub(crate) first: String,
-    /// Whether the first command is a lookup that locks its row. `insert-ignore` lacks the privilege for that.
+    /// Whether the first command is a lookup that locks its row. `insert-ignore` lacks the privilege for
+    /// that.
     pub(crate) locks_row: bool,
     /// Whether the first command finds its row in a partitioned table, and so needs [`replanning`].
     pub(crate) finds_partition: bool,
@@ -125,7 +126,8 @@ impl RowStatements<'_> {
         }
     }
 
-    /// Has the effect of the server's own insert or upsert, but an existing row draws no number from a sequence.
+    /// Has the effect of the server's own insert or upsert, but an existing row draws no number from a
+    /// sequence.
     fn upsert(&self) -> RowCommands {
         let table_changes = self.step.table_changes;
         let sequences = lookup::sequences_to_spare(table_changes, &self.stored());
@@ -190,7 +192,8 @@ impl RowStatements<'_> {
         format!("INSERT INTO {into} VALUES ({}){conflict}", values.join(", "))
     }
 
-    /// Proposes the row with the stored values of the omitted columns, and undoes what the triggers have done.
+    /// Proposes the row with the stored values of the omitted columns, and undoes what the triggers have
+    /// done.
     fn trial(&self) -> String {
         let table_changes = self.step.table_changes;
         let table = &*table_changes.table;

@@ -7,8 +7,8 @@
 //! A session is *direct* if its connection keeps one server session, and *pooled* if it goes through a
 //! transaction pooler such as PgBouncer. The store switches to pooled mode when it detects a pooler.
 //!
-//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
-//! connection.
+//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes
+//! its connection.
 
 // The configuration.
 mod config;

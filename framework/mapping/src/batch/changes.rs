@@ -75,7 +75,7 @@ pub struct Changes {
     pub(crate) before: RowSelection,
     /// The rows of all sets. They are in the order of their keys if they are folded, and otherwise in the
     /// order of their records.
-    pub(crate) order: Vec<SequencedRow>,
+    pub(crate) all_rows: Vec<SequencedRow>,
     pub(crate) write_order: WriteOrder,
     /// Whether the records of a key were merged where that was possible.
     pub(crate) is_merged: bool,
@@ -137,7 +137,7 @@ impl Changes {
             deleted_keys: RowGroup::EMPTY,
             deletes: RowSelection::default(),
             before: RowSelection::default(),
-            order: Vec::new(),
+            all_rows: Vec::new(),
             truncate: None,
             merge: MergeRules::default(),
             has_one_row_per_record: false,
@@ -164,29 +164,38 @@ impl Changes {
             rows: (0..group.len()).collect(),
             sources: std::mem::take(&mut sources),
         });
-        Self { rows: rows.collect(), order, has_one_row_per_record: true, ..Self::empty(groups) }
+        Self { rows: rows.collect(), all_rows: order, has_one_row_per_record: true, ..Self::empty(groups) }
     }
 
-    /// Adds an encoded row to a set, so that it is written. `sources` are the records that are bad if the row
-    /// does not exist. They must be given for all rows that a set has from one group, or for none.
+    /// Adds an encoded row to a set, so that it is written.
     #[inline]
-    pub(crate) fn add_row(
+    pub(crate) fn add_row(&mut self, set: RowSet, position: RowPosition, sequence: ChangeSequence) {
+        let selection = self.selection_mut(set, position.group);
+        let nth = selection.rows.len();
+        selection.rows.push(position.row);
+        self.all_rows.push(SequencedRow::new(set, position.group, nth, sequence));
+    }
+
+    /// Adds a row that must exist in the table, with the records that are bad if it does not. The rows that a
+    /// set has from one group are added either all by this method, or all by [`Self::add_row`].
+    pub(crate) fn add_required_row(
         &mut self,
         set: RowSet,
-        RowPosition { group, row }: RowPosition,
+        position: RowPosition,
         sequence: ChangeSequence,
-        sources: Option<Vec<RecordPosition>>,
+        records_requiring_row: Vec<RecordPosition>,
     ) {
-        let selection = match set {
+        self.add_row(set, position, sequence);
+        self.selection_mut(set, position.group).sources.push(records_requiring_row);
+    }
+
+    #[inline]
+    fn selection_mut(&mut self, set: RowSet, group: usize) -> &mut RowSelection {
+        match set {
             RowSet::ChangedBeforeDeletes => &mut self.before,
             RowSet::Deletes => &mut self.deletes,
             RowSet::UpdateOnly => &mut self.updates[group],
             RowSet::Writes => &mut self.rows[group],
-        };
-        self.order.push(SequencedRow::new(set, group, selection.rows.len(), sequence));
-        selection.rows.push(row);
-        if let Some(sources) = sources {
-            selection.sources.push(sources);
         }
     }
 
@@ -221,7 +230,7 @@ impl Changes {
         let is_delete =
             |row: &mut SequencedRow| matches!(row.set, RowSet::ChangedBeforeDeletes | RowSet::Deletes);
         let mut taken = Self {
-            order: self.order.extract_if(.., is_delete).collect(),
+            all_rows: self.all_rows.extract_if(.., is_delete).collect(),
             write_order: self.write_order,
             stage: self.stage,
             truncate: self.truncate.take(),
@@ -262,7 +271,7 @@ impl Changes {
     /// This order is needed for `insert-ignore` without a key, where the first of two conflicting rows wins.
     /// The iterator is empty in all other modes.
     pub fn in_order(&self) -> impl Iterator<Item = (&RowGroup, usize)> {
-        self.order
+        self.all_rows
             .iter()
             .take_while(|_| self.first_row_wins)
             .map(|row| (&self.groups.groups()[row.group], row.nth))

@@ -9,17 +9,19 @@
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
 //! collapsed.
 //!
-//! A change that cannot be merged with the earlier ones of its key is refused. The [caller](super::stages)
-//! then adds it to the next *pass*, which is another fold that is written after this one. Two of the table's
-//! [`OrderRules`] restrict merging:
+//! A change that cannot be merged with the earlier ones of its key is *refused*. The [caller](super::stages)
+//! then adds it to the next *pass*, which is another fold that is written after this one.
 //!
-//! - Without `may_merge_rows`, nothing is merged, because a trigger may need each record.
-//! - With `merges_only_postponable_rows`, a later change can replace a write only if it directly follows that
-//!   write, or if the write can be postponed.
+//! Merging moves a change past the records of other keys. A write is *pinned* if it must not be moved. For
+//! example, take writes A1, B1, A2, C1 and A3 of the keys A, B and C, in a table that numbers its new rows
+//! and has a timestamp trigger. A1 is pinned, because row A must get the first number. The first pass
+//! therefore refuses A2, and writes A1, B1 and C1. A2 is not pinned in the second pass, because its row
+//! exists by then, so it is merged with A3.
 //!
-//! A write *can be postponed* if nothing depends on when it happens. That may not hold for the first write of
-//! a key, which may draw an ID or create a row that others refer to.
+//! This file keeps the net changes. The rules for merging are in `overwrite.rs` for a write that follows a
+//! write, and in `absorb.rs` for a delete. `totals.rs` adds up the columns of the option `add`.
 
+mod absorb;
 mod overwrite;
 mod totals;
 
@@ -30,7 +32,7 @@ use super::by_key::BytesMap;
 use super::changes::{Changes, DELETES_GROUP, RecordPosition, RowSet};
 use super::merge::RowVersion;
 use super::merged_fields::MergedFields;
-use super::order::{ChangeSequence, OrderRules, WriteOrder};
+use super::order::{ChangeSequence, OrderRules};
 use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
@@ -69,8 +71,8 @@ pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) row: &'e RowBuilder<'b>,
     pub(crate) sequence: ChangeSequence,
     pub(crate) rules: &'e OrderRules,
-    /// Whether the previous pass has refused this write with [`FoldOutcome::EarlierRowNotPostponable`].
-    pub(crate) follows_first_write: bool,
+    /// Whether the previous pass has refused this step because it has a pinned write of the same key.
+    pub(crate) follows_pinned_write: bool,
     /// Whether this fold is the first pass of its target in the stage.
     pub(crate) is_first_pass: bool,
 }
@@ -80,12 +82,11 @@ pub(crate) struct FoldInput<'e, 'b, T> {
 pub(crate) enum FoldOutcome {
     /// The step is now a part of this pass.
     Accepted,
-    /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
-    /// later pass. The fold is unchanged.
+    /// The step is refused, because it cannot be merged with the earlier ones of its key. The fold is
+    /// unchanged.
     NeedsNextPass,
-    /// The earlier write of the key must be written alone, so the step needs a later pass. There it can be
-    /// postponed, because it is no longer the first write. The fold is unchanged.
-    EarlierRowNotPostponable,
+    /// The step is refused in the same way, because the earlier write of its key is pinned.
+    EarlierWriteIsPinned,
     /// The step updates a row that an earlier step deleted.
     RowDeleted,
 }
@@ -95,11 +96,10 @@ pub(crate) enum FoldOutcome {
 struct NetChange {
     delete: Option<PendingDelete>,
     write: Option<PendingWrite>,
-    /// When `write` takes effect in the batch. That is at its first record, unless a later one directly
-    /// follows it or the order is [`WriteOrder::AllByRecord`].
+    /// When `write` takes effect in the batch. Merging a later write into it can move it to that write.
     sequence: ChangeSequence,
-    /// Whether `write` can be postponed until a later record of its key.
-    can_be_postponed: bool,
+    /// Whether `write` is pinned.
+    is_pinned: bool,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
@@ -143,7 +143,7 @@ struct NetChangeExtras {
     /// a large value would otherwise be copied for each small change after it.
     earlier_rows: Vec<RowPosition>,
     /// The rows to write under [`FoldRule::All`], which does not use `write`.
-    rows: Vec<(RowPosition, ChangeSequence)>,
+    unmerged_rows: Vec<(RowPosition, ChangeSequence)>,
 }
 
 /// How several rows with the same key are combined.
@@ -153,7 +153,7 @@ enum FoldRule {
     Last,
     /// The first row wins, and later ones are dropped.
     First,
-    /// All rows since the last delete are kept.
+    /// All rows since the last delete are kept, as for the lines of an order that replace its old lines.
     All,
 }
 
@@ -217,18 +217,20 @@ impl KeyFolder {
     ) -> FoldOutcome {
         let change = self.by_key.entry(input.key);
         let write = PendingWrite { row, if_missing, counted: input.counted };
+        // Nothing is merged in a table whose triggers may need to see each record.
+        let may_merge = input.rules.may_merge_rows;
 
         let outcome = match (self.rule, change.write) {
             (FoldRule::All, _) => {
-                change.extras().rows.push((row, input.sequence));
+                change.extras().unmerged_rows.push((row, input.sequence));
                 FoldOutcome::Accepted
             }
             (FoldRule::First | FoldRule::Last, None) => change.begin_write(write, input),
-            (FoldRule::First, Some(_)) if input.rules.may_merge_rows => {
+            (FoldRule::First, Some(_)) if may_merge => {
                 collapse(counts, input.counted);
                 FoldOutcome::Accepted
             }
-            (FoldRule::Last, Some(earlier)) if input.rules.may_merge_rows => {
+            (FoldRule::Last, Some(earlier)) if may_merge => {
                 change.overwrite(earlier, write, input, groups, counts)
             }
             (FoldRule::First | FoldRule::Last, Some(_)) => FoldOutcome::NeedsNextPass,
@@ -327,10 +329,10 @@ impl NetChange {
             return FoldOutcome::RowDeleted;
         }
 
-        // This begins the totals and merged fields. It cannot fail, because there is nothing to combine yet.
+        // This begins the totals and merged fields. It could only fail to combine them with earlier ones.
         self.accumulate(input);
         self.sequence = input.sequence;
-        self.can_be_postponed = input.follows_first_write || input.rules.first_row_can_be_postponed;
+        self.is_pinned = input.rules.pins_first_writes && !input.follows_pinned_write;
         self.set_write(write, &input.row.version);
         FoldOutcome::Accepted
     }
@@ -351,68 +353,28 @@ impl NetChange {
 
         if let Some(PendingDelete { row, sequence, .. }) = self.delete {
             let key = RowPosition { group: DELETES_GROUP, row };
-            let updaters = std::mem::take(&mut extras.records_requiring_deleted_row);
-            if !updaters.is_empty() {
-                // Their updates were discarded, so the connector only checks that the row exists.
-                changes.add_row(RowSet::ChangedBeforeDeletes, key, sequence, Some(updaters));
+            let records = std::mem::take(&mut extras.records_requiring_deleted_row);
+            if !records.is_empty() {
+                // The updates of these records were discarded, so the connector only checks for their row.
+                changes.add_required_row(RowSet::ChangedBeforeDeletes, key, sequence, records);
             }
-            changes.add_row(RowSet::Deletes, key, sequence, None);
+            changes.add_row(RowSet::Deletes, key, sequence);
         }
 
-        for &(row, sequence) in &extras.rows {
-            changes.add_row(RowSet::Writes, row, sequence, None);
+        for &(row, sequence) in &extras.unmerged_rows {
+            changes.add_row(RowSet::Writes, row, sequence);
         }
 
         let Some(PendingWrite { row, if_missing, .. }) = self.write else { return };
         let encoded = extras.final_row(row, mapping, changes);
 
-        // A row that must not be inserted needs its own set, unless the mode never inserts anyway.
-        let may_insert = if_missing == MissingRowAction::Insert;
-        let set =
-            if may_insert || mapping.mode == Mode::Update { RowSet::Writes } else { RowSet::UpdateOnly };
-
-        let sources = (!may_insert).then_some(extras.records_requiring_row);
-        changes.add_row(set, encoded, self.sequence, sources);
-    }
-
-    /// Returns whether a delete can take the place of the changes so far.
-    fn can_absorb_delete<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        // An earlier delete with a version may leave the row in place, so it cannot stand for this one.
-        if self.delete.is_some_and(|delete| delete.has_version) {
-            return false;
+        if if_missing == MissingRowAction::Insert {
+            changes.add_row(RowSet::Writes, encoded, self.sequence);
+        } else {
+            // A row that must not be inserted needs its own set, unless the mode never inserts anyway.
+            let set = if mapping.mode == Mode::Update { RowSet::Writes } else { RowSet::UpdateOnly };
+            changes.add_required_row(set, encoded, self.sequence, extras.records_requiring_row);
         }
-
-        self.write.is_none() || self.can_discard_write(input)
-    }
-
-    /// Returns whether the delete in `input` makes `write` unnecessary.
-    fn can_discard_write<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        // A delete with a version may leave the row in place, and the write is then still needed.
-        if input.row.version.is_some() {
-            return false;
-        }
-
-        // If no other change lies between the write and the delete, nothing can depend on the write.
-        if self.is_directly_before(input) {
-            return true;
-        }
-
-        !self.must_be_written_alone(input) && self.delete_frees_unique_values_in_time(input)
-    }
-
-    /// Returns whether the delete in `input` frees a unique value no later than `write` would have.
-    ///
-    /// For example, record 1 changes the unique name of row A from `x` to `y`, record 2 gives the name `x` to
-    /// row B, and record 3 deletes A. Record 1 can be dropped only if A is deleted before record 2 is
-    /// written. That holds in the first pass, whose deletes run before all rows, and if A already has an
-    /// earlier delete. Otherwise, record 2 may be in an earlier pass.
-    fn delete_frees_unique_values_in_time<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        // `ByKey` keeps no order between rows, and under `AllByRecord` such a write cannot be postponed.
-        if input.rules.order != WriteOrder::RowsByRecord {
-            return true;
-        }
-
-        input.is_first_pass || self.delete.is_some()
     }
 
     /// Forgets the row to write, because a delete follows. Its updates still require that the row existed.
@@ -437,11 +399,6 @@ impl NetChange {
     /// Returns whether no other change lies between `write` and this step.
     fn is_directly_before<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
         self.sequence.change_number + 1 == input.sequence.change_number
-    }
-
-    /// Returns whether `write` must not be merged, because other records or a trigger may depend on it.
-    fn must_be_written_alone<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
-        input.rules.merges_only_postponable_rows && !self.can_be_postponed
     }
 
     fn set_write(&mut self, write: PendingWrite, version: &Option<RowVersion>) {

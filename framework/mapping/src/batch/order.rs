@@ -15,13 +15,25 @@ use crate::table::column::Table;
 pub(crate) struct ChangeSequence {
     /// The number of the record value, counted from 1. Each object in an array of values has its own.
     pub(crate) value_number: u32,
-    /// The number of the change, counted over all values.
+    /// The number of the change, counted from 1 over all values.
     pub(crate) change_number: u32,
 }
 
 impl ChangeSequence {
     /// Precedes every change of a batch.
-    pub(crate) const BEFORE_ALL: Self = Self { value_number: 0, change_number: 0 };
+    pub(crate) const START_OF_BATCH: Self = Self { value_number: 0, change_number: 0 };
+
+    /// Returns the moment just before the first change of the same record value.
+    pub(crate) fn start_of_value(self) -> Self {
+        Self { change_number: 0, ..self }
+    }
+
+    /// Moves on to the next change, which may belong to a new record value.
+    #[inline]
+    pub(crate) fn advance(&mut self, is_new_value: bool) {
+        self.value_number += u32::from(is_new_value);
+        self.change_number += 1;
+    }
 }
 
 /// The order in which the changes of a stage are written.
@@ -42,12 +54,12 @@ pub(crate) struct OrderRules {
     pub(crate) order: WriteOrder,
     /// A change to one of these columns can depend on the records before it, and later records on it.
     pub(crate) related_columns: Vec<usize>,
-    /// Whether a row that cannot be postponed is written by itself. Merging it with a later record would also
-    /// hide an update from a timestamp trigger.
-    pub(crate) merges_only_postponable_rows: bool,
-    /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
-    /// refer to it.
-    pub(crate) first_row_can_be_postponed: bool,
+    /// Whether a write can be [pinned](super::fold). That is needed if the table observes the order of all
+    /// changes, or if merging would hide an update from a timestamp trigger.
+    pub(crate) pins_writes: bool,
+    /// Whether the first write of each key is pinned, because it may draw an ID or create a row that other
+    /// rows refer to.
+    pub(crate) pins_first_writes: bool,
     /// Whether a change can be merged with a later one of its key. It cannot if a trigger may need both.
     pub(crate) may_merge_rows: bool,
 }
@@ -85,18 +97,13 @@ impl OrderRules {
             WriteOrder::ByKey
         };
 
-        let merges_only_postponable_rows = order == WriteOrder::AllByRecord
+        let pins_writes = order == WriteOrder::AllByRecord
             || (mapping.table.behaviour().has_row_triggers() && !has_sums(mapping));
-        let first_row_can_be_postponed = related_columns.is_empty() && topic.mappings().nth(1).is_none();
+        let has_several_mappings = topic.mappings().nth(1).is_some();
+        let pins_first_writes = pins_writes && (!related_columns.is_empty() || has_several_mappings);
         let may_merge_rows = has_sums(mapping) || order != WriteOrder::AllByRecord || !needs_each_record;
 
-        Self {
-            order,
-            related_columns,
-            merges_only_postponable_rows,
-            first_row_can_be_postponed,
-            may_merge_rows,
-        }
+        Self { order, related_columns, pins_writes, pins_first_writes, may_merge_rows }
     }
 }
 

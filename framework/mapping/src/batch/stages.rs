@@ -7,13 +7,16 @@
 //! - A *pass* holds the folded steps of one target. Most batches have one stage, with one pass for each
 //!   target.
 //!
-//! Invariant: the tables end up as if the records were applied one by one. A stage reorders its steps, so a
-//! step whose result would be changed by that begins a new stage. [`CurrentStage`] has these rules.
+//! A step that cannot be folded with the earlier steps of its key moves that key to the target's next pass.
+//! For example, if the second write of key 1 cannot be folded, the writes of keys 1, 2, 1, 3 become a pass
+//! with 1, 2, 3 and a pass with 1. The first pass has every key of the stage, so later ones lock no further
+//! rows.
 //!
-//! A step that cannot be folded with the earlier steps of its key only moves that key to the target's next
-//! pass. For example, if the second write of key 1 cannot be folded, the writes of keys 1, 2, 1, 3 become a
-//! pass with 1, 2, 3 and a pass with 1. The first pass has every key of the stage, so later ones lock no
-//! further rows.
+//! A stage reorders its steps, so a step whose result would be changed by that begins a new stage. For
+//! example, a stage runs its deletes first. The delete of an order therefore needs a new stage if this one
+//! has written a line of an order. [`CurrentStage`] has these rules.
+//!
+//! Invariant: the tables end up as if the records were applied one by one.
 
 mod current;
 mod target;
@@ -59,13 +62,13 @@ struct PendingStep<'s, 'b, 'm, T> {
 }
 
 impl<'b, T: Table> PendingStep<'_, 'b, '_, T> {
-    /// Describes this step for the fold of the pass with this index.
+    /// Describes this step for the fold of a pass.
     #[inline]
     fn fold_input<'e>(
         &'e self,
         key: &'e [u8],
         rules: &'e OrderRules,
-        pass_index: usize,
+        pass: PassChoice,
     ) -> FoldInput<'e, 'b, T> {
         let counted_as_deleted = self.step.action == RowAction::Delete;
         let counted = CountedRecord { part: self.from.part, counted_as_deleted };
@@ -78,17 +81,37 @@ impl<'b, T: Table> PendingStep<'_, 'b, '_, T> {
             row: self.row,
             sequence: self.sequence,
             rules,
-            follows_first_write: false,
-            is_first_pass: pass_index == 0,
+            follows_pinned_write: pass.follows_pinned_write,
+            is_first_pass: pass.index == 0,
         }
+    }
+}
+
+/// The pass that a step is offered to.
+#[derive(Clone, Copy, Default)]
+struct PassChoice {
+    /// The index among the passes of the step's target.
+    index: usize,
+    /// Whether an earlier pass has refused the step because the previous write of its key is *pinned*, which
+    /// means that it must stay at its record. That write then creates the row, so this one need not be
+    /// pinned.
+    follows_pinned_write: bool,
+}
+
+impl PassChoice {
+    /// Returns the pass for a step that this one has refused.
+    fn next(self, refusal: FoldOutcome) -> Self {
+        let follows_pinned_write = self.follows_pinned_write || refusal == FoldOutcome::EarlierWriteIsPinned;
+        Self { index: self.index + 1, follows_pinned_write }
     }
 }
 
 /// Encodes the records of a batch and sorts their changes into stages.
 pub(crate) struct StageBuilder<'m, T> {
     staging: Staging,
-    /// Whether an update of a row that the batch has deleted is sent to the database, instead of being
-    /// reported as a bad record here.
+    /// Whether an update of a row that the batch has deleted is still sent to the database. The built-in
+    /// sinks do that, because the database may reject the delete. Otherwise the update is a bad record at
+    /// once.
     leaves_missing_rows_to_database: bool,
     /// The keys that the database treats as equal, although their bytes differ.
     equal_keys: &'m EqualKeys,
@@ -108,8 +131,7 @@ pub(crate) struct StageBuilder<'m, T> {
     rows: Vec<usize>,
     /// Whether any record had more than one step.
     has_multi_step_record: bool,
-    /// Whether a bad record has left some of its steps in the stage. Errors that those steps may have caused
-    /// in other records are not reported.
+    /// Whether a record turned out to be bad after some of its steps had been added.
     has_partial_record: bool,
     bad: Vec<BadRecord>,
 }
@@ -163,17 +185,15 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let finished_before = self.finished.len();
 
             let mut steps = 0;
-            let mut last_value_index: Option<Option<usize>> = None;
+            let mut previous_value = None;
             let outcome = reader.read(&record, |step, row| {
-                self.count_step(part_index, step.action, steps == 0);
+                let is_first_step = steps == 0;
+                self.count_step(part_index, step.action, is_first_step);
 
-                // A record can hold several values, such as the lines of a CSV text.
-                let value_index = step.input.nth;
-                if last_value_index.is_none_or(|last| last != value_index) {
-                    last_value_index = Some(value_index);
-                    self.sequence.value_number += 1;
-                }
-                self.sequence.change_number += 1;
+                // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
+                let is_new_value = is_first_step || step.input.nth != previous_value;
+                previous_value = step.input.nth;
+                self.sequence.advance(is_new_value);
 
                 self.add_step(topic, step, row, from)?;
                 steps += 1;
@@ -239,11 +259,13 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             written.add_rows(&part.topic_partition().topic, rows);
         }
 
-        for (_, changes) in &mut self.finished {
-            // Rows that were not folded are written without sorting, unless a record has several steps.
-            changes.has_one_row_per_record &= !self.has_multi_step_record;
-            // The sink needs this when a row is rejected, because other steps of its record may have run.
-            changes.has_multi_step_record = self.has_multi_step_record;
+        // Only now is it known whether any record of the batch has several steps. If so, the sink must sort
+        // even plain inserts, and a rejected row may belong to a record that has already written others.
+        if self.has_multi_step_record {
+            for (_, changes) in &mut self.finished {
+                changes.has_multi_step_record = true;
+                changes.has_one_row_per_record = false;
+            }
         }
 
         Ok(EncodedBatch { targets: self.finished, written })
@@ -269,100 +291,97 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
         if step.action == RowAction::Truncate {
             // A truncation is always the first step of its target in a stage.
-            self.current.open_pass(&pending, 0).passes[0].truncate = Some((from, sequence));
-            Ok(())
-        } else if removes_rows {
-            self.add_delete(&pending)
-        } else {
-            self.add_write(&pending)
+            self.current.open_pass(&pending, 0).passes[0].truncate(from, sequence);
+            return Ok(());
         }
+
+        // The step must not run before an earlier change of its key, so it begins in the pass of that change.
+        let index = self.current.pass_of_previous_change(&pending, self.equal_keys);
+        let pass = PassChoice { index, follows_pinned_write: false };
+        if removes_rows { self.add_delete(&pending, pass) } else { self.add_write(&pending, pass) }
     }
 
-    /// Adds a write or a soft delete to the pass that has its key, or else to the next pass.
-    #[inline]
-    fn add_write(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+    /// Adds a write or a soft delete to the chosen pass. If that refuses it, the next pass takes it.
+    fn add_write(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
         let PendingStep { step, row, mapping, target, from, sequence, .. } = *pending;
+        let target_stage = self.current.open_pass(pending, choice.index);
+        let pass = &mut target_stage.passes[choice.index];
+
+        // A mapping that does not write by key has no fold.
+        let encoded = row.encode(step, &mut pass.groups)?;
+        let Some(fold) = &mut pass.fold else {
+            pass.append_write(encoded, from, sequence);
+            return Ok(());
+        };
+
         let key = &mut self.key_buffer;
-        let mut pass_index = self.current.latest_pass_of_key(pending, self.equal_keys);
-        let mut follows_first_write = false;
+        copy_key(mapping, &pass.groups, encoded, key);
+        self.equal_keys.replace(target, key);
 
-        // The loop runs at most twice, because a pass accepts any step whose key it does not have.
-        loop {
-            let stage = self.current.open_pass(pending, pass_index);
-            let pass = &mut stage.passes[pass_index];
-
-            // If the fold refuses the step, its encoded row stays in `pass.groups`, but is never written.
-            let encoded = row.encode(step, &mut pass.groups)?;
-            let Some(fold) = &mut pass.fold else {
-                pass.append(Some(encoded), from, sequence);
-                return Ok(());
-            };
-
-            copy_key(mapping, &pass.groups, encoded, key);
-            self.equal_keys.replace(target, key);
-
-            let input =
-                FoldInput { follows_first_write, ..pending.fold_input(key, &stage.rules, pass_index) };
-            let if_missing = missing_row_action(step, row);
-            match fold.put(&input, encoded, if_missing, &pass.groups, &mut self.counts) {
-                FoldOutcome::Accepted => return Ok(()),
-                FoldOutcome::NeedsNextPass => {}
-                FoldOutcome::EarlierRowNotPostponable => follows_first_write = true,
-                FoldOutcome::RowDeleted if self.leaves_missing_rows_to_database => {}
-                // The delete may come from a bad record. The failed batch is encoded again without it.
-                FoldOutcome::RowDeleted if self.has_partial_record => return Ok(()),
-                FoldOutcome::RowDeleted => return Err(Box::new(update_of_deleted_row(mapping, step))),
+        let input = pending.fold_input(key, &target_stage.rules, choice);
+        match fold.put(&input, encoded, missing_row_action(step, row), &pass.groups, &mut self.counts) {
+            FoldOutcome::Accepted => Ok(()),
+            FoldOutcome::RowDeleted if !self.leaves_missing_rows_to_database => {
+                self.reject_update_of_deleted_row(pending)
             }
-
-            pass_index += 1;
-            stage.move_key_to_pass(key, pass_index);
+            refusal => {
+                // The row is encoded again for the next pass. Its copy in this pass is never written.
+                let next = choice.next(refusal);
+                target_stage.move_key_to_pass(key, next.index);
+                self.add_write(pending, next)
+            }
         }
     }
 
-    /// Adds a delete to the pass that has its key, or else to the next pass or a new stage.
-    fn add_delete(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
-        let PendingStep { step, row, target, from, sequence, .. } = *pending;
-        let mut pass_index = self.current.latest_pass_of_key(pending, self.equal_keys);
-
-        // Like the loop of `add_write`, this one runs at most twice.
-        loop {
-            if pass_index > 0 && self.current.runs_all_deletes_first() {
-                // The delete must follow an earlier pass, which this stage cannot arrange.
-                self.end_stage();
-                pass_index = 0;
-            }
-
-            let stage = self.current.open_pass(pending, pass_index);
-            let pass = &mut stage.passes[pass_index];
-            let Some(fold) = &mut pass.fold else {
-                pass.append(None, from, sequence);
-                return Ok(());
-            };
-
-            let mut key = row.key(step)?;
-            self.equal_keys.replace(target, &mut key);
-
-            let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
-            let cells = cells.collect::<Result<Vec<_>, _>>()?;
-            let input = pending.fold_input(&key, &stage.rules, pass_index);
-            if fold.delete(&input, &cells, &mut self.counts) == FoldOutcome::Accepted {
-                return Ok(());
-            }
-
-            pass_index += 1;
-            stage.move_key_to_pass(&key, pass_index);
+    /// Adds a delete to the chosen pass. If that refuses it, the next pass or a new stage takes it.
+    fn add_delete(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
+        if choice.index > 0 && self.current.runs_all_deletes_first() {
+            // In this stage, the delete would run before the pass that it must follow.
+            self.end_stage();
+            return self.add_delete(pending, PassChoice::default());
         }
+
+        let PendingStep { step, row, target, from, .. } = *pending;
+        let target_stage = self.current.open_pass(pending, choice.index);
+        let pass = &mut target_stage.passes[choice.index];
+        let Some(fold) = &mut pass.fold else {
+            pass.note_source(from);
+            return Ok(());
+        };
+
+        let mut key = row.key(step)?;
+        self.equal_keys.replace(target, &mut key);
+        let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
+        let cells = cells.collect::<Result<Vec<_>, _>>()?;
+
+        let input = pending.fold_input(&key, &target_stage.rules, choice);
+        match fold.delete(&input, &cells, &mut self.counts) {
+            FoldOutcome::Accepted => Ok(()),
+            refusal => {
+                let next = choice.next(refusal);
+                target_stage.move_key_to_pass(&key, next.index);
+                self.add_delete(pending, next)
+            }
+        }
+    }
+
+    /// Rejects a step that updates a row which an earlier step has deleted.
+    fn reject_update_of_deleted_row(&self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+        // The delete may come from a bad record, and the update is then valid. Nothing is lost by ignoring
+        // the step, because a batch with a bad record is discarded, and encoded again without that record.
+        if self.has_partial_record {
+            return Ok(());
+        }
+
+        let PendingStep { step, mapping, .. } = *pending;
+        let message =
+            format!("no row of {} has this key: it was deleted just before", mapping.table.display());
+        Err(Box::new(mapping.bad_record(step.input.record, Reason::MissingRow, message, None)))
     }
 
     fn end_stage(&mut self) {
         self.current.end(&mut self.finished);
     }
-}
-
-/// Rejects a step that updates a row which an earlier step has deleted.
-fn update_of_deleted_row<T: Table>(mapping: &Mapping<T>, step: &RowStep<'_, '_, T>) -> BadRecord {
-    let message = format!("no row of {} has this key: it was deleted just before", mapping.table.display());
-    mapping.bad_record(step.input.record, Reason::MissingRow, message, None)
 }
 
 /// Replaces the content of `key` with the key of an encoded row.

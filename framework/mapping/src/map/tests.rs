@@ -136,7 +136,7 @@ fn encode_with_headers(
         Ok(planned) => {
             outcome.rest = format!("{:?}", planned.written);
             for (_, changes) in &planned.targets {
-                outcome.rest += &format!("{:?}{}", changes.order, changes.updates().count());
+                outcome.rest += &format!("{:?}{}", changes.all_rows, changes.updates().count());
                 for chosen in changes.groups().chain(changes.updates()).chain([changes.deletes()]) {
                     let cells =
                         |nth| chosen.cells(nth).map(|cell| String::from_utf8_lossy(cell.unwrap_or(b"-")));

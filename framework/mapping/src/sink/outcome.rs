@@ -47,7 +47,7 @@ impl<T: Table> BatchChanges<T> {
             table_changes: table_changes.collect(),
             bad_record_may_remove_rows,
             written: self.written.clone(),
-            rows: self.table_changes.iter().map(|table_changes| table_changes.changes.order.len()).sum(),
+            rows: self.table_changes.iter().map(|table_changes| table_changes.changes.all_rows.len()).sum(),
             has_multi_step_record: self
                 .table_changes
                 .iter()

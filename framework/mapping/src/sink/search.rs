@@ -13,10 +13,20 @@ use super::outcome::{BatchSummary, MissingRow};
 use super::steps::{Operation, Step};
 use crate::batch::encode::TopicMappings;
 use crate::table::column::Table;
+use crate::table::mode::Mode;
 
 /// A batch with more changes than this for each merged row is split instead. Writing every change of a busy
 /// key would cost the server more than the additional transactions.
 const CHANGES_PER_ROW_MAX: usize = 4;
+
+impl<T: Table> Step<'_, T> {
+    /// Returns whether the fallback of this step must begin with a trial. [`Search`] explains both terms.
+    pub fn needs_trial(&self) -> bool {
+        self.has_fallback
+            && self.table_changes.mode == Mode::Upsert
+            && self.table_changes.table.behaviour().insert_triggers.is_some()
+    }
+}
 
 /// A batch that is written again row by row, in the order of its records, after the server has rejected it.
 /// The connector continues behind each rejected row.

@@ -1,21 +1,23 @@
 //! Turns the changes of a batch into the one ordered list of steps that every SQL connector writes.
 //!
-//! A [`Step`] here is one SQL operation on many rows of a table. It is not a
-//! [`RowStep`](crate::route::step::RowStep), which is what a single record asks for. The input has one
-//! *entry*, a [`TableChanges`], for each pass of each [stage](crate::batch::stages). Its rows are stored in
-//! *groups*, and the rows of a group have the same columns.
+//! A [`Step`] is one SQL operation on many rows of a table. For example, three records write key 3, delete
+//! key 2 and write key 1. Their steps depend on the [`WriteOrder`] that the table needs:
 //!
-//! The [`WriteOrder`] of an entry decides which entries of its stage are sorted together with it, and how.
-//! Each run of sorted rows from one entry with one operation then becomes a step.
+//! | `WriteOrder`   | Steps                                                      |
+//! |----------------|------------------------------------------------------------|
+//! | `ByKey`        | `Delete [2]`, `Insert [1, 3]`                              |
+//! | `RowsByRecord` | `Lock [1, 2, 3]`, `Delete [2]`, `Insert [3, 1]`            |
+//! | `AllByRecord`  | `Lock [1, 2, 3]`, `Insert [3]`, `Delete [2]`, `Insert [1]` |
 //!
-//! | `WriteOrder`   | Sorted together with              | Sorted by                  | Ordered steps |
-//! |----------------|-----------------------------------|----------------------------|---------------|
-//! | `ByKey`        | no other entry                    | operation, then key        | none          |
-//! | `RowsByRecord` | the other passes of its target    | deletes first, then record | the writes    |
-//! | `AllByRecord`  | adjacent entries with this order  | record                     | all but locks |
+//! The input is a list of *entries*, the [`TableChanges`]. Each has rows for one table mapping, and they are
+//! normally written one entry after another. If a key has changes that could not be merged, the later ones
+//! are in a further entry, which is called a later [pass](crate::batch::stages).
 //!
-//! For example, the records of a stage write key 3, delete key 2 and write key 1. `ByKey` gives `Delete [2]`
-//! and `Insert [1, 3]`. `AllByRecord` gives `Lock [1, 2, 3]`, `Insert [3]`, `Delete [2]` and `Insert [1]`.
+//! [`BatchChanges::steps`] works in three parts:
+//!
+//! 1. It finds the consecutive entries whose rows must be brought into one order.
+//! 2. It gives each of their rows an operation, and sorts the rows.
+//! 3. It makes one step of the consecutive rows that have the same entry and the same operation.
 //!
 //! Invariant: a connector runs the steps in order, and decides only how to send them.
 
@@ -28,9 +30,9 @@ use crate::batch::encode::append_key;
 use crate::batch::order::{ChangeSequence, WriteOrder};
 use crate::batch::rows::RowGroup;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
-/// What a step does with its rows. Changes that need no other order run in the order of these variants.
+/// What a step does with its rows. The variants are listed in the order in which they run, unless the order
+/// of the records decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Operation {
     /// Locks the rows that exist.
@@ -81,9 +83,8 @@ pub struct Step<'p, T> {
     pub rows: Vec<StepRow<'p>>,
     /// Whether the rows must take effect one after another. If not, they are sorted by key.
     pub is_ordered: bool,
-    /// Whether the connector repeats the step as `UpdateOrInsert` if the server rejects it. That repetition
-    /// is its *fallback*. This is set only by a [`Search`](super::Search), which writes a rejected batch
-    /// again row by row.
+    /// Whether the connector repeats the step as `UpdateOrInsert` if the server rejects it. Only the steps of
+    /// a [`Search`](super::Search) for rejected records do that.
     pub has_fallback: bool,
 }
 
@@ -91,22 +92,12 @@ pub struct Step<'p, T> {
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct StepRow<'p> {
+    /// The encoded rows that have the same columns as this one.
     pub group: &'p RowGroup,
     /// The index of the row in `group`.
     pub index: usize,
     /// The records that are bad if the row does not exist.
     pub sources: &'p [RecordPosition],
-}
-
-impl<T: Table> Step<'_, T> {
-    /// Returns whether the fallback must begin with a *trial*: an upsert of the row, completed with its
-    /// stored values, that is rolled back. It lets the BEFORE INSERT triggers reject the record, which an
-    /// update would not run.
-    pub fn needs_trial(&self) -> bool {
-        self.has_fallback
-            && self.table_changes.mode == Mode::Upsert
-            && self.table_changes.table.behaviour().insert_triggers.is_some()
-    }
 }
 
 impl<'p> StepRow<'p> {
@@ -161,42 +152,16 @@ impl<'p> StepRow<'p> {
 
 /// A row that has not been put into a step yet.
 struct PendingRow<'p> {
-    /// When the change occurs in the batch.
-    sequence: ChangeSequence,
-    /// The index of the row's entry.
-    changes_index: usize,
+    /// When the row is written, if its table keeps the order of the records. See [`turn_of`].
+    turn: ChangeSequence,
+    entry_index: usize,
     operation: Operation,
     row: StepRow<'p>,
 }
 
-/// The sort key for rows that are written in the order of their records. The fields are compared from the
-/// top.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct RecordOrder {
-    /// The number of the record value that the row comes from.
-    value_number: u32,
-    phase: Phase,
-    changes_index: usize,
-    operation: Operation,
-}
-
-/// The order among the changes of one record value: first all its deletes, and then its writes one by one.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Phase {
-    Deleting,
-    Writing { change_number: u32 },
-}
-
 impl PendingRow<'_> {
-    fn record_order(&self) -> RecordOrder {
-        let ChangeSequence { value_number, change_number } = self.sequence;
-        let phase =
-            if self.operation.writes_rows() { Phase::Writing { change_number } } else { Phase::Deleting };
-        RecordOrder { value_number, phase, changes_index: self.changes_index, operation: self.operation }
-    }
-
     fn can_share_step(&self, next: &Self) -> bool {
-        self.changes_index == next.changes_index && self.operation == next.operation
+        self.entry_index == next.entry_index && self.operation == next.operation
     }
 }
 
@@ -212,7 +177,7 @@ impl<T: Table> BatchChanges<T> {
                 && entry.changes.has_one_row_per_record
                 && entry.changes.truncate.is_none()
             {
-                let rows = entry.changes.order.iter().map(|row| step_row(entry, row));
+                let rows = entry.changes.all_rows.iter().map(|row| step_row(entry, row));
                 self.append_step(&mut steps, first_index, plain_write_operation(entry), rows);
             } else {
                 self.sort_and_append(&mut steps, first_index, entries);
@@ -232,56 +197,24 @@ impl<T: Table> BatchChanges<T> {
         entries: &'p [TableChanges<T>],
     ) {
         let mut rows = Vec::new();
-        for (changes_index, entry) in (first_index..).zip(entries) {
+        for (entry_index, entry) in (first_index..).zip(entries) {
             if needs_lock_step(entry) {
-                steps.push(lock_step(entry, changes_index));
+                steps.push(lock_step(entry, entry_index));
             }
-            self.collect_rows(changes_index, &mut rows);
+            collect_rows(entry, entry_index, &mut rows);
         }
 
-        match entries[0].changes.write_order {
-            // The rows were collected in the order of their keys, which this stable sort keeps.
-            WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
-            WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(PendingRow::record_order),
+        // Both sorts are stable, so rows that compare equal keep the order of their keys.
+        if entries[0].changes.write_order == WriteOrder::ByKey {
+            rows.sort_by_key(|row| row.operation);
+        } else {
+            rows.sort_by_key(|row| (row.turn, row.entry_index, row.operation));
         }
 
-        for run in rows.chunk_by(PendingRow::can_share_step) {
-            let step_rows = run.iter().map(|pending| pending.row);
-            self.append_step(steps, run[0].changes_index, run[0].operation, step_rows);
+        for same_step in rows.chunk_by(PendingRow::can_share_step) {
+            let PendingRow { entry_index, operation, .. } = same_step[0];
+            self.append_step(steps, entry_index, operation, same_step.iter().map(|pending| pending.row));
         }
-    }
-
-    /// Adds the rows of one entry to `rows`, each with its operation.
-    fn collect_rows<'p>(&'p self, changes_index: usize, rows: &mut Vec<PendingRow<'p>>) {
-        let entry = &self.table_changes[changes_index];
-        let changes = &entry.changes;
-        let operation_of_group = operation_per_group(entry);
-
-        // `RowsByRecord` keeps only the writes in the order of their records. Its deletes all get the
-        // earliest sequence, so they run first and stay in the order of their keys. A change in a later pass
-        // keeps its own sequence, because it must follow an earlier change of its key.
-        let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
-        let pending = |operation: Operation, sequence, row| {
-            let runs_first = deletes_come_first && !operation.writes_rows();
-            let sequence = if runs_first { ChangeSequence::BEFORE_ALL } else { sequence };
-            PendingRow { sequence, changes_index, operation, row }
-        };
-
-        if let Some((_, sequence)) = changes.truncate {
-            static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
-            let empty_row = StepRow { group: &NO_COLUMNS, index: 0, sources: &[] };
-            rows.push(pending(Operation::Truncate, sequence, empty_row));
-        }
-
-        rows.extend(changes.order.iter().map(|row| {
-            let operation = match row.set {
-                RowSet::ChangedBeforeDeletes => Operation::Find,
-                RowSet::Deletes => Operation::Delete,
-                RowSet::UpdateOnly => Operation::Update,
-                RowSet::Writes => operation_of_group[row.group],
-            };
-            pending(operation, row.sequence, step_row(entry, row))
-        }));
     }
 
     /// Appends a step with these rows. Ordered inserts and custom statements extend a last step of the same
@@ -289,7 +222,7 @@ impl<T: Table> BatchChanges<T> {
     fn append_step<'p>(
         &'p self,
         steps: &mut Vec<Step<'p, T>>,
-        changes_index: usize,
+        entry_index: usize,
         operation: Operation,
         rows: impl ExactSizeIterator<Item = StepRow<'p>>,
     ) {
@@ -297,7 +230,7 @@ impl<T: Table> BatchChanges<T> {
             return;
         }
 
-        let entry = &self.table_changes[changes_index];
+        let entry = &self.table_changes[entry_index];
         let is_ordered = match entry.changes.write_order {
             WriteOrder::ByKey => false,
             WriteOrder::RowsByRecord => operation.writes_rows(),
@@ -307,14 +240,14 @@ impl<T: Table> BatchChanges<T> {
             is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
-                && have_same_target_record_and_version(last.table_changes, entry)
+                && can_share_statement(last.table_changes, entry)
         };
 
         match steps.last_mut() {
             Some(last) if can_extend(last) => last.rows.extend(rows),
             _ => steps.push(Step {
                 table_changes: entry,
-                changes_index,
+                changes_index: entry_index,
                 operation,
                 rows: rows.collect(),
                 is_ordered,
@@ -324,24 +257,80 @@ impl<T: Table> BatchChanges<T> {
     }
 }
 
-/// Returns whether two entries have the same target and the same version column. If the batch was encoded
-/// record by record, they must also come from the same record.
-fn have_same_target_record_and_version<T>(one: &TableChanges<T>, other: &TableChanges<T>) -> bool {
-    one.changes.record == other.changes.record
-        && one.target == other.target
-        && one.changes.merge.version == other.changes.merge.version
+/// Adds the rows of one entry to `rows`, each with its operation and its turn.
+fn collect_rows<'p, T: Table>(
+    entry: &'p TableChanges<T>,
+    entry_index: usize,
+    rows: &mut Vec<PendingRow<'p>>,
+) {
+    let pending = |operation, sequence, row| PendingRow {
+        turn: turn_of(entry, operation, sequence),
+        entry_index,
+        operation,
+        row,
+    };
+
+    if let Some((_record, sequence)) = entry.changes.truncate {
+        static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
+        let empty_row = StepRow { group: &NO_COLUMNS, index: 0, sources: &[] };
+        rows.push(pending(Operation::Truncate, sequence, empty_row));
+    }
+
+    // Whether a write must look its row up first depends on the columns that it has.
+    let operation_of_group = operation_per_group(entry);
+    rows.extend(entry.changes.all_rows.iter().map(|row| {
+        let operation = match row.set {
+            RowSet::ChangedBeforeDeletes => Operation::Find,
+            RowSet::Deletes => Operation::Delete,
+            RowSet::UpdateOnly => Operation::Update,
+            RowSet::Writes => operation_of_group[row.group],
+        };
+        pending(operation, row.sequence, step_row(entry, row))
+    }));
 }
 
-/// Returns whether the rows of two consecutive entries are sorted together, so that their steps may
+/// Returns when a change runs in a table that keeps the order of the records. `sequence` says where it occurs
+/// in the batch. A write runs there, but a delete runs earlier, as do its `Find` and a truncation.
+fn turn_of<T>(entry: &TableChanges<T>, operation: Operation, sequence: ChangeSequence) -> ChangeSequence {
+    if operation.writes_rows() {
+        return sequence;
+    }
+
+    // `RowsByRecord` runs the deletes before all writes. A delete in a later pass is the exception, because
+    // it must follow an earlier change of its key.
+    if entry.changes.write_order == WriteOrder::RowsByRecord && entry.changes.is_first_pass {
+        return ChangeSequence::START_OF_BATCH;
+    }
+
+    // A record that replaces the lines of an order, for example, must delete the old ones first.
+    sequence.start_of_value()
+}
+
+/// Returns whether one statement can write the rows of two entries.
+fn can_share_statement<T>(one: &TableChanges<T>, other: &TableChanges<T>) -> bool {
+    // `record` is set only during a search for rejected records, which writes each record by itself.
+    let is_same_record = one.changes.record == other.changes.record;
+    // An entry of snapshot events has no version column, because they are written whatever is stored.
+    let is_same_version_column = one.changes.merge.version == other.changes.merge.version;
+
+    one.target == other.target && is_same_record && is_same_version_column
+}
+
+/// Returns whether the rows of two consecutive entries are brought into one order, so that their steps may
 /// alternate.
 fn are_sorted_together<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
-    one.changes.stage == next.changes.stage
-        && match (one.changes.write_order, next.changes.write_order) {
-            (WriteOrder::AllByRecord, WriteOrder::AllByRecord) => true,
-            // This order holds only within one target, all of whose entries have the same order.
-            (WriteOrder::RowsByRecord, _) => one.target == next.target,
-            _ => false,
-        }
+    // A stage is a part of the batch that must be complete before the next one begins.
+    if one.changes.stage != next.changes.stage {
+        return false;
+    }
+
+    match one.changes.write_order {
+        WriteOrder::ByKey => false,
+        // This order holds among the passes of one table mapping.
+        WriteOrder::RowsByRecord => one.target == next.target,
+        // This order holds across tables.
+        WriteOrder::AllByRecord => next.changes.write_order == WriteOrder::AllByRecord,
+    }
 }
 
 /// Returns whether an entry changes rows in another order than that of their keys, and can lock them by key
@@ -355,22 +344,22 @@ fn needs_lock_step<T: Table>(entry: &TableChanges<T>) -> bool {
         return false;
     }
 
-    // Such a table has a stage for every delete, so no single step could lock all of its rows.
+    // Where deletes cascade, they share no stage with writes, so no single step could lock all the rows.
     if entry.table.deletes_reach_other_rows() {
         return false;
     }
 
-    // In these modes, `changes.order` lists the rows by key.
-    let records_are_in_key_order = changes.order.is_sorted_by_key(|row| row.sequence);
+    // The rows are listed by key, so this compares the order of the keys with that of the records.
+    let records_are_in_key_order = changes.all_rows.is_sorted_by_key(|row| row.sequence);
     !records_are_in_key_order
 }
 
 /// Returns a step that locks the rows of an entry in the order of their keys.
-fn lock_step<T>(entry: &TableChanges<T>, changes_index: usize) -> Step<'_, T> {
-    let rows = entry.changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(entry, row) });
+fn lock_step<T>(entry: &TableChanges<T>, entry_index: usize) -> Step<'_, T> {
+    let rows = entry.changes.all_rows.iter().map(|row| StepRow { sources: &[], ..step_row(entry, row) });
     Step {
         table_changes: entry,
-        changes_index,
+        changes_index: entry_index,
         operation: Operation::Lock,
         rows: rows.collect(),
         is_ordered: false,
@@ -378,6 +367,7 @@ fn lock_step<T>(entry: &TableChanges<T>, changes_index: usize) -> Step<'_, T> {
     }
 }
 
+/// Finds the encoded data of a row, which `all_rows` gives only as the `nth` row of a set and a group.
 #[inline]
 fn step_row<'p, T>(entry: &'p TableChanges<T>, row: &SequencedRow) -> StepRow<'p> {
     let selected = entry.changes.selected(row.set, row.group);

@@ -46,7 +46,7 @@ impl Counters {
 
 impl SqlExecutor {
     /// Returns whether the server has rolled back a statement that no savepoint has undone.
-    pub(in crate::store) async fn has_hidden_rollbacks(&mut self) -> Result<bool, Failure> {
+    pub(in crate::store) async fn has_hidden_error(&mut self) -> Result<bool, Failure> {
         let count = rollback_count(self.connection().fetch_all(ROLLBACK_COUNT).await?)?;
         Ok(count
             != self.counters_at_start.unwrap_or_default().rolled_back_statements + self.forgiven_rollbacks())

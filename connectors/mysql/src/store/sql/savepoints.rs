@@ -63,10 +63,11 @@ impl Savepoints {
     }
 }
 
-/// A conflict or an outage says nothing about the record, so no decision may be based on it.
-pub(in crate::store) fn is_recoverable(failure: &Failure) -> bool {
-    !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer)
-        && !failure.has_cause(FailureCause::ErrorNumber(ER_LOCK_WAIT_TIMEOUT))
+/// Returns whether a failure says nothing about the record, so that no decision may be based on it. Even a
+/// savepoint does not recover from such a failure.
+pub(in crate::store) fn is_conflict_or_outage(failure: &Failure) -> bool {
+    matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer)
+        || failure.has_cause(FailureCause::ErrorNumber(ER_LOCK_WAIT_TIMEOUT))
 }
 
 impl SqlExecutor {
@@ -92,7 +93,7 @@ impl SqlExecutor {
             SavepointStatement::RollBack(name) => {
                 if let Some(at_savepoint) = counts.get(&name) {
                     *forgiven_rollbacks = count.saturating_sub(*at_savepoint);
-                    self.tracker.failed.take_if(|failure| is_recoverable(failure));
+                    self.tracker.failed.take_if(|failure| !is_conflict_or_outage(failure));
                 }
             }
         }

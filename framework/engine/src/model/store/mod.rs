@@ -249,8 +249,9 @@ pub trait Store: Send + Sync + 'static {
         Err(Failure::fatal("the sink needs serializable transactions, but its store does not support them"))
     }
 
-    /// Returns whether a serializable transaction has failed because of a concurrent one. It is then retried
-    /// with fewer records, and the failure is logged only if it keeps occurring.
+    /// Returns whether a concurrent transaction has caused a failure, as with a deadlock, a lock timeout or a
+    /// serialization failure. A serializable transaction is then retried with fewer records, and the failure
+    /// is logged only if it keeps occurring.
     fn is_conflict(&self, failure: &Failure) -> bool {
         let _ = failure;
         false

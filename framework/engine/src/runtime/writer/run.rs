@@ -189,8 +189,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
     backlog: BatchBacklog,
-    /// A batch that may be encoded already. It is set only during a step of the state machine, and an attempt
-    /// that this step starts for the same parts takes it instead of encoding them again.
+    /// The batch of [`Self::step_with_batch`]. It is set only during that call.
     starting_batch: Option<Batch>,
 
     attempt_task: Option<JoinHandle<EndedAttempt<S, K>>>,
@@ -446,8 +445,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Starts writing the oldest batch of the backlog, or else the current batch if it is due.
     fn start_next_batch(&mut self) {
         let now = Instant::now();
-        self.starting_batch = self.backlog.pop();
-        let parts = match &self.starting_batch {
+        let oldest = self.backlog.pop();
+        let parts = match &oldest {
             Some(batch) => batch.parts().to_vec(),
             None if self.batch_builder.due_at().is_some_and(|due_at| due_at <= now) => self.close_batch(now),
             None => return,
@@ -456,11 +455,18 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         // Old measurements must not limit the size of this transaction.
         self.state.size.expire(now);
         self.buffered_counts.begin(&parts);
-        self.step(WriterEvent::BatchClosed { parts });
+        self.step_with_batch(WriterEvent::BatchClosed { parts }, oldest);
+        self.encode_ahead();
+    }
+
+    /// Passes an event to the state machine, together with a batch that may be encoded already. If that
+    /// starts an attempt for the same parts, the attempt takes the batch instead of encoding them again.
+    fn step_with_batch(&mut self, event: WriterEvent, batch: Option<Batch>) {
+        self.starting_batch = batch;
+        self.step(event);
 
         // If no attempt has taken the batch, its parts were split or dropped, and its encoding is useless.
         self.starting_batch = None;
-        self.encode_ahead();
     }
 
     /// Closes the current batch and adds it to the backlog while earlier batches are being written.

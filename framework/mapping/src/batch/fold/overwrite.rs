@@ -114,8 +114,8 @@ impl NetChange {
         if moves_past_other_changes && pair.affects_other_keys {
             return Some(FoldOutcome::NeedsNextPass);
         }
-        if moves_past_other_changes && self.must_be_written_alone(input) {
-            return Some(FoldOutcome::EarlierRowNotPostponable);
+        if moves_past_other_changes && self.is_pinned {
+            return Some(FoldOutcome::EarlierWriteIsPinned);
         }
 
         // The columns of an optional update must not end up in a row that the later record creates.
@@ -133,7 +133,7 @@ impl NetChange {
 
         if input.rules.order == WriteOrder::AllByRecord || self.is_directly_before(input) {
             self.sequence = input.sequence;
-            self.can_be_postponed &= !pair.affects_other_keys;
+            self.is_pinned |= input.rules.pins_writes && pair.affects_other_keys;
         }
 
         // Equal keys can be spelled differently, as `a` and `A` are in a case-insensitive column. A row keeps

@@ -86,7 +86,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
 
     /// Returns the index of the pass that has the latest change to the key of a step, or 0 for a new key.
     #[inline]
-    pub(super) fn latest_pass_of_key(
+    pub(super) fn pass_of_previous_change(
         &self,
         pending: &PendingStep<'_, '_, 'm, T>,
         equal_keys: &EqualKeys,

@@ -125,7 +125,7 @@ pub(super) struct Pass<'m, T> {
     /// The source record of each row. It is kept only for a custom statement.
     sources: Vec<Vec<RecordPosition>>,
     /// The record that truncates the table before the other changes, and when it does so.
-    pub(super) truncate: Option<(RecordPosition, ChangeSequence)>,
+    truncate: Option<(RecordPosition, ChangeSequence)>,
     /// Whether the rows are snapshot events, for which the version column is written like any other.
     clears_versions: bool,
 }
@@ -143,17 +143,26 @@ impl<'m, T: Table> Pass<'m, T> {
         }
     }
 
-    /// Adds a step of a mapping that does not write by key. A delete has no encoded row.
+    /// Makes the pass begin with a truncation, which this record asks for.
+    pub(super) fn truncate(&mut self, from: RecordPosition, sequence: ChangeSequence) {
+        self.truncate = Some((from, sequence));
+    }
+
+    /// Adds a row of a mapping that does not write by key.
     #[inline]
-    pub(super) fn append(
+    pub(super) fn append_write(
         &mut self,
-        encoded: Option<RowPosition>,
+        encoded: RowPosition,
         from: RecordPosition,
         sequence: ChangeSequence,
     ) {
-        if let Some(RowPosition { group, row }) = encoded {
-            self.order.push(SequencedRow::new(RowSet::Writes, group, row, sequence));
-        }
+        self.order.push(SequencedRow::new(RowSet::Writes, encoded.group, encoded.row, sequence));
+        self.note_source(from);
+    }
+
+    /// Notes the record of a step that is not folded, if an error of a custom statement may have to name it.
+    #[inline]
+    pub(super) fn note_source(&mut self, from: RecordPosition) {
         if self.mapping.is_statement() {
             self.sources.push(vec![from]);
         }

@@ -150,7 +150,8 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
-    /// Returns the error if a new row leaves out a required column, or if a row sets a NOT NULL column to null.
+    /// Returns the error if a new row leaves out a required column, or if a row sets a NOT NULL column to
+    /// null.
     fn null_or_missing_error<T: Table>(
         &self,
         mapping: &Mapping<T>,

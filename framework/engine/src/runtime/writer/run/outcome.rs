@@ -1,8 +1,16 @@
 //! Turns the outcome of a write attempt into an event for the state machine, and logs its failure.
 //!
-//! A *bad* record is one that is known to be unwritable. A *suspect* error is one that a record may have
-//! caused, although the error does not say so, and the state machine then searches for that record. A
-//! *conflict* is a failure that a concurrent transaction has caused, such as a deadlock.
+//! The event says how much is known about the cause of a rollback:
+//!
+//! - `Bad`: these records can never be written, for example because they are not valid JSON.
+//! - `Rejected`: these records have failed, but perhaps only because of an earlier one in the batch.
+//! - `UnidentifiedBadRecord`: the database has refused the data of some record, without saying which.
+//! - `Suspect`: the error does not say whether a record has caused it.
+//! - `LockTimeout`: another transaction holds a lock on a table or on a row.
+//! - `RolledBack`: no record is to blame, as in an outage or a deadlock.
+//!
+//! A *conflict* is a failure that a concurrent transaction has caused, such as a deadlock. It is normally
+//! logged like an outage. Where conflicts are routine, the first few in a row are retried silently.
 
 use std::time::Instant;
 
@@ -21,10 +29,12 @@ use crate::runtime::writer::schema_wait::SchemaWait;
 use crate::runtime::writer::state::{DataErrorDescription, WriterEvent};
 use crate::runtime::writer::transaction::TransactionOutcome;
 
-/// A store may refuse a COMMIT because of a conflict. That is normal, so this many in a row are not reported.
+/// The number of conflicts in a row that are retried silently, for a store that takes no locks and detects a
+/// conflict at COMMIT, as Redis does.
 const UNREPORTED_COMMIT_CONFLICTS: u32 = 5;
-/// The same limit for transactions that expect conflicts, such as serializable ones. It is higher, because
-/// such a transaction is halved after each conflict, and may need several attempts to become small enough.
+/// The same number for SQL transactions that expect conflicts, such as serializable ones. It is higher,
+/// because such a transaction is halved after each conflict, and may need several attempts to become small
+/// enough.
 const UNREPORTED_EXPECTED_CONFLICTS: u32 = 10;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
@@ -49,8 +59,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         if let Some(bad) = self.reject_if_retried_too_long(&outcome, &batch) {
             outcome = TransactionOutcome::Bad(vec![bad]);
         }
+        self.replace_error_of_slow_sink(&mut outcome, &batch, attempt.took.write);
 
-        self.explain_slow_sink(&mut outcome, &batch, attempt.took.write);
         self.adapt_size(&outcome, &batch, &attempt.took);
         self.count_outcome(&outcome, &batch, &attempt.took);
         self.pass_outcome_on(outcome, batch);
@@ -76,15 +86,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             TransactionOutcome::Bad(records) => {
                 let event = self.event_for_bad_records(records, &batch);
-                // The batch remembers which records could not be encoded, so a retry need only confirm those.
-                self.starting_batch = batch.encoding_failed().then_some(batch);
-                event
+                // If the encoding has failed, the batch remembers why, so a retry need only confirm that.
+                let reusable_batch = batch.encoding_failed().then_some(batch);
+                return self.step_with_batch(event, reusable_batch);
             }
         };
 
-        // `step` may start the retry, which takes `starting_batch`. Otherwise that batch is no longer needed.
         self.step(event);
-        self.starting_batch = None;
     }
 
     /// If a handler has asked to retry a record for a limited time, notes this attempt. Returns the record as
@@ -96,7 +104,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let record =
             batch.records().find(|record| record.offset() == offset && *record.topic_partition() == place)?;
 
-        // The later records that have been read wait along with this one, and need not wait again after it.
+        // The time also counts for the records that were read behind this one. Otherwise each of them could
+        // stall the partition for the whole limit again.
         let read_until = self.state.read_until(&place).unwrap_or(position::after(offset));
         let has_reached_limit =
             self.settings.retry_waits.note_attempt(&place, offset..read_until, limit, Instant::now());
@@ -112,12 +121,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.step(WriterEvent::RolledBack { class: Class::Fatal });
     }
 
-    /// Makes the state machine back off, and prolongs that back-off until the missing schemas have arrived.
+    /// Makes the state machine wait until the missing schemas have arrived.
+    ///
+    /// To the state machine, this is an ordinary back-off. While `schema_wait` is set, however, the timer of
+    /// that back-off only makes the loop look for the schemas.
     fn wait_for_schemas(&mut self) {
         self.step(WriterEvent::RolledBack { class: Class::Transient });
         if let Some(parts) = self.state.parts_awaiting_retry() {
             self.schema_wait = Some(SchemaWait::new(parts));
-            // Ask the registry at once.
+            // The first look is due at once.
             self.back_off_until = Some(Instant::now());
         }
     }
@@ -138,12 +150,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
 
         // A record that cannot be encoded, or has no event id, is bad whatever records precede it.
-        if !batch.is_encoded() || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
+        let failed_to_encode = !batch.is_encoded();
+        let lack_event_ids = records.iter().all(|bad| bad.code() == BadRecord::NO_ID);
+        if failed_to_encode || lack_event_ids {
             return WriterEvent::Bad { records };
         }
 
-        // `Rejected` is provisional, unlike `Bad`, because an earlier record of the transaction may be the
-        // cause. A custom sink that names only one record may not have looked at the later ones.
+        // A custom sink that names only one record may not have looked at the later ones.
         let may_have_more = !K::is_built_in_on(&self.store) && records.len() == 1;
         WriterEvent::Rejected { records, may_have_more }
     }
@@ -184,28 +197,25 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Counts a conflict, and returns the event for a silent retry. Returns `None` for any other failure, and
-    /// once there have been too many conflicts in a row. The two kinds share a counter, because none of our
-    /// stores reports both.
+    /// Returns the event for a silent retry, if this is a routine conflict and there have not been too many.
     fn event_for_routine_conflict(&mut self, failure: &Failure) -> Option<WriterEvent> {
-        // The store has refused the COMMIT because of a conflict.
-        if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
-            self.conflicts = self.conflicts.saturating_add(1);
-            if self.conflicts <= UNREPORTED_COMMIT_CONFLICTS {
-                return Some(WriterEvent::RolledBack { class: failure.class });
-            }
+        let is_refused_commit = matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict));
+        if is_refused_commit && self.count_conflict() <= UNREPORTED_COMMIT_CONFLICTS {
+            return Some(WriterEvent::RolledBack { class: failure.class });
         }
 
-        // The transaction expects conflicts. Whatever class the store has given this one, a retry can
-        // succeed.
-        if self.is_expected_conflict(failure) {
-            self.conflicts = self.conflicts.saturating_add(1);
-            if self.conflicts <= UNREPORTED_EXPECTED_CONFLICTS {
-                return Some(WriterEvent::RolledBack { class: Class::Transient });
-            }
+        // A lock timeout normally counts as a problem of its table. Here it is routine, and so transient.
+        if self.is_expected_conflict(failure) && self.count_conflict() <= UNREPORTED_EXPECTED_CONFLICTS {
+            return Some(WriterEvent::RolledBack { class: Class::Transient });
         }
 
         None
+    }
+
+    /// Counts a routine conflict, and returns how many have occurred in a row.
+    fn count_conflict(&mut self) -> u32 {
+        self.conflicts = self.conflicts.saturating_add(1);
+        self.conflicts
     }
 
     /// Handles a failure that concerns one table or other object, and not the whole server. Its text is kept,
@@ -216,7 +226,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.last_object_error = failure.to_string();
         self.last_object_sql_state.clone_from(&failure.sql_state);
 
-        // A conflict over a single object means that another transaction holds a lock on it.
+        // A deadlock is transient, so the only conflict that gets here is a lock timeout.
         let is_locked = self.store.is_conflict(failure);
         if is_locked { WriterEvent::LockTimeout } else { WriterEvent::RolledBack { class } }
     }
@@ -224,7 +234,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
     /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
     pub(super) fn report_database_down(&mut self, failure: &Failure) {
-        // An outage must not use up the retry time of a handler's record. A conflict is no outage.
+        // The time that a handler has allowed for retrying a record starts again after a real outage.
         if !self.store.is_conflict(failure) {
             self.settings.retry_waits.forget_all();
         }

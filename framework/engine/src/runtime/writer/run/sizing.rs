@@ -80,7 +80,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Replaces the error of a session that has ended because a custom sink was too slow.
-    pub(super) fn explain_slow_sink(
+    pub(super) fn replace_error_of_slow_sink(
         &self,
         outcome: &mut TransactionOutcome,
         batch: &Batch,
