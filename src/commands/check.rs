@@ -101,7 +101,8 @@ async fn check_sink(
     Ok(())
 }
 
-/// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
+/// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows. A
+/// refusal is the inner error. The outer one means that the registry could not provide the sink's connector.
 async fn check_startup(context: &CommandContext, sink: &SinkSection) -> Result<StartupResult, CliError> {
     let connector = context.registry.connector(sink)?;
     Ok(connector.check_startup(&context.config.kafka, sink, &operator_name()).await)

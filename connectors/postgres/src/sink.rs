@@ -24,7 +24,7 @@ pub(crate) type TableChanges = sink::TableChanges<Table>;
 pub(crate) type Step<'p> = sink::Step<'p, Table>;
 pub(crate) type Run<'p> = sink::Run<'p, Table>;
 
-/// The marker type that selects Postgres for the shared table sink.
+/// The marker type that selects Postgres for the shared table sink. The store is another type of this name.
 #[derive(Debug)]
 pub enum Postgres {}
 

@@ -45,7 +45,8 @@ impl<D: HandlerDatabase> TopicHandler<D> {
 }
 
 /// Returns an error that makes only this record wait, if the cause is neither its data nor the sink's
-/// connection. Returns other errors unchanged.
+/// connection. If the handler has rejected a record after a database error that is not about its data, the
+/// record waits too. Other errors are returned unchanged.
 async fn reclassify<D: HandlerDatabase>(tx: &mut D::Tx, error: SinkError) -> SinkError {
     if let SinkError::Failed(failure) = &error
         && affects_only_this_call::<D>(tx, failure).await
@@ -64,7 +65,7 @@ async fn reclassify<D: HandlerDatabase>(tx: &mut D::Tx, error: SinkError) -> Sin
 
 /// Returns whether a failure concerns only what this call has used, so that other records can be written.
 async fn affects_only_this_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Failure) -> bool {
-    // The writer finds the record that has caused such a failure by itself.
+    // A record is suspected of having caused this failure, and the writer searches for it by itself.
     if custom_sink::needs_search(failure) {
         return false;
     }
@@ -72,7 +73,8 @@ async fn affects_only_this_call<D: HandlerDatabase>(tx: &mut D::Tx, failure: &Fa
     match failure.class {
         // The call has used a table or a column that does not exist.
         Class::StaleCatalog => true,
-        // The error may come from another connection, such as one of the application's pool.
+        // The error may come from another connection, such as one of the application's pool. Ours is not
+        // the cause if it still answers.
         Class::Transient if failure.sql_state.is_none() => match D::probe(tx) {
             Some(probe) => !probe.is_disconnected().await,
             None => true,

@@ -166,6 +166,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     }
 
     fn route(mut self, topic: &str, route: Arc<dyn Route<D::Connection>>) -> Self {
+        // `Secret` expands references such as `${env:NAME}`.
         // The check of the options reports an invalid topic.
         let topics = Secret::parse(topic).and_then(|topic| Topics::parse([topic.expose()]));
         self.routes.push((topics.unwrap_or_default(), route));

@@ -54,8 +54,8 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValue
     kind::NAMES.into_iter()
 }
 
-/// Lists the collations in which, as we assume, two simple ASCII characters are equal only if they differ at
-/// most in case. A test checks that assumption.
+/// Lists the known case-insensitive collations. We assume that they treat two different simple ASCII
+/// characters as equal only if those differ in case. A test checks that assumption.
 #[doc(hidden)]
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
     charset::CASE_INSENSITIVE.into_iter()
@@ -119,7 +119,8 @@ impl Table {
         self.definition.starts_with("CREATE TEMPORARY")
     }
 
-    /// Returns whether frequent upserts could use up all AUTO_INCREMENT numbers.
+    /// Returns whether frequent upserts could use up all AUTO_INCREMENT numbers. It is always false under
+    /// NO_AUTO_VALUE_ON_ZERO, because `auto_increment` is then `None`.
     pub(crate) fn ids_can_run_out(&self) -> bool {
         self.auto_increment.is_some_and(|id| !self.columns[id].type_name.starts_with("bigint"))
     }

@@ -35,7 +35,7 @@ mod advance;
 mod dead_letters;
 mod driver;
 mod guard;
-pub(crate) mod ignored;
+pub(crate) mod ignored; // Finds the errors that IGNORE hides.
 mod nested;
 mod sql;
 mod tx;
@@ -51,7 +51,7 @@ mod inbox;
 mod operable;
 mod outbox;
 mod partition_lists;
-mod prepared;
+mod prepared; // Finds XA transactions that a crash has left prepared.
 mod settle;
 mod sql_transaction;
 mod tables;
@@ -102,7 +102,8 @@ pub struct Mysql {
     config: MysqlConfig,
     /// The timeouts of `config`, with the connect timeout of the URL if it has one.
     timeouts: Timeouts,
-    /// Replaces `timeouts` if their statement timeout is the default. It has the sink's `timeout` instead.
+    /// A copy of `timeouts` with the sink's `timeout` for statements. It is set, and takes precedence, only
+    /// if the configured statement timeout is the default.
     timeouts_of_sink: OnceLock<Timeouts>,
     names: Arc<OwnTableNames>,
     primary: CurrentPrimary,
@@ -369,7 +370,7 @@ oncesink_sql::with_shared_methods! {
 
         async fn begin_plain(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let mut tx = self.begin(session, statements).await?;
-            // The sink has promised not to commit.
+            // The sink has promised not to commit, so a lower level of protection is enough.
             tx.omit_marks();
             Ok(tx)
         }

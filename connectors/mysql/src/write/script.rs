@@ -55,7 +55,8 @@ pub(super) struct Script<'p> {
     /// The server's `max_allowed_packet`.
     packet_max: usize,
     pub(super) is_mariadb: bool,
-    /// The operations that use an index even if one statement has several keys.
+    /// The operations that use an index even if one statement has several keys. `preflight.rs` in this folder
+    /// asks the server for them.
     indexed: IndexedOperations,
     /// Which rows existed when they were looked up and locked. The statements rely on this, and confirm it.
     pub(super) forecast: Forecast,
@@ -122,13 +123,15 @@ impl<'p> Script<'p> {
         }
 
         let replies = tx.run(&self.commands).await;
-        if !replies::refute_forecast(&self.expected_replies, &replies) {
+        let is_forecast_wrong = replies::refute_forecast(&self.expected_replies, &replies);
+        if !is_forecast_wrong {
             return replies::check(tx, &self.expected_replies, replies, missing);
         }
 
         // The forecast was wrong. If a statement has also failed, that error ends the attempt.
         if replies.error.is_some() {
-            // A row may seem to be missing only because of the wrong forecast, so none is reported.
+            // `check` is called only for its error. A row may seem to be missing because of the wrong
+            // forecast, so none is reported.
             let mut unreported_missing = Vec::new();
             return replies::check(tx, &self.expected_replies, replies, &mut unreported_missing);
         }
@@ -144,6 +147,8 @@ impl<'p> Script<'p> {
     pub(super) fn add_step(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         let Step { table_changes, operation, rows, .. } = step;
         let rows_max = self.keys_max(table_changes, *operation);
+
+        // A custom statement replaces the generated SQL, whatever the operation is.
         if let Some(statement) = &table_changes.table.statement {
             return self.add_custom(step, statement);
         }
@@ -159,9 +164,10 @@ impl<'p> Script<'p> {
             Operation::Delete => {
                 self.add_unchecked(step, rows, rows_max, &in_order(step, SqlBuilder::delete))
             }
+            // The minimum is 1 for a step with one row, whose UPDATE may then need no query beside it.
             Operation::Update => self.add_update(step, rows_max.min(rows.len())),
             Operation::UpdateOrInsert => self.add_update_or_insert(step),
-            // A step with `Custom` has a statement, and was handled above.
+            // `Custom` only completes the match. Such a step has a statement, so it has returned above.
             Operation::Insert | Operation::Custom => self.add_insert(step),
         }
     }
@@ -192,12 +198,12 @@ impl<'p> Script<'p> {
     pub(super) async fn run_part(
         &self,
         tx: &mut Tx,
-        part: Range<usize>,
+        positions: Range<usize>,
         missing: &mut Vec<MissingRow>,
     ) -> PartOutcome {
-        let replies = tx.run(&self.commands[part.clone()]).await;
-        let reached = part.start + replies.succeeded.len();
-        let result = replies::check(tx, &self.expected_replies[part], replies, missing);
+        let replies = tx.run(&self.commands[positions.clone()]).await;
+        let reached = positions.start + replies.succeeded.len();
+        let result = replies::check(tx, &self.expected_replies[positions], replies, missing);
         PartOutcome { reached, result }
     }
 
@@ -218,9 +224,11 @@ impl<'p> Script<'p> {
         let (changing, key_only): (Vec<StepRow<'p>>, Vec<StepRow<'p>>) =
             rows.iter().partition(|row| row.has_changes(table_changes));
 
-        // An UPDATE's count of matched rows reveals a missing row only if it has one row and no version
-        // condition. All other rows need a query, as do those that set only their key and get no UPDATE.
+        // If an UPDATE for one key matches nothing, that row is missing. With several keys, the count cannot
+        // say which row it is. With a version condition, the row may exist and be newer.
         let count_shows_missing_row = rows_max == 1 && table_changes.changes.merge().version.is_none();
+
+        // A row that sets only its key gets no UPDATE, so only a query can show that it is missing.
         self.add_find(step, if count_shows_missing_row { &key_only } else { rows })?;
 
         // Rows that set different columns share an UPDATE if it can keep the stored values of the others.
@@ -307,7 +315,11 @@ impl<'p> Script<'p> {
     }
 
     /// Builds statements for up to `rows_max` rows each, and returns each with its rows. `append` writes the
-    /// SQL. The rows of a statement that would be too large are split in half.
+    /// SQL.
+    ///
+    /// If a statement would be too large, this calls itself for those rows with half their number as
+    /// `rows_max`. For example, 1,000 rows become 2 statements of 500, or else 4 of 250. [`PREPARED_ROWS`]
+    /// lists the first of these sizes, and must change if the way of splitting does.
     pub(super) fn build<'r>(
         &self,
         step: &'p Step<'p>,
@@ -317,7 +329,9 @@ impl<'p> Script<'p> {
     ) -> Result<Vec<(&'r [StepRow<'p>], Command<'p>)>, Failure> {
         let mut built = Vec::new();
         for chunk in rows.chunks(rows_max) {
-            let is_reusable = chunk.len() == rows_max && self.is_reusable_insert(step, chunk);
+            // A shorter chunk is a remainder, whose size is unlikely to recur.
+            let is_full = chunk.len() == rows_max;
+            let is_reusable = is_full && self.is_reusable_insert(step, chunk);
             match self.build_one(step, chunk, is_reusable, append) {
                 Some(command) => built.push((chunk, command)),
                 None if chunk.len() == 1 => return Err(self.too_large(step.table_changes)),
@@ -358,7 +372,8 @@ impl<'p> Script<'p> {
         }
 
         // Bound values take half the space of hexadecimal ones, so a single row may still fit.
-        command_if_it_fits(true)
+        let binds_values = true;
+        command_if_it_fits(binds_values)
     }
 
     /// Returns whether these rows make an INSERT whose text will recur, so that it is worth keeping prepared.

@@ -155,8 +155,8 @@ pub struct Table {
     // State that changes while the sink runs.
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// The lists of columns that have got a statement of their own, although few rows set them. `encode.rs`
-    /// adds them up to a limit, because each statement takes an entry in the server's statement statistics.
+    /// A bounded set of the column lists that may have their own statement even if few rows set them.
+    /// `encode.rs` fills it. It is bounded because each list takes an entry in the server's statistics.
     pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
 }
 

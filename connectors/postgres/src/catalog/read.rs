@@ -1,6 +1,7 @@
 //! Builds a [`Table`] from the catalog. [`read`] runs the queries in order, starting with [`relation_query`].
 //!
 //! A word such as `@partitions` in a query is a placeholder, and is replaced with SQL before the query runs.
+//! The function that uses the query does this.
 //!
 //! The queries use `= ANY (ARRAY(..))` instead of joins. The planner assumes that a function returns 1,000
 //! rows, and would scan a whole catalog table to join them.
@@ -23,6 +24,10 @@ use crate::value;
 
 /// Finds a relation by its name, together with our privileges on it. [`relation_query`] lists the parameters.
 ///
+/// [`table_from_relation`] and [`check_relation`] read the result by column name. Two names need explaining:
+/// - `rules` lists the events, such as INSERT, for which the relation has a rewrite rule.
+/// - `unfit_partition` names a partition that is foreign or not permanent, or is NULL if there is none.
+///
 /// The final CASE decides which schema matches. The condition on `relnamespace` before it only narrows the
 /// search, because many schemas may have a table of this name.
 ///
@@ -32,6 +37,8 @@ use crate::value;
 /// - `relpersistence`: `p` is permanent, `u` unlogged and `t` temporary.
 /// - `tgtype & 7 = 7`: the trigger is BEFORE INSERT FOR EACH ROW, so it can fill in any column.
 /// - `tgenabled`: `A` and `R` are the triggers that fire in replica mode.
+///
+/// A backslash at the end of a line only joins it to the next. It does not affect the meaning of the SQL.
 const RELATION: &str = "
     SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, \
            c.relkind::text AS kind, c.relpersistence::text AS persistence,
@@ -59,8 +66,10 @@ const RELATION: &str = "
                                        WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
 
-/// Says whether a delete in the table `c` can come back to it through a chain of foreign keys. The codes `c`,
-/// `n` and `d` of `confdeltype` are ON DELETE CASCADE, SET NULL and SET DEFAULT.
+/// Says whether a delete in a table can come back to it through a chain of foreign keys. It is a subquery of
+/// [`RELATION`], where `c` is the table's row in `pg_class`.
+///
+/// The codes `'c'`, `'n'` and `'d'` of `confdeltype` are ON DELETE CASCADE, SET NULL and SET DEFAULT.
 const CASCADES: &str = "\
            (WITH RECURSIVE reached (oid) AS (
                 SELECT k.confrelid FROM pg_catalog.pg_constraint k \
@@ -70,8 +79,10 @@ const CASCADES: &str = "\
                                      WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid))";
 
-/// Lists the columns of the table `$1` in their order. `has_default` and `needs_value` also look at the
-/// column's type, because a domain can have a default and be NOT NULL.
+/// Lists the columns of the table `$1` in their order.
+///
+/// `not_null` is the column's own constraint. `needs_value` and `has_default` also look at the column's type,
+/// because a domain can be NOT NULL and have a default.
 const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, \
            a.attnotnull AS not_null,
@@ -235,6 +246,9 @@ fn add_column(
         Some(column_type) => value::takes(column_type),
         None => AcceptedValueKind::Unsupported,
     };
+
+    // `not_null` makes a record bad if it sets the column to null. `required`, below, is about a new row that
+    // omits the column, so it is false if a default would fill it.
     let not_null = row.try_get::<bool, _>("not_null")? && !has_before_insert_trigger;
     let name: String = row.try_get("name")?;
 
@@ -265,7 +279,8 @@ fn add_column(
     Ok(())
 }
 
-/// Adds the unique indexes and the primary key. `json` has the rows of [`UNIQUE`] as an array of pairs.
+/// Adds the unique indexes and the primary key. `json` has a pair for each row of [`UNIQUE`], with the
+/// columns and whether they are the primary key. An example is `[[["id"], true], [["a", "b"], false]]`.
 fn add_unique_indexes(table: &mut Table, json: &str) -> Result<(), sqlx::Error> {
     let indexes: Vec<(Vec<String>, bool)> =
         serde_json::from_str(json).map_err(|error| sqlx::Error::Decode(error.into()))?;
@@ -316,6 +331,9 @@ async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::E
 ///
 /// `$1` is the schema, or NULL to use the `search_path`. `$2` is the table's name, and `$3` says whether the
 /// store is in replica mode. `$4` is the schema of our own tables, for [`REACHED_TABLES`].
+///
+/// The query is assembled from the inside out. [`RELATION`] is completed first, and becomes the row `found`
+/// that the other subqueries refer to. [`with_user_triggers`] then replaces `@is_user_trigger` everywhere.
 ///
 /// The fingerprint is read before the columns. If the table is altered between the two queries, the first
 /// transaction therefore notices that the description is outdated, instead of trusting it.

@@ -114,9 +114,9 @@ fn must_keep_order(run: &Run<'_>) -> bool {
 /// trigger would otherwise see later rows. Rows that may refer to each other stay together despite a trigger.
 fn inserts_need_single_rows(run: &Run<'_>) -> bool {
     let TableChanges { table, mode, changes, .. } = run.step.table_changes;
-    let is_needed_by_triggers = must_keep_order(run)
-        && table.triggers_need_single_rows(*mode == Mode::Upsert)
-        && !is_self_referential(run);
+    let is_upsert = *mode == Mode::Upsert;
+    let is_needed_by_triggers =
+        must_keep_order(run) && table.triggers_need_single_rows(is_upsert) && !is_self_referential(run);
 
     is_needed_by_triggers || changes.merge().stored_columns(&run.columns).is_empty()
 }

@@ -12,7 +12,7 @@
 
 // The configuration.
 mod config;
-mod left_open;
+mod left_open; // Reports the settings that a URL leaves to the environment.
 mod names;
 mod url;
 mod url_parameters;
@@ -29,7 +29,7 @@ mod session;
 mod session_settings;
 mod sharing;
 mod time_zone;
-mod unnamed;
+mod unnamed; // Builds queries as unnamed prepared statements.
 pub(crate) use classify::CaughtError;
 pub use session::{Session, SessionId};
 

@@ -118,6 +118,7 @@ impl TransactionProbe for Tx {
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
         let checking = self.guard.check_after_call(&mut self.session, error);
         match error {
+            // The call has failed already, so its own error stands if the check times out.
             Some(_) => tokio::time::timeout(CHECK_TIMEOUT, checking).await.unwrap_or(Ok(())),
             None => checking.await,
         }
@@ -154,6 +155,7 @@ pub(super) async fn begin(session: Session, begin_sql: String) -> Result<Tx, Fai
 /// Begins the transaction and sets up its guard, in one round trip.
 async fn begin_with_guard(mut session: Session, begin_sql: String, guard: Guard) -> Result<Tx, Failure> {
     // This SQL proves that a direct session is still ours, or lets us find a pooled one on the server.
+    // It begins with its own semicolon.
     let identify_session = session.id.mark();
     let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
     let script = format!("{begin_sql}{identify_session}{free_names}; {}", guard.start());
