@@ -66,7 +66,8 @@ pub struct Failure {
     /// Whether access to the server or to a file was denied. Such a failure prevents a start, but a running
     /// sink waits for it to be fixed.
     pub refused: bool,
-    /// The underlying error.
+    /// The underlying error. oncesink also keeps its own marker for the cause of a failure here, so setting
+    /// one replaces the other.
     pub source: Option<BoxedError>,
     /// The errors that occurred while cleaning up after this one.
     pub later: Vec<String>,
@@ -181,7 +182,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
         match &self.sql_state {
-            // The code of a database without SQLSTATEs has a name that already identifies the database.
+            // A SQLSTATE has five characters. Any other code has a name that already identifies its database.
             Some(code) if code.len() != 5 => write!(f, " ({code})"),
             Some(state) => write!(f, " (SQLSTATE {state})"),
             None => Ok(()),

@@ -143,6 +143,7 @@ impl<'b> RowBuilder<'b> {
         if step.is_first_row() && mapping.reads_key {
             step.check_key_fields()?;
         }
+        // Both arms run `check`.
         match mapping.merge.version {
             Some(column) => self.check_and_set_version(step, column),
             None => self.check(step),

@@ -9,7 +9,7 @@
 //! - A *step* is one action of a mapping for a record, such as writing a row.
 //! - The *row* of a step is the object whose fields fill the columns. It is the record's value, unless the
 //!   option `rows` or the format names a part of the value.
-//! - A *projection* is the set of fields that a mapping reads of an object.
+//! - A *projection* is the set of fields that a mapping reads of an object. The others are *unmapped*.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ use crate::decode::json::{below, fields};
 use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages::NamedWarning;
-use crate::map::projection::paths;
+use crate::map::projection::paths as dotted_paths;
 use crate::map::source::ColumnSource;
 use crate::map::wrapped::WrappedRow;
 use crate::replica::binlog::SampledChanges;
@@ -181,8 +181,9 @@ impl<'r> TopicSample<'r> {
                     return Ok(());
                 }
 
-                // A row that is not one valid object may be several, as in `{..}{..}`. The router splits
-                // these and calls again if it gets `InvalidJson`. Nobody sees the message.
+                // A row that is not one valid object may be several, as in `{..}{..}`. The reason must be
+                // `InvalidJson`, because only that makes the router split them and call again. This must also
+                // precede `add`, or the unsplit row would be counted too. Nobody sees the message.
                 if sample.note_used_fields(step).is_err() {
                     return Err(record.bad_record(Reason::InvalidJson, "").into());
                 }
@@ -205,11 +206,14 @@ impl<'r> TopicSample<'r> {
         }
 
         let mapping = step.mapping;
+        // No field is lost if a column stores the unknown fields, the whole row or the whole value.
         let stores_all_fields = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
             || mapping.has(&ColumnSource::Row)
             || mapping.stores_whole_value();
 
         for (name, _value) in fields(row.raw)? {
+            // A field has a slot if the mapping reads it. A flattened one is an object whose own fields have
+            // columns.
             let has_column = mapping.slot_for(&name).is_some() || mapping.flattens(&name);
             let is_used = stores_all_fields || has_column || step.is_field_used_elsewhere(&name);
 
@@ -269,18 +273,21 @@ fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool
         return true;
     }
 
-    // A record's value must be an object, unless the mapping can store it whole.
+    // A record's value must be an object, unless the mapping has a text format, has a column for the whole
+    // value, or selects nothing from inside the value for a target that is not a table (`takes_any_value`).
     let mapping = step.mapping;
     let may_be_stored_whole =
         mapping.section.text.is_some() || mapping.takes_any_value() || mapping.stores_whole_value();
     step.is_at_top() && !may_be_stored_whole
 }
 
-/// Returns the paths of the unread fields in the partly read objects of the row.
+/// Returns the paths of the unread fields in the partly read objects of the row. If a column reads only
+/// `value.a.x` of the row `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `a.y`, but not `b`.
 fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let mapping = step.mapping;
     let mut dropped = Vec::new();
     for (slot, projection) in &mapping.projections {
+        // A slot is an index into the names of the top-level fields that the mapping reads.
         let name = &mapping.slots[*slot];
         if step.is_field_used_elsewhere(name) || mapping.flattens(name) {
             continue;
@@ -290,19 +297,21 @@ fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
             && let Some(object) = below(row.raw, &[name])
             && let Ok(Some(unread)) = projection.unmapped(object)
         {
-            dropped.extend(paths(&[(Cow::Borrowed(name.as_str()), unread)]));
+            dropped.extend(dotted_paths(&[(Cow::Borrowed(name.as_str()), unread)]));
         }
     }
     dropped
 }
 
-/// Returns the paths of the unread fields in the value that surrounds nested rows.
+/// Returns the paths of the unread fields in the value that surrounds nested rows. If `rows` is
+/// `value.items` and a column reads `value.id` of `{"id": 1, "note": "x", "items": [..]}`, that is
+/// `value.note`.
 fn dropped_in_value<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let Some(projection) = step.input.outer_projection() else { return Vec::new() };
     let Some(Ok(members)) = step.input.value.map(|value| value.members()) else { return Vec::new() };
 
     let unread = projection.unmapped_of(members).unwrap_or_default();
-    paths(&unread).iter().map(|path| format!("value.{path}")).collect()
+    dotted_paths(&unread).iter().map(|path| format!("value.{path}")).collect()
 }
 
 /// Returns the paths of the unread fields in the partly read objects of the key. If a column reads only
@@ -314,7 +323,7 @@ fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     let mut unread = projection.unmapped_of(members).unwrap_or_default();
     let is_partly_read = |name: &str| projection.reads(name);
     unread.retain(|(name, _)| is_partly_read(name));
-    paths(&unread).iter().map(|path| format!("key.{path}")).collect()
+    dotted_paths(&unread).iter().map(|path| format!("key.{path}")).collect()
 }
 
 impl<'r> MappingSample<'r> {
@@ -346,7 +355,8 @@ impl<'r> MappingSample<'r> {
             self.rows.extend(step.row().map(|row| PathRoot::Json(row.raw)));
         }
 
-        // A `Clear` is followed by another step for the same value, and a `Truncate` has no data.
+        // A `Clear`, which deletes the earlier rows of a key, is followed by another step for the same value.
+        // A `Truncate` has no data.
         if !step.is_first_row() || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
             return;
         }

@@ -1,10 +1,12 @@
 //! The table mappings of a topic, and [`RecordRouter`], which finds those that take a record.
 //!
 //! - A *table mapping*, or *section*, is the part of a topic's configuration that writes to one table or
-//!   skips records. It *takes* the records that match its condition `when`.
+//!   skips records. It *takes* the records that match its condition `when`. Its compiled form is a
+//!   [`TableRoute`], which holds a [`Mapping`] if it writes.
 //! - A *step* is one action of one mapping for a record, such as writing or deleting a row.
 //! - A *tombstone* is a record without a value, or with the value `null`.
-//! - An *envelope* is the object `{"schema": ..., "payload": ...}` in which Kafka Connect wraps JSON.
+//! - An *envelope* is the object `{"schema": ..., "payload": ...}` in which Kafka Connect wraps JSON. To
+//!   *open* or *unwrap* it is to use its payload as the value.
 //!
 //! A record can hold several values, as an array `[{..}, {..}]` or as concatenated objects `{..}{..}`. Each
 //! of them is routed separately.
@@ -70,7 +72,8 @@ impl<T> TableRoute<T> {
         }
 
         // A tombstone has no value to test. It can match a `when` that reads the value only if the mapping
-        // says what to do with tombstones, and the tests of the value are then left out.
+        // says what to do with tombstones, and the tests of the value are then left out. The policy `Bad`,
+        // which makes a tombstone a bad record, is what a mapping has if it does not say.
         let handles_tombstones =
             || self.mapping().is_some_and(|mapping| mapping.tombstones != TombstonePolicy::Bad);
         if input.value.is_none() && when.reads_value() && !handles_tombstones() {
@@ -142,7 +145,13 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the decoder for values that the configuration treats as text, CSV or opaque bytes. Returns
-    /// `None` if the format is to be detected from each record.
+    /// `None` if the format is to be detected from each record. The first matching line applies:
+    ///
+    /// | The mappings that write | Format |
+    /// |---|---|
+    /// | All use the value only as bytes, and no skip mapping tests it. | `Whole` |
+    /// | At least one has a text format, such as CSV. | That of the first such mapping |
+    /// | None has a text format. | Detected, or else see [`Self::fallback_decoder`] |
     pub(crate) fn configured_text_decoder(&self) -> Option<TextDecoder<'_>> {
         // A skip mapping that tests the value needs it as text, whatever the other mappings do.
         let skips_by_value = self
@@ -152,14 +161,14 @@ impl<T: Table> TopicRoutes<T> {
         let needs_no_parsing =
             !skips_by_value && self.has_writing_mapping() && self.mappings().all(Mapping::stores_value_raw);
 
-        // If the mappings only store the bytes, no format applies. Otherwise the first configured one does.
         let format = if needs_no_parsing {
             &TextFormat::Whole
         } else {
             self.mappings().find_map(|mapping| mapping.section.text.as_ref())?
         };
 
-        // A binary value need not be valid UTF-8. That is possible even with `format = "text"`.
+        // If nothing uses the value as text, it may be any bytes and need not be valid UTF-8. This also holds
+        // with `format = "text"`, for example if the value only fills a binary column.
         let is_binary =
             *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
         let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
@@ -168,7 +177,8 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the decoder for values whose format cannot be detected, which takes them whole. Returns `None`
-    /// unless every mapping accepts such a value and no condition tests it.
+    /// unless every mapping accepts such a value and no condition tests it. A mapping accepts it only if its
+    /// target is not a real table, and it reads no field of the value.
     fn fallback_decoder(&self) -> Option<TextDecoder<'_>> {
         let accepts_any_value = self.has_writing_mapping()
             && self.mappings().all(Mapping::takes_any_value)
@@ -241,7 +251,8 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-/// Returns whether a mapping uses a record's value as anything other than its bytes.
+/// Returns whether a mapping uses a record's value as anything other than its bytes: a condition tests it, a
+/// column stores the row as a document, or a column that is not binary stores the whole value.
 fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
     let whole_value = ColumnSource::Value(Vec::new());
     let stores_value_as_text = |(column, source): (usize, &Option<ColumnSource>)| {
@@ -372,8 +383,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
         match record.key() {
             None => Ok(RecordKey::None),
-            // `decode` would ask the registry. The key is still parsed, because a change event may need its
-            // fields. It need not be readable, since only its bytes are stored.
+            // Unlike `decode`, `parse` does not ask the registry. The key is still parsed, because a change
+            // event may need its fields. If that fails, the key counts as absent and not as an error, because
+            // the columns store only its bytes.
             Some(bytes) if self.takes_keys_raw && record.has_registry() => {
                 RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
             }

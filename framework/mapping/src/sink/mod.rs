@@ -129,8 +129,8 @@ impl<D: Database, C> TableSink<D, C> {
             return plan;
         }
 
-        // `foresee` finds the tables and columns that the records need. If it finds any, there is an
-        // alteration.
+        // `foresee` finds the tables and columns that the records need. It returns `None` if there are none,
+        // so `alterations` is never empty.
         let records: Vec<Record<'_>> = batch.records().collect();
         let Some(Foreseen { alterations, .. }) = self.mappings.foresee(&records)? else { return plan };
         let message = format!("the records need {}", alterations[0].line());

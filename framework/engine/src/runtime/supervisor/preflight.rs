@@ -159,6 +159,8 @@ fn check_erased(
 /// `live` is the status of a sink that really starts. Such a start waits while a problem is temporary, shows
 /// the problem in that status, and stores what the running sink relies on. Without `live`, this is a dry run,
 /// which stores nothing and fails instead of waiting.
+///
+/// The methods of `checks` are in `preflight/steps.rs`.
 pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -176,7 +178,8 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let FoundTopics { cluster, topics, opened, offsets_table } =
         find_topics::<S, K>(&checks, target_config, event_id_store.as_deref()).await?;
 
-    // Take possession of the store, and announce what the sink guarantees.
+    // Take possession of a database that supports only one process, and announce what the sink guarantees.
+    // Possession precedes `refuse_unsafe_start`, which can already write to the database in a real start.
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
@@ -189,7 +192,8 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let samples = checks.examine_tables(sink.as_ref(), &topic_targets, &topics.partitions).await?;
     let expired_history = checks.find_expired_history(&topics.partitions).await?;
 
-    // Store what the running sink and later starts rely on.
+    // Store what the running sink and later starts rely on. This must follow `refuse_unsafe_start`, so that a
+    // start that it refuses does not take over any offsets.
     let stored_targets = with_stored_names(settings, &topic_targets);
     let claimed_topics = TopicSet::default();
     if checks.is_real_start() {
@@ -228,7 +232,8 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
 
 /// The result of [`find_topics`].
 struct FoundTopics<K> {
-    /// What the brokers report, before any topic is left out.
+    /// What the brokers report, before any topic is left out: the cluster's `id`, which of the `named` topics
+    /// exist or are `missing`, and the `candidates`, which are the topics that only a pattern matches.
     cluster: ClusterFacts,
     topics: SelectedTopics,
     opened: OpenedTargets<K>,
@@ -245,7 +250,7 @@ struct SelectedTopics {
     /// The matched topics that cannot be written now, each with the reason.
     left_out: BTreeMap<Arc<str>, String>,
     /// The partition counts of the topics in `partitions` and in `left_out`.
-    with_left_out: BTreeMap<Arc<str>, i32>,
+    partitions_with_left_out: BTreeMap<Arc<str>, i32>,
 }
 
 /// Finds the topics, opens the sink for those that can be written, and checks oncesink's own tables.
@@ -258,10 +263,10 @@ async fn find_topics<S: Store, K: Sink<S>>(
     let cluster = checks.examine_cluster().await?;
 
     let patterns = PatternMatches::<S, K> { settings, store, config: target_config, topics: selection };
-    let writable = checks.open_writable(&patterns, &cluster.candidates).await?;
+    let writable_topics = checks.open_writable(&patterns, &cluster.candidates).await?;
     let offsets_table = checks.check_internal_tables(event_id_store).await?;
 
-    let (opened, topics) = checks.select_topics(&patterns, writable, &cluster).await?;
+    let (opened, topics) = checks.select_topics(&patterns, writable_topics, &cluster).await?;
     Ok(FoundTopics { cluster, topics, opened, offsets_table })
 }
 
@@ -284,7 +289,7 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
     let is_real_start = checks.is_real_start();
 
     // Another consumer group can also advance in a topic that this sink leaves out.
-    let handover = checks.guard_handover(&topics.with_left_out, identity).await?;
+    let handover = checks.guard_handover(&topics.partitions_with_left_out, identity).await?;
     let findings = retry.kafka(|| handover.inspect(settings, &**store)).await?;
     let inherited_tables =
         checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
@@ -299,7 +304,7 @@ fn with_stored_names(settings: &SinkConfig, targets: &[TopicAndTarget]) -> BTree
     targets.iter().map(|(topic, target)| (Arc::clone(topic), settings.stored_target_name(target))).collect()
 }
 
-/// Logs what the sink has to say about its tables.
+/// Logs the sink's warnings and notes about its tables.
 fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[TopicAndTarget]) {
     for warning in sink.into_iter().flat_map(|sink| TableWarning::all(sink, targets)) {
         if warning.is_note {

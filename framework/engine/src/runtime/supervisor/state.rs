@@ -224,6 +224,7 @@ impl PartitionMachine {
 
         match found {
             ClaimFinding::Ours { fence, offset } => {
+                // `broken_since` measures a time without progress, and a changed offset is progress.
                 if partition.stored != Some(offset) {
                     partition.broken_since = None;
                 }

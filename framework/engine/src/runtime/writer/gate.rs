@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use tokio::sync::Notify;
 
+/// This must be 0, because a gate from `Default` has to be open.
 const OPEN: u8 = 0;
 const COMMITTING: u8 = 1;
 const WITHDRAWN: u8 = 2;

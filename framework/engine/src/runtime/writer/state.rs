@@ -25,16 +25,16 @@
 //! - An outcome counts only for the claim under which its part was written.
 //! - A commit in doubt is resolved before anything else of its partitions is written.
 
-mod bad;
-mod events;
-mod in_doubt;
-mod locks;
-mod named_failures;
-mod outcomes;
-mod rejections;
-mod size;
-mod suspect;
-mod transactions;
+mod bad; // Handles bad records, and searches for those that the server rejects.
+mod events; // The inputs and outputs of the state machine.
+mod in_doubt; // Resolves a commit whose outcome is unknown.
+mod locks; // Keeps a locked table from delaying other topics.
+mod named_failures; // Handles a failure whose record a custom sink has named.
+mod outcomes; // Decides what follows a transaction.
+mod rejections; // Keeps the fate of a record independent of its batch.
+mod size; // Chooses the number of records in a transaction.
+mod suspect; // Handles errors that do not say whether a record is at fault.
+mod transactions; // The queued transactions, and the ways to split them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -262,6 +262,7 @@ impl WriterState {
     }
 
     /// Takes a partition's parts out of the queue. Returns whether the running transaction has one of them.
+    /// One that is being settled does not count, because a release need not wait for its outcome.
     fn release_parts(&mut self, place: &TopicPartition, claim: ClaimNumber) -> bool {
         let is_released = |claimed: &ClaimedPart| claimed.claim == claim && claimed.place() == place;
         let mut is_being_written = false;
@@ -414,6 +415,7 @@ impl WriterState {
         let allowed_records = self.size.records(transaction.parts.iter().map(|claimed| &claimed.part));
         let rest = transaction.split_off(allowed_records);
 
+        // If the size has already caused failures, a single timeout is enough to halve this transaction.
         let have_larger_ones_failed = self.size_ceiling().is_some();
         if rest.is_some() && have_larger_ones_failed {
             transaction.split_at_next_timeout();

@@ -34,7 +34,7 @@ pub enum TransactionOutcome {
     /// The rows and offsets are committed. Holds the record counts of each topic.
     Committed(Vec<TopicCounts>),
     /// It was rolled back because some offset rows have another owner or an unexpected offset. Holds whether
-    /// each row matched.
+    /// each row matched, in the order of the transaction's steps.
     NotMine(Vec<bool>),
     /// It was rolled back because other transactions have locked these offset rows. The list is empty if the
     /// locks were gone before they could be identified.

@@ -130,10 +130,10 @@ impl<S: Store> StartupChecks<'_, S> {
             .await?;
 
         let WritableTopics { opened, matching: mut matched, left_out } = writable;
-        let with_left_out = named.clone().into_iter().chain(matched.iter().cloned()).collect();
+        let partitions_with_left_out = named.clone().into_iter().chain(matched.iter().cloned()).collect();
         matched.retain(|(topic, _)| !left_out.contains_key(topic));
         let partitions = named.clone().into_iter().chain(matched.iter().cloned()).collect();
-        Ok((opened, SelectedTopics { partitions, matched, left_out, with_left_out }))
+        Ok((opened, SelectedTopics { partitions, matched, left_out, partitions_with_left_out }))
     }
 
     /// Leaves out the matched topics that may be copies from another cluster. Refuses the start if the
