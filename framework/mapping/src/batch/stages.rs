@@ -92,9 +92,9 @@ impl<'b, T: Table> PendingStep<'_, 'b, '_, T> {
 struct PassChoice {
     /// The index among the passes of the step's target.
     index: usize,
-    /// Whether an earlier pass has refused the step because the previous write of its key is *pinned*, which
-    /// means that it must stay at its record. That write then creates the row, so this one need not be
-    /// pinned.
+    /// Whether an earlier pass has refused the step because the previous write of its key is *pinned*. Such a
+    /// write keeps its position in the batch, for example so that its row gets the right generated ID. This
+    /// step finds the row in place, so it need not be pinned. The [fold](super::fold) has an example.
     follows_pinned_write: bool,
 }
 
@@ -110,8 +110,8 @@ impl PassChoice {
 pub(crate) struct StageBuilder<'m, T> {
     staging: Staging,
     /// Whether an update of a row that the batch has deleted is still sent to the database. The built-in
-    /// sinks do that, because the database may reject the delete. Otherwise the update is a bad record at
-    /// once.
+    /// sinks do that, because the update is valid if the database rejects the delete. Otherwise the update is
+    /// a bad record at once.
     leaves_missing_rows_to_database: bool,
     /// The keys that the database treats as equal, although their bytes differ.
     equal_keys: &'m EqualKeys,
@@ -185,14 +185,14 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let finished_before = self.finished.len();
 
             let mut steps = 0;
-            let mut previous_value = None;
+            let mut previous_value_index = None;
             let outcome = reader.read(&record, |step, row| {
                 let is_first_step = steps == 0;
                 self.count_step(part_index, step.action, is_first_step);
 
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
-                let is_new_value = is_first_step || step.input.nth != previous_value;
-                previous_value = step.input.nth;
+                let is_new_value = is_first_step || step.input.nth != previous_value_index;
+                previous_value_index = step.input.nth;
                 self.sequence.advance(is_new_value);
 
                 self.add_step(topic, step, row, from)?;
@@ -301,7 +301,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         if removes_rows { self.add_delete(&pending, pass) } else { self.add_write(&pending, pass) }
     }
 
-    /// Adds a write or a soft delete to the chosen pass. If that refuses it, the next pass takes it.
+    /// Adds a write to the chosen pass. If that refuses it, the next pass takes it, because a pass accepts
+    /// any key that it does not have yet.
+    ///
+    /// A *soft delete* also takes this path. It sets a column that marks its row as deleted.
     fn add_write(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
         let PendingStep { step, row, mapping, target, from, sequence, .. } = *pending;
         let target_stage = self.current.open_pass(pending, choice.index);
@@ -324,7 +327,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             FoldOutcome::RowDeleted if !self.leaves_missing_rows_to_database => {
                 self.reject_update_of_deleted_row(pending)
             }
-            refusal => {
+            refusal @ (FoldOutcome::NeedsNextPass
+            | FoldOutcome::EarlierWriteIsPinned
+            | FoldOutcome::RowDeleted) => {
                 // The row is encoded again for the next pass. Its copy in this pass is never written.
                 let next = choice.next(refusal);
                 target_stage.move_key_to_pass(key, next.index);
@@ -336,7 +341,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     /// Adds a delete to the chosen pass. If that refuses it, the next pass or a new stage takes it.
     fn add_delete(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
         if choice.index > 0 && self.current.runs_all_deletes_first() {
-            // In this stage, the delete would run before the pass that it must follow.
+            // With several table mappings, the deletes of all passes run first. This one would then precede
+            // the pass that it must follow.
             self.end_stage();
             return self.add_delete(pending, PassChoice::default());
         }

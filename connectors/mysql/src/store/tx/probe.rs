@@ -21,13 +21,14 @@ use crate::store::sql::is_conflict_or_outage;
 
 #[async_trait]
 impl TransactionProbe for Tx {
-    /// Returns the unrecovered error, so that the engine can blame the record of the call for it.
+    /// Returns the unrecovered error, so that the engine can blame the record of the call for it. Returns
+    /// `None` if there is no such error, or if the failed statement has ended the transaction.
     async fn unrecovered_error(&mut self) -> Option<Failure> {
         let failure = self.sql.unrecovered_error().await?;
 
-        // With only a savepoint, nothing else notices DDL, which commits the transaction before it fails.
-        // Such an error is withheld, because no record is to blame. It stays recorded, so the check before
-        // COMMIT fails.
+        // A custom sink that declares `Statements::Known` has only the savepoint. It may still run DDL, which
+        // commits the transaction and can then fail. The sink must end in that case, instead of continuing
+        // without the record. It does, because the error stays recorded and fails the check before COMMIT.
         let may_have_committed = self.protection == Protection::Savepoint && !is_conflict_or_outage(&failure);
         if may_have_committed && !try_rollback_to_savepoint(self).await {
             return None;
@@ -36,18 +37,20 @@ impl TransactionProbe for Tx {
         Some(failure)
     }
 
-    /// Fails if code that could commit has returned an error after its transaction had ended.
+    /// Fails if code that could commit has returned an error after its transaction had ended. For example, it
+    /// may have ignored a deadlock, and have rejected a good record because the earlier rows were gone. After
+    /// a successful call, the check is left to `commit`.
     async fn check_after_call(&mut self, error: Option<&SinkError>, _: Duration) -> Result<(), Failure> {
         let Some(error) = error else { return Ok(()) };
         if self.protection != Protection::Marks {
             return Ok(());
         }
 
-        // The check would have to wait for a statement that the code has left running. It can be omitted if
-        // the record is only retried, because the marks stop that retry if the code has committed.
-        let is_only_retried =
+        // The check would have to wait for a statement that the code has left running. That is necessary only
+        // for a rejection. After any other failure, no record is skipped.
+        let rejects_no_record =
             matches!(error, SinkError::Failed(failure) if failure.class != Class::BadRecord);
-        if self.sql.is_busy() && is_only_retried {
+        if self.sql.is_busy() && rejects_no_record {
             return Ok(());
         }
 

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Opens the sink for new topics and checks that their targets may be filled. Returns the target of each. New
-/// topics are read from their beginning, whatever the start policy is.
+/// Opens the sink for new topics, checks that their targets may be filled, and records facts about them.
+/// Returns the target of each. New topics are read from their beginning, whatever the start policy is.
 pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
