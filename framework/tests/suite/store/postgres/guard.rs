@@ -93,15 +93,18 @@ async fn a_deferred_constraint_is_a_bad_record_before_commit() {
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::BadRecord, Some("23503")));
     assert_eq!(failure.data.as_ref().map(|data| data.reason), Some(Reason::ForeignKey));
     assert!(!format!("{failure:?}").contains("4711"), "the error reveals the value: {failure:?}");
+    store.rollback(tx).await.unwrap();
 
-    // Without the guard, COMMIT fails on the constraint, and the store reports a rollback.
-    let session = store.rollback(tx).await.unwrap();
-    let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
-    tx.sql().execute("INSERT INTO children VALUES (1, 4711)").await.unwrap();
-    let Err(CommitFailure::RolledBack(failure)) = store.commit(tx).await else {
-        panic!("the commit should be rolled back")
-    };
-    assert_eq!(failure.sql_state.as_deref(), Some("23503"));
+    // Without the guard, the store still reports a rollback. For foreign statements, it checks the constraint
+    // before COMMIT. For known ones, COMMIT itself fails.
+    for statements in [oncesink::Statements::Foreign, oncesink::Statements::Known] {
+        let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
+        tx.sql().execute("INSERT INTO children VALUES (1, 4711)").await.unwrap();
+        let Err(CommitFailure::RolledBack(failure)) = store.commit(tx).await else {
+            panic!("the commit should be rolled back for {statements:?}")
+        };
+        assert_eq!(failure.sql_state.as_deref(), Some("23503"));
+    }
 }
 
 #[tokio::test]
