@@ -4,8 +4,8 @@
 //! The loop must not make decisions about partitions itself, or wait for a broker or a database.
 //!
 //! A *session* is the lifetime of one Kafka client. [`supervise`] runs the startup checks and then one
-//! session after another, each with a new [`Supervisor`]. Each job of the `Supervisor` is a type whose fields
-//! are private to its module. The `Supervisor` itself only passes each event to the jobs that need it.
+//! session after another, each with a new [`Supervisor`]. Each job of the `Supervisor` keeps its state
+//! private to its module. The `Supervisor` itself only passes each event to the jobs that need it.
 
 // These modules implement `Supervisor`, and pass events on.
 mod client_errors;
