@@ -156,7 +156,8 @@ pub struct Table {
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
     /// A bounded set of the column lists that may have their own statement even if few rows set them.
-    /// `encode.rs` fills it. It is bounded because each list takes an entry in the server's statistics.
+    /// `encode.rs` fills it. Optional fields can produce thousands of lists, and each statement takes an
+    /// entry in the server's statement statistics.
     pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
 }
 

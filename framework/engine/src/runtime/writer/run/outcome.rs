@@ -129,7 +129,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.step(WriterEvent::RolledBack { class: Class::Transient });
         if let Some(parts) = self.state.parts_awaiting_retry() {
             self.schema_wait = Some(SchemaWait::new(parts));
-            // The first look is due at once.
+            // Look for the schemas at once.
             self.back_off_until = Some(Instant::now());
         }
     }
