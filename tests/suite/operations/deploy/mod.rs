@@ -1,6 +1,7 @@
 //! Checks the files in `deploy/` against the running command.
 
 mod chart;
+mod dashboard;
 mod managers;
 mod prometheus;
 mod templates;

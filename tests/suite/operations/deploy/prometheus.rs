@@ -78,7 +78,7 @@ async fn promtool_checks_and_tests_every_rule() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn every_query_of_the_dashboard_has_data() {
+async fn the_dashboard_has_data_for_a_healthy_sink() {
     let mut clients = AllClientsPipeline::new(TestPipeline::new("dashboard", 1).await).await;
     clients.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
     let process = clients.command("run").start();
@@ -94,7 +94,9 @@ async fn every_query_of_the_dashboard_has_data() {
     let dashboard = text("grafana/dashboard.json").replace("$cluster", ".*").replace("$namespace", ".*");
     let dashboard: Value = serde_json::from_str(&dashboard).unwrap();
     let panels = dashboard["panels"].as_array().unwrap();
-    let targets = Vec::from_iter(panels.iter().flat_map(|panel| panel["targets"].as_array().unwrap()));
+    let lists_problems = ["Sinks and partitions with problems", "Standstills by cause"];
+    let others = panels.iter().filter(|panel| !lists_problems.iter().any(|title| panel["title"] == *title));
+    let targets = Vec::from_iter(others.flat_map(|panel| panel["targets"].as_array().unwrap()));
     assert!(targets.len() > 20);
     for target in targets {
         let query = target["expr"].as_str().unwrap().replace("$group", &clients.pipeline.topic);
@@ -109,11 +111,10 @@ async fn every_query_of_the_dashboard_has_data() {
         wait_for_data(&prometheus, query.strip_suffix(&label).unwrap()).await;
     }
 
-    // The unit tests of the rules would not notice a metric name that the command does not export.
-    for word in
-        text(RULES).split([' ', '\n', '(', ')', '{', '[', ',']).filter(|word| word.contains("oncesink_"))
-    {
-        wait_for_data(&prometheus, word).await;
+    // Tests with invented series would not notice a metric name that the command does not export.
+    let metric_name = Regex::new(r"(?:partition:)?oncesink_[a-z_:]+").unwrap();
+    for name in metric_name.find_iter(&(text(RULES) + &text("grafana/dashboard.json"))) {
+        wait_for_data(&prometheus, name.as_str()).await;
     }
     wait_for_data(&prometheus, "absent(ALERTS)").await;
 }
