@@ -26,7 +26,7 @@ fn with_hints(command: Command) -> Command {
 /// Without a hint, shells offer file names for every value. clap already has a hint for paths.
 fn with_hint(argument: Arg) -> Arg {
     if argument.get_long() == Some("to") {
-        argument.value_parser(PossibleValuesParser::new(["earliest", "latest", "stored"]))
+        argument.value_parser(PossibleValuesParser::new(["earliest", "latest", "stored", "copy"]))
     } else if argument.get_action().takes_values() && argument.get_value_hint() == ValueHint::Unknown {
         argument.value_hint(ValueHint::Other)
     } else {

@@ -63,7 +63,7 @@ fn bash_offers_file_names_only_for_paths() {
         );
         printed("bash", &["-c", &typed, ONCESINK])
     };
-    assert_eq!(completed("reset", "--to"), "earliest latest stored");
+    assert_eq!(completed("reset", "--to"), "earliest latest stored copy");
     assert_eq!(completed("skip", "--expect"), "");
     assert!(completed("test", "--records").contains("Cargo.toml"));
 }
