@@ -83,11 +83,18 @@ fn squeezed(text: &str) -> String {
     text.split_whitespace().collect()
 }
 
-/// The documented manifest must name only crates and features that exist.
+/// The documented manifest must name only crates and features that exist. It may name them by path, or by a
+/// version that is not published yet.
 #[tokio::test]
 async fn the_manifest_resolves_against_this_repository() {
     let root = env!("CARGO_MANIFEST_DIR");
-    let manifest = file("toml", "# Cargo.toml").replace("../oncesink", root);
+    let documented = file("toml", "# Cargo.toml").replace("../oncesink", root);
+    let manifest = format!(
+        "{documented}\n[patch.crates-io]\n\
+         oncesink = {{ path = '{root}/framework' }}\n\
+         oncesink-cli = {{ path = '{root}' }}\n"
+    );
+
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::create_dir(folder.path().join("src")).expect("a folder");
     std::fs::write(folder.path().join("Cargo.toml"), manifest).expect("a manifest");
