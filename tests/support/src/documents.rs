@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The folders that contain pages, relative to the repository root.
-const FOLDERS: [&str; 11] = [
+const FOLDERS: [&str; 14] = [
     "",
     "docs",
     "docs/concepts",
@@ -14,6 +14,9 @@ const FOLDERS: [&str; 11] = [
     "docs/reference",
     "docs/start",
     "examples",
+    "migrations",
+    "scripts",
+    "tests",
     "tests/mutants",
     "tests/released",
 ];
