@@ -1,6 +1,8 @@
 //! Warns about what a sink will not restore when a `reset` makes it read records again.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::store::controls::EventFilter;
+use oncesink::internal::store::events::EventKind;
 use oncesink::letters::{DeadLetterFilter, REPLAYED};
 use oncesink::position::Interval;
 use oncesink::store::TopicIdentity;
@@ -19,7 +21,7 @@ pub(super) struct Reload<'r> {
     topic: &'r str,
     /// The offsets that the sink has read in this topic, and will read again.
     rereads: Vec<(&'r TopicPartition, Interval)>,
-    /// Whether the sink may have read the same records in another cluster or in another topic.
+    /// Whether the stored offsets show that the sink has read another cluster, or an earlier topic.
     is_in_other_log: bool,
 }
 
@@ -32,12 +34,9 @@ impl<'r> Reload<'r> {
         stored: &StoredOffsets,
     ) -> Self {
         let mut rereads = Vec::new();
-        let mut is_in_other_log = false;
+        let mut is_in_other_log = stored.foreign().next().is_some();
         for (place, &offset) in partitions.iter().zip(offsets) {
-            let Some(row) = stored.rows.iter().find(|row| row.place == *place) else {
-                is_in_other_log |= !stored.rows.is_empty();
-                continue;
-            };
+            let Some(row) = stored.rows.iter().find(|row| row.place == *place) else { continue };
 
             if stored.is_foreign(place) || is_for_earlier_topic(row, &topic.id) {
                 is_in_other_log = true;
@@ -57,7 +56,10 @@ impl<'r> Reload<'r> {
         sink: &SinkSection,
         writes_again: bool,
     ) {
-        if sink.dedupe.is_none() || (self.rereads.is_empty() && !self.is_in_other_log) {
+        if sink.dedupe.is_none() {
+            return;
+        }
+        if !self.is_in_other_log && (self.rereads.is_empty() || !self.was_replaced(context, sink).await) {
             return;
         }
         if !writes_again && matches!(holds_rows(context, sink, self.topic).await, Ok(true)) {
@@ -66,10 +68,25 @@ impl<'r> Reload<'r> {
 
         let forget = command_hints::command(format_args!("dedupe forget-ids {} --reason \"...\"", sink.name));
         warn(&format!(
-            "dedupe will drop those records of {} that were written before a move, or from an earlier topic. \
-             If you have deleted their rows, stop the sink and run: {forget}",
+            "dedupe will drop those records of {} that were written before the topic was moved or replaced. \
+             If you have deleted their rows, stop the sink and delete the event IDs of all its topics, after \
+             which a duplicate of any earlier event is written: {forget}",
             self.topic
         ));
+    }
+
+    /// Returns whether an earlier reset has recorded that the topic was moved, recreated or truncated.
+    async fn was_replaced(&self, context: &CommandContext, sink: &SinkSection) -> bool {
+        let Ok(store) = context.store(sink) else { return false };
+        let Some(controls) = store.controls() else { return false };
+
+        let mut replacements = EventFilter::of_group(Some(&sink.group));
+        replacements.places = vec![(self.topic.to_owned(), None)];
+        replacements.kinds = vec![EventKind::LogReplaced.name().to_owned()];
+        let events = controls.events(&replacements, 1).await;
+        events
+            .inspect_err(|failure| warn(&format!("could not look for earlier moves: {failure}")))
+            .is_ok_and(|events| !events.is_empty())
     }
 
     /// Warns if the sink will read a record whose dead letter was replayed, and may have been corrected.
@@ -77,8 +94,8 @@ impl<'r> Reload<'r> {
         match self.partitions_with_replayed_letters(store).await {
             Ok(partitions) if partitions.is_empty() => {}
             Ok(partitions) => warn(&format!(
-                "the sink will read the records of replayed dead letters again, in {}. If you have corrected \
-                 those dead letters, save your corrections now, because the original records replace them",
+                "the sink will read the records of replayed dead letters again, in {}. The original records \
+                 replace any corrections of those dead letters, and can replace their rows",
                 partitions.join(", ")
             )),
             Err(CommandError::Unsupported(_)) => {}

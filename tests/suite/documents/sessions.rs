@@ -11,6 +11,7 @@ use crate::harness::Folder;
 const INIT: &str = "docs/guides/init.md";
 const CHANGES: &str = "docs/guides/changing-a-pipeline.md";
 const OFFSETS: &str = "docs/operations/offsets.md";
+const REBUILDING: &str = "docs/operations/rebuilding.md";
 const BAD_RECORDS: &str = "docs/operations/bad-records.md";
 
 /// Noon on 30 October and on 30 November 2026, in milliseconds.
@@ -71,7 +72,7 @@ async fn a_stopped_partition_is_inspected_resumed_skipped_and_reset() {
 
     example.follow(OFFSETS, "Skipping a record", &[0]).await;
     example.follow(OFFSETS, "Resetting offsets", &[0]).await;
-    example.follow(OFFSETS, "Reading records again", &[0, 0]).await;
+    example.follow(REBUILDING, "Reloading a table", &[0, 0, 0]).await;
 }
 
 /// Returns the part of a page that follows a heading.

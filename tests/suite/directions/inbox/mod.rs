@@ -147,9 +147,29 @@ async fn duplicate_at_the_same_offset_of_a_recreated_topic_is_dropped() {
     // A reload needs the record that was dropped, because its original is in the earlier topic.
     pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
     let advice = "dedupe forget-ids ledger --reason";
-    assert_command_output(&pipeline, "reset @ --to earliest --reason reload", 0, advice).await;
+    let output = run_command(&pipeline, "reset @ --to earliest --reason reload", 0).await;
+    assert!(output.contains("of all its topics") && output.contains(advice), "{output}");
     run_command(&pipeline, &format!("{advice} reload"), 0).await;
     assert_eq!(rows_after(&pipeline, []).await, "1=2 2=1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reload_of_a_topic_that_has_never_moved_keeps_the_ids_of_other_topics() {
+    let mut pipeline = pipeline::<Sqlite>("reload", KEYLESS_COLUMNS, "").await;
+    let payments = pipeline.kafka.topic("payments", 1).await;
+    pipeline.more_topics = format!(", '{payments}'");
+    pipeline.schema.execute(&format!("CREATE TABLE \"{payments}\" ({KEYLESS_COLUMNS})")).await;
+    pipeline.kafka.produce(&payments, [event(0, 100, 1)]).await;
+    assert_eq!(rows_after(&pipeline, [event(0, 1, 1), event(0, 1, 2)]).await, "1=1");
+
+    // A repeated payment is waiting during the reload.
+    pipeline.kafka.produce(&payments, [event(0, 100, 2)]).await;
+    pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
+    let output = run_command(&pipeline, "reset @ --to earliest --reason reload", 0).await;
+    assert!(!output.contains("forget-ids"), "{output}");
+
+    assert_eq!(rows_after(&pipeline, []).await, "1=1");
+    assert_eq!(pipeline.schema.count(&format!("\"{payments}\"")).await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -71,6 +71,11 @@ async fn reset_warns_before_a_corrected_dead_letter_is_read_again<P: TestDatabas
     let pipeline = corrected_upserts::<P>().await;
     assert_only_key_1_is_replayed(&pipeline).await;
 
+    // A dry run warns in time to save the corrections.
+    let dry_run = start_command(&pipeline, "reset T/0 --to 0 --dry-run");
+    assert_eq!(dry_run.wait_exit(TIMEOUT).await, 0, "{}", dry_run.text());
+    assert!(dry_run.text().contains("The original records replace any corrections"), "{}", dry_run.text());
+
     // The replayed dead letter has the offset 0.
     for (offset, expects_warning) in [(1, false), (0, true)] {
         let reset = start_command(&pipeline, &format!("reset T/0 --to {offset} --reason reload"));
