@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
-use oncesink::internal::store::halts::{HaltKind, NeededReset};
+use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, NeededReset};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::internal::store::{StoredState, copies, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
@@ -297,7 +297,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
 
         if facts.is_topic_without_rows {
             let start = copies::start_command(facts.sink.unwrap_or("SINK"), &facts.place.topic);
-            diagnosis.alternatives.push(SuggestedCommand::new("If the topic has only new records", start));
+            diagnosis.alternatives.push(SuggestedCommand::new(copies::ONLY_NEW_RECORDS, start));
         }
     } else if facts.row.is_none() && pause.is_some() {
         diagnosis.set(PartitionState::Paused, pause, Some(facts.end_pause(pause)));
@@ -364,7 +364,7 @@ fn needs_operator(
 ) -> bool {
     let reason = row.state_reason.as_deref();
     let kind = HaltKind::of(row.state.as_deref(), reason);
-    let start_over = || Some(facts.reset_topic("To start over", "earliest"));
+    let start_over = || Some(facts.reset_topic(NeededReset::Earliest.purpose(), "earliest"));
     let is_beyond = ends.is_some_and(|ends| row.offset > ends.high_watermark);
     let is_expired = ends.is_some_and(|ends| row.offset < ends.log_start);
 
@@ -374,7 +374,10 @@ fn needs_operator(
         }
         (_, StoredTopicStatus::Absent) => {
             let reason = "the topic does not exist any more";
-            let advice = facts.reset_topic("If it is created again", "earliest");
+            let advice = facts.reset_topic(
+                "If it is created again with only new records (others would be written twice)",
+                "earliest",
+            );
             diagnosis.set(PartitionState::NoTopic, Some(reason), Some(advice));
         }
         (Some(HaltKind::OtherLog), _) => diagnosis.set(PartitionState::Refused, reason, start_over()),
@@ -389,7 +392,7 @@ fn needs_operator(
             diagnosis.set(state, Some(reason), start_over());
         }
         (Some(HaltKind::Renamed), _) => {
-            let advice = facts.reset_topic("If the sink or its table was renamed", "stored");
+            let advice = facts.reset_topic(IF_RENAMED, "stored");
             diagnosis.set(PartitionState::Refused, reason, Some(advice));
         }
         (Some(HaltKind::NeedsReset(needed)), _) => {

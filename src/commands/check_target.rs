@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::entries::TargetCheck;
-use oncesink::internal::store::halts::HaltKind;
+use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, UNDO_OR_OWN_GROUP};
 use oncesink::internal::store::{StoredSinkName, StoredState};
 use oncesink::internal::tables::TableWarning;
 use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
@@ -261,9 +261,8 @@ async fn find_renamed_target(
         let reset =
             command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         Some(format!(
-            "the offset of {} belongs to {stored:?}, but this configuration has {configured:?}. A second sink \
-             needs its own consumer group. If you renamed the sink or its table, run this with the new \
-             configuration: {reset}",
+            "the offset of {} belongs to {stored:?}, but this configuration has {configured:?}. \
+             {UNDO_OR_OWN_GROUP}. {IF_RENAMED}, run: {reset}",
             row.place
         ))
     })

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds, TopicFacts, TopicState};
+use oncesink::internal::store::halts::NeededReset;
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::Serialize;
@@ -72,16 +73,11 @@ impl StoredTopicStatus {
     pub(crate) fn advice(self, sink: &str, topic: &str) -> String {
         let reset =
             command_hints::command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
-        match self {
-            Self::Absent => format!(
-                "topic {topic}: does not exist any more. If it is created again, it will not be read \
-                 until you run: {reset}"
-            ),
-            _ => format!(
-                "topic {topic}: it was deleted and created again since its offsets were stored. It \
-                 will not be read until you run: {reset}"
-            ),
-        }
+        let finding = match self {
+            Self::Absent => "does not exist any more. If it is created again, it will not be read",
+            _ => "it was deleted and created again since its offsets were stored. It will not be read",
+        };
+        format!("topic {topic}: {finding} without a reset. {}, run: {reset}", NeededReset::Earliest.purpose())
     }
 }
 

@@ -254,7 +254,8 @@ impl ResetInCopy<'_> {
         let find = format!("reset {} {copy} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
         let reason = format!(
             "the target was filled from another Kafka cluster, and resetting {topic} {harm}. To continue in \
-             the copy, run: {}. If the records are not copies, add --write-again",
+             the copy, run: {}. If the records are not copies, add --write-again, which duplicates any that \
+             are",
             command_hints::command(find)
         );
         Err(refusal(sink, &reason))
@@ -301,12 +302,8 @@ pub(super) async fn refuse_reused_offsets(
 ) -> Result<(), CliError> {
     let Some((tables, first)) = context.registry.row_deleter(sink).zip(moves.first()) else { return Ok(()) };
     let topic = &first.place.topic;
-    let failed = |failure: oncesink::Failure| {
-        sink_error(
-            sink,
-            failure.context("looking for rows at reused offsets, which --reuse-offsets would skip"),
-        )
-    };
+    let failed =
+        |failure: oncesink::Failure| sink_error(sink, failure.context("looking for rows at reused offsets"));
 
     for key in tables.offset_keys(sink, topic).await.map_err(failed)? {
         let (collides, doubt) = match tables.has_rows_at_reused_offsets(sink, &key, moves).await {

@@ -452,8 +452,8 @@ fn adapt_to_other_file(found: &mut PartitionDiagnosis) {
     found.alternatives = Vec::new();
 
     if found.reason.is_none() && found.state == PartitionState::NoProcess {
-        let hint = "the configuration file has no sink with this consumer group. Start it with its own file, \
-                    or delete its offsets if it is retired";
+        let hint = "the configuration file has no sink with this consumer group. Start it with its own file. \
+                    If it is retired, delete its offsets, without which it cannot continue";
         found.reason = Some(hint.to_owned());
     }
 }

@@ -78,8 +78,9 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         let (mapping, record) = (self.mapping, self.row.record());
         let change = match (self.row.action(), mapping.command) {
             (Action::Truncate, _) => {
-                let why = "the source table was truncated, and its keys are not known; delete them yourself, \
-                     and set truncate = \"skip\"";
+                let why = "the source table was truncated, and its keys are not known. To ignore this and \
+                           every later truncate, which keeps the keys until you delete them, set truncate = \
+                           \"skip\"";
                 return Err(self.bad(Reason::Rejected, why));
             }
             (Action::Delete, Command::Zadd) => Change::RemoveMember(self.render(&mapping.member)?),

@@ -229,7 +229,8 @@ impl<'c> SelectedDeadEvents<'c> {
                 None => (
                     "earlier_event",
                     format!(
-                        "the earlier event of its aggregate at position {} stays dead. Replay both, or use --force",
+                        "the earlier event of its aggregate at position {} stays dead. Replay both. To \
+                         publish this one out of order, use --force",
                         earlier?
                     ),
                 ),

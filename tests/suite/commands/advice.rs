@@ -66,7 +66,7 @@ async fn suggested_command_continues_from_the_stored_offsets_after_a_rename<P: T
         let process = launch(config, &["run"]).start();
         let line = refused(&process).await;
         let commands = suggested_commands(&line);
-        let [keep_offsets, start_over] = commands.as_slice() else { panic!("{line:?}") };
+        let [keep_offsets] = commands.as_slice() else { panic!("{line:?}") };
         assert_eq!(
             *keep_offsets,
             format!("oncesink reset {sink} {} --to stored --reason \"...\"", pipeline.topic)
@@ -77,9 +77,10 @@ async fn suggested_command_continues_from_the_stored_offsets_after_a_rename<P: T
             "{output:#?}"
         );
 
-        // The second suggestion is meant for an empty table, so it is refused here.
+        // The new name does not hide that the records are written.
+        let start_over = keep_offsets.replace("stored", "earliest");
         let written = 100 + 20 * (round - 1);
-        run_in_shell(config, start_over)
+        run_in_shell(config, &start_over)
             .await
             .assert_failure(1, &format!("up to {written} records a second time"));
         run_in_shell(config, keep_offsets).await.assert_success();
@@ -229,7 +230,8 @@ async fn suggested_command_continues_after_a_rename_on_sqlite() {
     let is_suggested = async || status().await.contains(&commands[0]).then_some(());
     eventually(TIMEOUT, is_suggested).await;
 
-    run_in_shell(&config, &commands[1]).await.assert_failure(1, "up to 50 records a second time");
+    let start_over = commands[0].replace("stored", "earliest");
+    run_in_shell(&config, &start_over).await.assert_failure(1, "up to 50 records a second time");
     let output = run_in_shell(&config, &commands[0]).await.assert_success();
     assert!(output.contains("s: orders: from orders to orders_v2"), "{output}");
     eventually_within(
@@ -273,7 +275,8 @@ async fn commands_suggested_for_stopped_partitions_lose_and_duplicate_nothing() 
 
     // The record is still bad, so the partition stops at it again.
     run_in_shell(&config, &bad[0]).await.assert_success();
-    let skipped = async || (run_in_shell(&config, &bad[1]).await.code == 0).then_some(());
+    let skip = bad.last().expect("a command");
+    let skipped = async || (run_in_shell(&config, skip).await.code == 0).then_some(());
     eventually(TIMEOUT, skipped).await;
     // An operator would find this offset by looking at the rows.
     run_in_shell(&config, &missing[0].replace("OFFSET", "10")).await.assert_success();

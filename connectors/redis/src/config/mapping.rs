@@ -160,8 +160,8 @@ impl OperationMapping {
             let register = |path: &str, conversion: Option<&str>| {
                 if deletes && !is_known_for_deletes(path, is_debezium) {
                     return Err(format!(
-                        "a delete has no value for ${{{path}}}; use a path in the record key{}, or set delete \
-                         = \"none\"",
+                        "a delete has no value for ${{{path}}}; use a path in the record key{}. To ignore \
+                         deletes, which keeps the deleted data, set delete = \"none\"",
                         if is_debezium { " or in the row" } else { "" }
                     ));
                 }

@@ -168,8 +168,8 @@ fn classify(code: &str, details: &str) -> Failure {
         }
         "OOM" => Failure::new(
             Class::Transient,
-            "Redis is out of memory; raise maxmemory, or delete keys or dead letters. The event IDs of dedupe \
-             expire only after their sink has caught up",
+            "Redis is out of memory; raise maxmemory. Keys that you delete instead are not written again. \
+             The event IDs of dedupe expire only after their sink has caught up",
         ),
         "READONLY" | "MASTERDOWN" => Failure::new(Class::WrongServer, message),
         "LOADING" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Failure::new(Class::Transient, message),

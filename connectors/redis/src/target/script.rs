@@ -242,14 +242,20 @@ fn split(entries: &[(String, Option<String>)]) -> (Vec<(&str, &str)>, Vec<&str>)
 fn explain(failure: &str) -> (Reason, &'static str) {
     match failure {
         "wrong_type" => {
-            (Reason::WrongType, "the key holds another type; delete the key, or change the template")
+            (Reason::WrongType, "the key holds another type; change the template, or rename that key")
         }
-        "not_integer" => {
-            (Reason::NotANumber, "the stored value is not a 64-bit integer; correct or delete it")
-        }
+        "not_integer" => (
+            Reason::NotANumber,
+            "the stored value is not a 64-bit integer; correct it, or change the \
+                                  template",
+        ),
         "overflow" => (Reason::OutOfRange, "the sum would not fit into a 64-bit integer"),
         "score_range" => (Reason::OutOfRange, "the score would reach ±2^53, where whole numbers are rounded"),
-        "last_id" => (Reason::OutOfRange, "the stream has used its last possible ID; delete the stream"),
+        "last_id" => (
+            Reason::OutOfRange,
+            "the stream has used its last possible ID; rename it, so that a \
+                                           new stream begins",
+        ),
         "missing" => (
             Reason::MissingRow,
             "the source omitted a large value, and the key that should have it does not exist; set REPLICA \

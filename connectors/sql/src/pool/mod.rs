@@ -33,9 +33,9 @@ const CLOSE_MAX: Duration = Duration::from_secs(1);
 /// How often the pool looks for expired connections.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 /// Ends the message about taking turns if some sinks have private sessions.
-const SHARING_ADVICE: &str = ". If triggers keep sinks from sharing connections, but neither leave state in the \
-                              session nor need to see every record, set harmless_triggers = true in the table \
-                              mappings";
+const SHARING_ADVICE: &str = ". If triggers keep sinks from sharing connections, but neither leave state in \
+                              the session nor need to see every record, set harmless_triggers = true in the \
+                              table mappings, which merges the records of a key";
 
 /// What the pool needs to know about a database.
 pub trait Driver: 'static {

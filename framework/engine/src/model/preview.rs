@@ -96,9 +96,9 @@ impl Account {
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));
             let text = format!(
-                "no column is mapped to {names}: set unknown_fields = \"error\" to reject such records, \
-                 \"ignore\" to drop these fields without this warning, or \"column:<json column>\" to keep \
-                 them"
+                "no column is mapped to {names}: set unknown_fields = \"column:<json column>\" to keep these \
+                 fields, \"error\" to reject such records, or \"ignore\" to drop the fields without this \
+                 warning"
             );
             remarks.push((format!("unknown_fields {names}"), text));
         }

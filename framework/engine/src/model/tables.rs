@@ -289,8 +289,9 @@ pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<
                 Class::SickObject,
                 format!(
                     "table {table} was in use and is gone, or is no longer visible to this user. It is not \
-                     created again, because it would lack the rows before the stored offsets. Restore it, \
-                     or fill a new one from Kafka with: {reset}"
+                     created again, because it would lack the rows before the stored offsets. Restore the \
+                     table, or the access to it. To fill a new one, which gets only the records that Kafka \
+                     still has, run: {reset}"
                 ),
             ));
         }

@@ -49,7 +49,8 @@ pub async fn change_paths<S: Store>(
         (StoredIdsAction::Forget, _) => paths.delete_ids().await?,
         (StoredIdsAction::Keep, Some(old)) if old.len() != new.len() => {
             return Err(CommandError::Refused(format!(
-                "the stored ids of {} can never match those of {}; nothing was changed. Use forget-ids",
+                "the stored ids of {} can never match those of {}; nothing was changed. To accept that a \
+                 duplicate of an earlier event is written, use forget-ids",
                 old.join(" + "),
                 new.join(" + ")
             )));

@@ -54,6 +54,10 @@ impl Operator<'_> {
                 return Err(Failure::Progress(format!("the advice goes in a circle:\n{}", output.text)));
             } else {
                 followed.push(advice.clone());
+                if self.has_new_tables {
+                    // No table was renamed. The manual says how to reload the empty ones.
+                    advice = advice.iter().map(|command| command.replace("stored", "earliest")).collect();
+                }
                 if self.random.chance(20) {
                     advice.reverse();
                 }

@@ -78,6 +78,10 @@ impl<D: TestDatabase> Session<D> {
                 let (group, offset) = split_word(argument);
                 self.kafka.commit_offsets(group, &name, &[(0, offset.parse().expect(offset))]).await;
             }
+            "recreate" => {
+                self.kafka.delete_topic(&name).await;
+                self.kafka.create_topic(&name, 1, &[]).await;
+            }
 
             "table" => {
                 self.write_config();

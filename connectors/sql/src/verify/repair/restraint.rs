@@ -97,7 +97,8 @@ pub(super) fn trigger_warning(objects: &[TableObject]) -> Option<String> {
         )),
         None => hidden.map(|fix| {
             format!(
-                "the account cannot see whether the table has triggers. Add --allow-triggers, or run: {fix}"
+                "the account cannot see whether the table has triggers. To let it, run: {fix}. If the table \
+                 has none (a repair could repeat their effects), add --allow-triggers"
             )
         }),
     }

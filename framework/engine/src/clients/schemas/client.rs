@@ -16,8 +16,8 @@ use crate::clients::credentials::aws::AwsIdentity;
 /// An id that no registry has assigned.
 const UNUSED: SchemaKey = SchemaKey { id: SchemaId::Number(i32::MAX.unsigned_abs()), subject: None };
 
-const LOST: &str = "has lost schemas that it returned earlier. Restore them under their old ids, or restart \
-                    oncesink if they were deleted on purpose";
+const LOST: &str = "has lost schemas that it returned earlier. Restore them under their old ids. If they \
+                    were deleted on purpose, restart oncesink, which then treats their records as bad";
 
 /// A short-lived client for a series of requests to the schema registry.
 pub(super) struct RegistryClient<'c> {

@@ -62,17 +62,19 @@ fn refusal(sink: &str, old: &[String], new: &[String]) -> String {
         .map(|action| command(format_args!("dedupe {action} {sink} --reason \"...\"")));
     let fix = if old.len() == new.len() {
         format!(
-            "If the same ids have only moved, run: {keep}. If they are other ids, a new event could be dropped as a \
-             duplicate of an old one, so run: {forget}"
+            "If the same ids have only moved (with other ids, new events could be dropped as duplicates), \
+             run: {keep}. To delete the stored ids, after which a duplicate of an earlier event is written, \
+             run: {forget}"
         )
     } else {
         format!(
-            "Ids with a different number of parts never match, so a duplicate of an earlier event would be written. \
-             To accept that, run: {forget}"
+            "Ids with a different number of parts never match. To accept that a duplicate of an earlier \
+             event is written, run: {forget}"
         )
     };
     format!(
-        "sinks.{sink}.dedupe: the stored event ids were read from {}, but dedupe now names {}. {fix}",
+        "sinks.{sink}.dedupe: the stored event ids were read from {}, but dedupe now names {}. If that is a \
+         mistake, restore the option. {fix}",
         old.join(" + "),
         new.join(" + ")
     )

@@ -150,7 +150,8 @@ impl fmt::Display for Refusal {
             return write!(
                 f,
                 "{what} unknown: the stored offset belongs to {stored:?}, but the brokers report none now. \
-                 If that is permanent, run: {reset}"
+                 If that is permanent and they still have the same log (in another, the offset would skip or \
+                 repeat records), run: {reset}"
             );
         }
         write!(

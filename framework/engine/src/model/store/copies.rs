@@ -9,7 +9,8 @@ use crate::model::record::TopicPartition;
 use crate::util::command_hints::command;
 
 const CONTINUE_IN_COPY: &str = "To continue in a mirrored copy";
-const ONLY_NEW_RECORDS: &str = "If the topic has only new records";
+/// The condition and the cost of reading a topic that may be a copy, as the start of a sentence.
+pub const ONLY_NEW_RECORDS: &str = "If the topic has only new records (copied ones would be written twice)";
 
 /// The stored offsets from which the positions in a copy were derived.
 #[derive(Clone, Debug)]
@@ -84,16 +85,20 @@ pub fn is_cluster_refusal(reason: &str) -> bool {
 pub fn remedies(sink: &str, topic: &str) -> Vec<(&'static str, String)> {
     let start_over = command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
     if topic.starts_with(LEDGER_PREFIX) {
-        return vec![("To begin a new ledger in this cluster", start_over)];
+        return vec![(
+            "To publish to this cluster from now on, which can repeat the last events",
+            start_over,
+        )];
     }
 
     vec![(CONTINUE_IN_COPY, move_command(sink)), (ONLY_NEW_RECORDS, start_over)]
 }
 
-/// Returns the [`remedies`] as sentences.
+/// Returns the [`remedies`] as sentences, after the one that needs no command.
 pub fn advice(sink: &str, topic: &str) -> String {
     let sentence = |(purpose, command)| format!("{purpose}, run: {command}");
-    Vec::from_iter(remedies(sink, topic).into_iter().map(sentence)).join(". ")
+    let commands = Vec::from_iter(remedies(sink, topic).into_iter().map(sentence)).join(". ");
+    format!("Check the option brokers. {commands}")
 }
 
 /// Returns the advice for a topic that has no stored offsets, and whose records may already be written.

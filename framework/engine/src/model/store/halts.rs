@@ -20,12 +20,19 @@ const NEEDS_RESET: &str = "needs a reset";
 /// The prefix of the reason for a partition that a foreign member of the consumer group holds.
 pub const ASSIGNED_TO: &str = "the consumer group assigned it to ";
 
+/// The advice that leaves the offsets of another sink or table as they are. It is not stored.
+pub const UNDO_OR_OWN_GROUP: &str = "If the change is a mistake, undo it. Another sink or table needs its own \
+                                     consumer group, which writes the records anew";
+/// The condition and the cost of `reset --to stored`, as the start of a sentence. It is not stored.
+pub const IF_RENAMED: &str =
+    "If the sink or its table was renamed (any other table would miss or repeat records)";
+
 /// Returns the message about a group member that does not write its partitions to our target. It is not stored.
 pub fn group_conflict(group: &str, member: &str) -> String {
     format!(
         "group {group}: its member {member} has partitions, but does not write them to this database. If it \
-         writes to another database, each of the two gets only part of the records: stop it, or give it \
-         another group and empty tables. Otherwise, see its log"
+         writes to another database, each of the two gets only part of the records: stop it, and see \
+         docs/operations/troubleshooting.md. Otherwise, see its log"
     )
 }
 
@@ -66,12 +73,18 @@ impl NeededReset {
         }
     }
 
-    /// Returns what the reset achieves, as the start of a sentence.
+    /// Returns what the reset achieves and what it can cost, as the start of a sentence.
     pub fn purpose(self) -> &'static str {
         match self {
-            Self::Earliest => "To start over",
-            Self::Back(_) => "To read the records that are now at those offsets",
-            Self::Forward(_) => "To continue after the last record that was written",
+            Self::Earliest => {
+                "To start over, which repeats any record of the topic that the target already has"
+            }
+            Self::Back(_) => {
+                "To read the records that are now at those offsets, which repeats any that were sent again"
+            }
+            Self::Forward(_) => {
+                "To skip the records that the other program has read, which loses any that the target lacks"
+            }
         }
     }
 }

@@ -308,9 +308,9 @@ fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> 
         (&settings.name, settings.on_bad_record.word(), command_hints::command("preview"));
     Err(Failure::fatal(format!(
         "sinks.{name}: the first {count} records of topic {topic} are all bad, and so are the last, so \
-         on_bad_record = {policy:?} would reject the whole topic. Fix the configuration or the table, \
-         or set bad_records_max = \"none\" if this is intended. To see the records, run: {preview}. \
-         The first is {bad}"
+         on_bad_record = {policy:?} would reject the whole topic. Fix the configuration or the table. To see \
+         the records, run: {preview}. The first is {bad}. To reject any number of records, even all of them, \
+         set bad_records_max = \"none\""
     )))
 }
 

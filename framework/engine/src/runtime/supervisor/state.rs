@@ -139,8 +139,8 @@ impl AssignedPartition {
             && offset < stored
         {
             return Some(PartitionHalt::in_place(format!(
-                "the record at offset {offset} bypassed its writer and may be missing from the target; \
-                 check for it, and reset to {offset} if it is missing"
+                "the record at offset {offset} bypassed its writer and may be missing from the target. Check \
+                 for it. If it is missing, reset to {offset}, which also repeats the later records"
             )));
         }
 

@@ -307,9 +307,9 @@ impl StatusLogger {
                     partition,
                     offset = stored,
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
-                     written.\n  After fixing the table or the producer, run: {to_resume}\n  \
-                     A change of the configuration or of your own code needs a restart of the sink.\n  \
-                     To skip the record, run: {to_skip}{or_dead_letter}",
+                     written.\n  After fixing the table or the producer, run: {to_resume}\n  A change of the \
+                     configuration or of your own code needs a restart of the sink.{or_dead_letter}\n  To \
+                     skip the record, which loses it, run: {to_skip}",
                     halt.reason
                 );
             }

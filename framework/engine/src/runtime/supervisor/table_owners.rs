@@ -49,7 +49,7 @@ impl TableFilledByOtherGroup {
         format!(
             "consumer group {other_group:?} also writes topic {topic} into {table}, so rows would be written \
              twice. Use that group instead. If the two groups write different rows on purpose, set \
-             sinks.{sink}.into_rows = \"accept\""
+             sinks.{sink}.into_rows = \"accept\", which duplicates any row that both write"
         )
     }
 }

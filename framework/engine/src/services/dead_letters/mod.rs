@@ -116,8 +116,8 @@ pub fn records(place: &TopicPartition, contents: &[DeadLetterContent]) -> Result
     for DeadLetterContent { offset, timestamp, key, value, headers } in contents {
         let headers = headers.as_deref().map_or(Some(Vec::new()), headers::read).ok_or_else(|| {
             Failure::fatal(format!(
-                "{place}@{offset}: record_headers of this dead letter was modified and cannot be read; \
-                 restore it, or set it to NULL"
+                "{place}@{offset}: record_headers of this dead letter was modified and cannot be read. \
+                 Restore it, or set it to NULL to replay the record without its headers"
             ))
         })?;
         slice.push(*offset, *timestamp, None, key.as_deref(), value.as_deref(), headers);

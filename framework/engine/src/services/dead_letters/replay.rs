@@ -475,6 +475,7 @@ fn warn_about_unchecked_letters(place: &TopicPartition, order: &ReplayOrder) {
 
 fn log_read_failure(why: impl std::fmt::Display) -> Failure {
     Failure::fatal(format!(
-        "the topic cannot be read to check for newer records with the same keys, which --force alone would skip: {why}"
+        "the topic cannot be read to check for newer records with the same keys: {why}. If the topic is \
+         lost, --force alone skips this check, and can overwrite newer rows"
     ))
 }

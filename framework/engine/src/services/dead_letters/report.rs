@@ -61,47 +61,53 @@ impl NotReplayedReason {
     }
 }
 
+/// The choice for a dead letter that may be older than its row.
+const DISCARD_OR_FORCE: &str =
+    "Discarding it loses its data, and --force --except-superseded can overwrite newer data";
+
 impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::StillBad(bad) => {
                 write!(
                     f,
-                    "still bad ({}): {}. Fix the table or the configuration, correct the dead letter, or discard it",
+                    "still bad ({}): {}. Fix the table or the configuration, or correct the dead letter",
                     bad.code(),
                     bad.message
                 )
             }
             Self::Superseded(by) => write!(
                 f,
-                "a newer record with the same key was applied, at offset {by}. Discard it, or use --force, which \
-                 overwrites the current row unless that has a higher version, and brings a deleted row back. \
-                 Discarding loses whatever the newer record lacks, such as an amount for a sum or a field that \
-                 it omitted"
+                "a newer record with the same key was applied, at offset {by}. Compare the dead letter with \
+                 its row. Discarding it loses whatever the newer record lacks, such as an amount for a sum \
+                 or a field that it omitted. --force overwrites the current row unless that has a higher \
+                 version, and brings a deleted row back"
             ),
             Self::MaybeSuperseded(by) => write!(
                 f,
                 "the newer record at offset {by} may have changed the same row. Either its rows cannot be \
-                 determined, or a reset jumped over it. Compare the row with that record. Then discard the dead \
-                 letter, or write it with --force --except-superseded"
+                 determined, or a reset jumped over it. Compare the row with that record. {DISCARD_OR_FORCE}"
             ),
-            Self::LogGone => f.write_str(
-                "this record is no longer in the topic, so a newer one with the same key may have been applied \
-                 unnoticed. Discard it, or write it with --force --except-superseded",
+            Self::LogGone => write!(
+                f,
+                "this record is no longer in the topic, so a newer one with the same key may have been \
+                 applied unnoticed. Compare the dead letter with its row. {DISCARD_OR_FORCE}",
             ),
             Self::Ahead(stored) => write!(
                 f,
                 "the partition was rewound to offset {stored}, so the sink itself will read this record \
-                 again. Let the sink run; if the topic was deleted in the meantime, use --write-again to \
-                 write the dead letter"
+                 again. Let the sink run. If the topic was deleted in the meantime (otherwise the record is \
+                 written twice), use --write-again"
             ),
             Self::ReadAgain => f.write_str(
-                "the partition was rewound to before this record, so the sink may have written it since. \
-                 Discard it if its row exists; otherwise use --write-again to write it",
+                "the partition was rewound to before this record, so the sink may have written it since. If \
+                 the target has its data, discard it. If not, use --write-again, which writes it even a \
+                 second time",
             ),
-            Self::Duplicate => {
-                f.write_str("another record with the same event id was already written. Discard it")
-            }
+            Self::Duplicate => f.write_str(
+                "another record with the same event id was already written. If that is the same \
+                             event (another would be lost), discard this one",
+            ),
             Self::Paused => f.write_str(
                 "its partition is paused or needs a reset. The command status shows how to continue",
             ),

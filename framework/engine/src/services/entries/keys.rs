@@ -146,7 +146,10 @@ pub(super) fn offset_of(key: &str) -> Result<i64, Failure> {
 fn part<V: std::str::FromStr>(key: &str, index: usize) -> Result<V, Failure> {
     let text = key.split('/').nth(index).and_then(|text| percent_decode_str(text).decode_utf8().ok());
     text.and_then(|text| text.parse().ok()).ok_or_else(|| {
-        Failure::fatal(format!("the target has an entry {key:?} that oncesink did not write; delete it"))
+        Failure::fatal(format!(
+            "the target has an entry {key:?} that oncesink did not write; move it \
+                                elsewhere"
+        ))
     })
 }
 

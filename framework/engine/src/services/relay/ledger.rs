@@ -85,8 +85,9 @@ impl<'l> LedgerRecord<'l> {
             return Ok(ledger);
         }
         Err(Failure::fatal(format!(
-            "{topic} is the ledger of a relay of the same name on another database (source {} in its oncesink_relays). Give this relay a name of its own; \
-             or, if that database is gone, delete the topic and run: {}",
+            "{topic} is the ledger of a relay of the same name on another database (source {} in its \
+             oncesink_relays). Give this relay a name of its own. If that database is gone (its relay would \
+             otherwise lose track of what it has published), delete the topic and run: {}",
             ledger.source,
             command_hints::command("migrate")
         ))

@@ -168,8 +168,9 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let flaw = match facts.pop().map(|facts| facts.state) {
             Some(TopicState::Exists { partitions: 1, .. }) => None,
             Some(TopicState::Exists { partitions, .. }) => Some(format!(
-                "the ledger topic {topic} has {partitions} partitions and must have one. Stop the relay, \
-                 delete the topic, and run: {}",
+                "the ledger topic {topic} has {partitions} partitions and must have one. To replace it, \
+                 after which a relay that has used it can repeat its last events, stop the relay, delete the \
+                 topic, and run: {}",
                 crate::util::command_hints::command("migrate")
             )),
             Some(TopicState::Error(reason)) => Some(format!("the ledger topic {topic}: {reason}")),

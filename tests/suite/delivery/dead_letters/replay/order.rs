@@ -82,7 +82,7 @@ async fn dead_letter_below_a_later_version_is_not_counted_as_replayed() {
     let pipeline = ready_with_versions::<Schema>(records).await;
 
     let output = pipeline.cli("dead-letters replay").await;
-    assert!(output.out.contains("Discarding loses whatever the newer record lacks"), "{}", output.out);
+    assert!(output.out.contains("Discarding it loses whatever the newer record lacks"), "{}", output.out);
     output.assert_failure(1, "0 replayed, 1 left (superseded)");
 
     pipeline.cli("dead-letters replay --force").await.assert_success();

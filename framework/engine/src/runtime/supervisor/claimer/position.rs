@@ -23,9 +23,9 @@ impl<S: Store> Claimer<S> {
                 tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
             } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
                 let reason = format!(
-                    "another program in this consumer group has advanced the offset from {} to {theirs}, \
-                     and the records that it wrote would be written again. If it wrote nothing to this \
-                     target, stop the sink and delete the group in Kafka",
+                    "another program in this consumer group has advanced the offset from {} to {theirs}. \
+                     Check whether the target has those records. If it has none of them, stop the sink and \
+                     delete the group in Kafka, so that the sink writes them all",
                     row.offset
                 );
                 let halt = PartitionHalt { read_to: Some(*theirs), ..PartitionHalt::stopped(reason) };

@@ -73,7 +73,10 @@ pub(super) fn report_given_up(
 fn report_retried_record(bad: &BadRecord, sink_name: &str, live: &LiveSink) {
     let BadRecord { place, offset, message, .. } = bad;
     let skip = command_hints::command(format!("skip {sink_name} {place} --expect {offset} --reason \"...\""));
-    let reason = format!("{}{message}. To leave the record out: {skip}", waiting_at(*offset));
+    let reason = format!(
+        "{}{message}. The sink keeps trying. To skip the record, which loses it, run: {skip}",
+        waiting_at(*offset)
+    );
 
     live.raise_stall(place.into(), StallCause::Table, &format!("offset {offset}"), &reason, "");
 }

@@ -6,7 +6,9 @@ use crate::clients::kafka::{AssignmentEpoch, ClaimNumber};
 use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
-use crate::model::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
+use crate::model::store::halts::{
+    HaltKind, IF_RENAMED, NeededReset, TOO_MANY_BAD_RECORDS, UNDO_OR_OWN_GROUP,
+};
 use crate::model::store::{Fence, Refusal, StoredState};
 use crate::runtime::writer::GiveUpReason;
 use crate::util::command_hints;
@@ -107,8 +109,7 @@ impl PartitionHalt {
     pub(crate) fn too_many_bad_records(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
             "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); \
-             the first unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, \
-             or skip the bad range with reset --to TIME",
+             the first unhandled one is at offset {}: {}. Fix the table, the configuration or the producer",
             bad.code(),
             bad.offset,
             bad.message
@@ -187,19 +188,13 @@ impl PartitionHalt {
             command_hints::command(format_args!("reset {sink} {topic} --to {to} --reason \"...\""))
         };
         if self.renamed {
-            format!(
-                "If the sink or its table was renamed, continue from the stored offsets with: {}. To fill \
-                 another, empty table from the beginning, run: {}. If this is a different sink, it needs a \
-                 consumer group of its own",
-                reset("stored"),
-                reset("earliest")
-            )
+            format!("{UNDO_OR_OWN_GROUP}. {IF_RENAMED}, run: {}", reset("stored"))
         } else if self.is_other_cluster {
             crate::model::store::copies::advice(sink, topic)
         } else if self.may_be_moved {
             crate::model::store::copies::advice_without_offsets(sink, topic)
         } else {
-            format!("To start over in this topic, run: {}", reset("earliest"))
+            format!("{}, run: {}", NeededReset::Earliest.purpose(), reset("earliest"))
         }
     }
 

@@ -109,7 +109,8 @@ impl PartitionMachine {
             let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
             let halt = PartitionHalt::in_place(format!(
                 "nothing could be read at {at} for {} minutes: the broker returns something other than \
-                 records there, such as a corrupt batch. To skip it, reset to a later offset",
+                 records there, such as a corrupt batch. Try another replica as the leader. A reset to a \
+                 later offset loses the records in between",
                 NO_PROGRESS_MAX.as_secs() / 60
             ));
             self.release_then(&place, AfterRelease::Halt(halt), effects);
