@@ -16,10 +16,13 @@ pub(super) fn report_changed_offset(
     found: i64,
 ) -> EventRow {
     let shown = expected.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string());
+    let verify = command_hints::command(format_args!("verify {}", settings.name));
     log_partition!(
         warn,
         place,
-        "{place}: the stored offset was {shown} and is now {found}; reading again from there"
+        "{place}: the stored offset was {shown} and is now {found}; reading again from there. That is exact if \
+         the rows changed together with the offset, as in a failover. If a dump is being loaded, stop the sink \
+         and load it again. To compare the tables with the topic, run: {verify}. See docs/operations/backups.md"
     );
 
     let (kind, reason) = if expected.is_none_or(|expected| found < expected) {
