@@ -28,6 +28,10 @@ const OLDEST_VERSION: i32 = 1;
 /// The table that records the applied migrations.
 pub const VERSIONS: &str = "oncesink_migrations";
 
+/// The tables whose rows the database numbers, each with that column.
+pub const IDENTITY_COLUMNS: [(&str, &str); 3] =
+    [(EVENTS, "id"), ("oncesink_dead_events", "id"), ("oncesink_outbox", "position")];
+
 /// Returns the privileges that a sink needs on each of oncesink's tables, given the applied versions.
 /// `offsets` is the unqualified name of the offsets table.
 pub fn needed<'n>(offsets: &'n str, applied: &[i32]) -> Vec<(&'n str, &'static [&'static str])> {
@@ -182,7 +186,10 @@ pub fn expected_tables<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<I
 pub fn applied_line(table: &str, version: i32, before: &[i32], existed: bool) -> String {
     match before {
         [] if existed => format!("found {table} and recorded its version ({version})"),
-        [] => format!("created {table}"),
+        [] => format!(
+            "created {table}. Keep schema tools away from the internal tables. If a sink has written to this \
+             database before, recover its offsets before you start it. See docs/operations/backups.md"
+        ),
         _ => format!("upgraded {table} (version {version})"),
     }
 }
@@ -218,6 +225,15 @@ pub fn recreated_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> Str
         }
     };
     lost.iter().map(line).collect()
+}
+
+/// Returns the warning for a column of ours that the database does not number. `repair` is the SQL that makes it
+/// do so, beginning after the existing rows.
+pub fn lost_identity_warning(column: &str, repair: &str) -> String {
+    format!(
+        "{column} is not an identity or auto-increment column, so inserts into its table fail. A schema dump or \
+         a copy can lose that property; see docs/operations/backups.md. To restore it, run: {repair}"
+    )
 }
 
 /// Returns the error for a renamed table that an earlier adoption left.

@@ -12,7 +12,8 @@ async fn check_reports_the_missing_offsets_table_and_migrate_creates_it() {
     fixture.run("check").await.assert_failure(3, "no such table");
 
     let made = fixture.run("migrate").await.assert_success();
-    assert_eq!(made, format!("created {schema}.kafka_offsets"));
+    assert!(made.starts_with(&format!("created {schema}.kafka_offsets. ")), "{made}");
+    assert!(made.ends_with("See docs/operations/backups.md") && made.lines().count() == 1, "{made}");
     assert!(fixture.run("migrate").await.assert_success().ends_with(": nothing to do"));
 
     let report = fixture.run("check").await.assert_success();

@@ -30,12 +30,16 @@ pub(super) fn grants(names: &OwnTableNames, account: &str) -> String {
 impl Mysql {
     /// Returns the warnings and notes that `check` prints. A sink logs the warnings when it starts.
     #[doc(hidden)]
-    pub fn advice(&self) -> Result<TargetCheck, Failure> {
+    pub async fn advice(&self) -> Result<TargetCheck, Failure> {
         let mut found = TargetCheck::default();
         found.notes.extend(unused_note(&url::parameters(&self.config)?.unused));
         if let Some(server) = url::servers(&self.config)?.first() {
             encryption::report_limits(server, &mut found);
         }
+
+        let mut control = self.begin_control().await?;
+        found.warnings.extend(lost_identities(control.sql(), &self.names).await?);
+        control.rollback().await?.close().await;
         Ok(found)
     }
 
@@ -86,6 +90,29 @@ impl Mysql {
         control.rollback().await?.close().await;
         Ok((found, cause))
     }
+}
+
+/// This is only a warning, because a sink can run for a long time without inserting into these tables.
+async fn lost_identities(
+    connection: &mut MySqlConnection,
+    names: &OwnTableNames,
+) -> Result<Vec<String>, Failure> {
+    const IS_LOST: &str = "
+        SELECT 1 FROM information_schema.COLUMNS
+        WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND COLUMN_NAME = ?
+          AND IS_NULLABLE = 'NO' AND EXTRA NOT LIKE '%auto_increment%'";
+
+    let mut warnings = Vec::new();
+    for (table, column) in bookkeeping::IDENTITY_COLUMNS {
+        let query = sqlx::query(IS_LOST).bind(&names.schema).bind(table).bind(column);
+        if query.fetch_optional(&mut *connection).await?.is_some() {
+            let qualified = DIALECT.qualified(&names.schema, table);
+            let repair = format!("ALTER TABLE {qualified} MODIFY {column} bigint NOT NULL AUTO_INCREMENT");
+            let shown = format!("{}.{column}", names.shown(table));
+            warnings.push(bookkeeping::lost_identity_warning(&shown, &repair));
+        }
+    }
+    Ok(warnings)
 }
 
 async fn check_tables(

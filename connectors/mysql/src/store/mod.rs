@@ -317,7 +317,7 @@ oncesink_sql::with_shared_methods! {
         async fn verify(&self) -> Result<String, Failure> {
             let found = self.preflight().await?;
             if found.problems.is_empty() {
-                for warning in self.advice()?.warnings {
+                for warning in self.advice().await?.warnings {
                     tracing::warn!("{warning}");
                 }
                 return Ok(found.offsets);

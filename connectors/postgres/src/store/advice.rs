@@ -1,16 +1,19 @@
-//! Finds risks in the connection settings and the privileges that do not prevent a start.
+//! Finds risks in the connection settings, the privileges and our tables that do not prevent a start.
 
 use oncesink_engine::Failure;
 use oncesink_engine::entries::TargetCheck;
+use oncesink_sql::internal::bookkeeping::{IDENTITY_COLUMNS, lost_identity_warning};
 use oncesink_sql::internal::url_parameters::unused_note;
 use sqlx::postgres::PgSslMode;
 
 use super::control_transaction::ControlTransaction;
+use super::tables::DIALECT;
 use super::url_parameters::UNSUPPORTED;
 use super::{Postgres, encryption, unnamed, url};
 
 /// Lists the roles that can change our tables or read the records in them, although nobody chose them for
 /// these tables. Those are PUBLIC, the roles of default privileges, and the roles of Supabase's public API.
+/// Our view counts too, because rows can be deleted through it.
 const EXPOSED: &str = r"
     SELECT string_agg(DISTINCT COALESCE(quote_ident(r.rolname), 'PUBLIC'), ', '),
            string_agg(DISTINCT format('%I.%I', n.nspname, c.relname), ', ')
@@ -19,7 +22,7 @@ const EXPOSED: &str = r"
     CROSS JOIN aclexplode(c.relacl) AS a
     LEFT JOIN pg_catalog.pg_roles AS r ON r.oid = a.grantee
     WHERE n.nspname = $1 AND (c.relname = $2 OR c.relname LIKE 'oncesink\_%')
-      AND c.relkind = 'r' AND NOT c.relrowsecurity
+      AND c.relkind IN ('r', 'v') AND NOT c.relrowsecurity
       AND (a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE')
            OR a.privilege_type = 'SELECT' AND c.relname LIKE 'oncesink\_dead\_%')
       AND has_schema_privilege(COALESCE(r.rolname, 'public'), n.oid, 'USAGE')
@@ -29,6 +32,18 @@ const EXPOSED: &str = r"
                ELSE EXISTS (SELECT FROM pg_catalog.pg_default_acl AS d, aclexplode(d.defaclacl) AS e
                             WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0, n.oid)
                               AND d.defaclobjtype = 'r' AND e.grantee = a.grantee) END";
+
+/// Lists those of some columns that need a value and get none, as their quoted table and their name. The outbox
+/// can have stayed in the application's schema, so the search path counts too.
+const WITHOUT_IDENTITY: &str = "
+    SELECT format('%I.%I', n.nspname, c.relname), a.attname::text
+    FROM UNNEST($2::text[], $3::text[]) AS wanted (relname, attname)
+    JOIN pg_catalog.pg_class AS c ON c.relname = wanted.relname::name AND c.relkind IN ('r', 'p')
+    JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+    JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid AND a.attname = wanted.attname::name
+    WHERE (n.nspname = $1 OR c.relname = 'oncesink_outbox' AND pg_table_is_visible(c.oid))
+      AND a.attnotnull AND a.attidentity = '' AND NOT a.atthasdef
+    ORDER BY 1";
 
 /// Returns the role, and whether it may use PL/pgSQL. The latter is NULL if the language is not installed.
 const LANGUAGE: &str = "
@@ -47,6 +62,7 @@ impl Postgres {
         found.warnings.extend(ignored_variables());
         let mut control = self.begin_control().await?;
         found.warnings.extend(exposed_tables(&mut control).await?);
+        found.warnings.extend(lost_identities(&mut control).await?);
         found.warnings.extend(missing_language(&mut control).await?);
         control.rollback().await?.close().await;
         Ok(found)
@@ -64,6 +80,26 @@ async fn exposed_tables(control: &mut ControlTransaction) -> Result<Option<Strin
              ALL ON {tables} FROM {roles}"
         )
     }))
+}
+
+/// This is only a warning, because a sink can run for a long time without inserting into these tables.
+async fn lost_identities(control: &mut ControlTransaction) -> Result<Vec<String>, Failure> {
+    let names = control.names();
+    let (tables, columns): (Vec<&str>, Vec<&str>) = IDENTITY_COLUMNS.into_iter().unzip();
+    let query = unnamed::query_as(WITHOUT_IDENTITY).bind(&names.schema).bind(tables).bind(columns);
+    let lost: Vec<(String, String)> = query.fetch_all(control.sql()).await?;
+
+    // The transaction keeps a new row from getting a lower number than the existing ones.
+    let warning = |(table, column): (String, String)| {
+        let repair = format!(
+            "BEGIN; ALTER TABLE {table} ALTER {column} ADD GENERATED ALWAYS AS IDENTITY; \
+             SELECT setval(pg_get_serial_sequence({}, '{column}'), max({column})) FROM {table} \
+             WHERE {column} > 0; COMMIT;",
+            (DIALECT.text)(&table)
+        );
+        lost_identity_warning(&format!("{table}.{column}"), &repair)
+    };
+    Ok(lost.into_iter().map(warning).collect())
 }
 
 /// This is only a warning, because most sinks can do without the language.

@@ -23,6 +23,11 @@ const DEADLINE: Duration = Duration::from_secs(120);
 /// of a slow test nor releases a lock that the store must release.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// Asserts that a migration reports only that it has created this offsets table.
+fn assert_created(done: &[String], table: &str) {
+    assert!(matches!(done, [line] if line.starts_with(&format!("created {table}. "))), "{done:?}");
+}
+
 /// Returns the identity of a topic, with the topic ID `id of {name}`.
 fn topic(name: &str) -> TopicIdentity {
     TopicIdentity { name: name.into(), id: format!("id of {name}").into(), target: "s: public.rows".into() }

@@ -26,4 +26,7 @@ async fn check_warns_about_default_grants_and_prints_a_fix_that_works() {
     pipeline.schema.execute(fix).await;
     let checked = command_output(pipeline.command(&["check"]).run(TIMEOUT).await).assert_success();
     assert!(!checked.contains("WARN"), "{checked}");
+
+    let may_delete = format!("SELECT has_table_privilege('{name}_api', 'oncesink_complete_until', 'DELETE')");
+    assert!(!pipeline.schema.value::<bool>(&may_delete).await, "rows can be deleted through the view");
 }

@@ -12,6 +12,7 @@ use sqlx::{Connection, Executor};
 
 use super::first_migration::{LEGACY_TABLE, assert_adopted};
 use super::{DEADLINE, StoreFixture, starts};
+use crate::store::assert_created;
 
 #[tokio::test]
 async fn a_migration_waits_for_the_lock_of_another() {
@@ -41,7 +42,7 @@ async fn second_migration_does_nothing() {
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
     assert!(before.problems[0].contains("Run: oncesink migrate"), "{before:?}");
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {table}")]);
+    assert_created(&store.apply(None).await.unwrap(), &table);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
 
@@ -73,7 +74,7 @@ async fn two_offsets_tables_can_share_a_database() {
     let store =
         Mysql::new(MysqlConfig::new(fixture.schema.url()).with_offsets(&second), &fixture.group).unwrap();
 
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {second}")]);
+    assert_created(&store.apply(None).await.unwrap(), &second);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();

@@ -8,6 +8,7 @@ use sqlx::Executor;
 
 use super::first_migration::LEGACY_TABLE;
 use super::{StoreFixture, starts};
+use crate::store::assert_created;
 
 #[tokio::test]
 async fn second_migration_does_nothing() {
@@ -20,7 +21,7 @@ async fn second_migration_does_nothing() {
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
     assert!(before.problems[0].contains("Run: oncesink migrate"), "{before:?}");
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {table}")]);
+    assert_created(&store.apply(None).await.unwrap(), &table);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
 
@@ -59,7 +60,7 @@ async fn two_offsets_tables_can_share_a_schema() {
     let config = PostgresConfig::new(fixture.schema.url()).with_offsets(&second);
     let store = Postgres::new(config, &fixture.group).unwrap();
 
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {second}")]);
+    assert_created(&store.apply(None).await.unwrap(), &second);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();

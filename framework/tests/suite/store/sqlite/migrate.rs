@@ -9,6 +9,7 @@ use sqlx::Executor;
 
 use super::first_migration::LEGACY_TABLE;
 use super::{StoreFixture, starts};
+use crate::store::assert_created;
 
 #[tokio::test]
 async fn migration_creates_the_file_and_is_idempotent() {
@@ -20,7 +21,7 @@ async fn migration_creates_the_file_and_is_idempotent() {
     }
     assert!(!fixture.schema.path().exists(), "only a migration may create the file");
 
-    assert_eq!(store.apply(None).await.unwrap(), ["created kafka_offsets"]);
+    assert_created(&store.apply(None).await.unwrap(), "kafka_offsets");
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
 
@@ -54,7 +55,7 @@ async fn one_file_can_hold_two_offsets_tables() {
     let store = Sqlite::new(config, &fixture.group).unwrap();
     assert!(store.verify().await.unwrap_err().message.contains("Other offsets: no such table"));
 
-    assert_eq!(store.apply(None).await.unwrap(), ["created Other offsets"]);
+    assert_created(&store.apply(None).await.unwrap(), "Other offsets");
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 
     store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
