@@ -1,5 +1,6 @@
 //! Behaviour that is specific to one database, or to one way of hosting it.
 
+mod backups;
 mod hosted;
 mod mysql;
 mod poolers;

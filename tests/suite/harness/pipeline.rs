@@ -96,7 +96,8 @@ impl<P: TestDatabase> TestPipeline<P> {
         Self::unmigrated_at(Servers::shared().await.kafka(), P::make(name).await, name, partitions).await
     }
 
-    async fn unmigrated_at(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
+    /// Like [`Self::unmigrated`], in the given test database.
+    pub(crate) async fn unmigrated_at(kafka: &'static Kafka, schema: P, name: &str, partitions: i32) -> Self {
         let topic = kafka.topic(name, partitions).await;
         schema
             .execute(&format!(

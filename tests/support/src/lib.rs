@@ -39,6 +39,7 @@ mod random;
 pub mod redis;
 pub mod registry;
 pub mod relay;
+pub mod schema_tools;
 pub mod scrape;
 mod secured;
 mod servers;

@@ -107,3 +107,18 @@ pub fn python_with_psycopg() -> PathBuf {
 pub fn psql() -> PathBuf {
     find("psql").unwrap_or_else(|| crate::postgres::program("psql"))
 }
+
+/// Returns a client program that comes with the Postgres server of the tests, such as `pg_dump`.
+pub fn postgres_client(name: &str) -> PathBuf {
+    crate::postgres::program(name)
+}
+
+/// Returns the system's `mysql` or `mysqldump`, which may be MariaDB's.
+pub fn mysql_client(name: &str) -> PathBuf {
+    require(name)
+}
+
+/// Returns SQLite's shell.
+pub fn sqlite3() -> PathBuf {
+    find("sqlite3").unwrap_or_else(|| conda::programs("sqlite", "3", "install sqlite3").join("sqlite3"))
+}

@@ -32,6 +32,21 @@ impl Schema {
         schema
     }
 
+    /// Creates a database, and returns its schema `public`. This is for tools that treat a database as a whole.
+    pub async fn in_new_database(postgres: &Postgres, prefix: &str) -> Self {
+        let database = crate::unique(prefix);
+        let create = format!("CREATE DATABASE {database} TEMPLATE template0");
+        postgres.connection().await.execute(&*create).await.expect("creating a database");
+
+        let url = url::with_database(postgres.url(), &database);
+        let pool = PgPoolOptions::new()
+            .max_connections(4)
+            .acquire_timeout(TIMEOUT)
+            .connect_lazy(&url)
+            .expect("a valid URL");
+        Self { name: "public".to_owned(), url, pool }
+    }
+
     /// Returns the same schema on another server, which has taken over the data.
     pub fn on(&self, postgres: &Postgres) -> Self {
         let url = url::with_address(&self.url, postgres.address());
