@@ -1,12 +1,14 @@
 //! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
+//!
+//! A sink may commit at any time. The stored offsets are therefore read before Kafka's ends and the target, and
+//! the store applies each plan's [`ResetGuards`] to the offsets that it has locked.
 
 use std::collections::BTreeSet;
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink::internal::offsets::undo::ResetOutcome;
-use oncesink::internal::store::StoredSinkName;
-use oncesink::internal::store::copies;
+use oncesink::internal::store::{ResetGuard, ResetGuards, StoredSinkName, copies};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -48,24 +50,23 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     let monitor = cluster::monitor(kafka)?;
     let cluster_id = monitor.cluster_id().await.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let target = reset.to.unwrap_or(ResetPosition::Policy(sink.start));
+    let store = context.store(sink)?;
+    let stored = StoredOffsets::read(sink, &*store, &cluster_id).await?;
     let mut resets = Vec::new();
     for place in places {
         resets.push(PlannedReset::new(context, &monitor, sink, place, target).await?);
     }
-    let store = context.store(sink)?;
     let mut deletions = Vec::new();
     let mut renames = Vec::new();
     if reset.delete_rows {
         let deleter = reset_rows::deleter(context, sink)?;
-        let stored = store_result(sink, store.status(&sink.group).await)?;
         for planned in &mut resets {
-            deletions.push(PlannedDeletion::new(deleter, sink, &planned.topic, &stored).await?);
+            deletions.push(PlannedDeletion::new(deleter, sink, &planned.topic, &stored.rows).await?);
             if matches!(target, ResetPosition::Policy(StartPolicy::Timestamp(_))) {
-                planned.never_forward(&stored);
+                planned.never_forward(&stored.rows);
             }
         }
     } else {
-        let stored = StoredOffsets::read(sink, &*store, &cluster_id).await?;
         if target == ResetPosition::Stored {
             refuse_other_cluster(sink, &resets, &stored)?;
             renames.extend(resets.iter().flat_map(|planned| rename_lines(sink, &planned.topic, &stored)));
@@ -87,6 +88,9 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         }
     }
     let reason = reset.reason.as_deref().unwrap_or_default();
+    for planned in &mut resets {
+        planned.guards = planned.choose_guards(&stored, target, reset.write_again || reset.delete_rows);
+    }
 
     // The answer can take long, so the deletion does not rely on these checks and repeats them.
     let prompt = DeletionPrompt::new(context.output.json);
@@ -119,7 +123,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
                         .await;
                 }
                 _ if reset.dry_run => planned_moves().await?,
-                (Some(request), None) => store.reset(request).await?,
+                (Some(request), None) => store.reset(&sink.group, request, &planned.guards).await?,
                 (None, _) => store.take_over(&sink.group, topic, &cluster_id, reason).await?,
             };
             Ok(ResetOutcome { moves, ..ResetOutcome::default() })
@@ -225,6 +229,9 @@ struct PlannedReset {
     ends: Vec<PartitionBounds>,
     /// The next offset to read after the reset, for each of `partitions`.
     to: Vec<i64>,
+    /// Whether the target is harmed by a record that is written twice.
+    can_duplicate: bool,
+    guards: ResetGuards,
 }
 
 impl PlannedReset {
@@ -252,8 +259,36 @@ impl PlannedReset {
         };
 
         let name = place.topic.as_str().into();
-        let topic = TopicIdentity { name, id, target: identity(context, sink, &place.topic).await?.into() };
-        Ok(Self { place, topic, partitions, ends, to })
+        let (identity, can_duplicate) = inspect_target(context, sink, &place.topic).await?;
+        let topic = TopicIdentity { name, id, target: identity.into() };
+        let can_duplicate = can_duplicate || sink.target.cluster().is_some();
+        Ok(Self { place, topic, partitions, ends, to, can_duplicate, guards: ResetGuards::default() })
+    }
+
+    /// Decides what happens to each partition that a sink moves beyond its new offset before the store locks
+    /// it. `has_consent` says that the operator has allowed any move back.
+    fn choose_guards(&self, stored: &StoredOffsets, target: ResetPosition, has_consent: bool) -> ResetGuards {
+        let is_latest = target == ResetPosition::Policy(StartPolicy::Latest);
+        let guard = |(place, to): (&TopicPartition, &i64)| {
+            let row = stored.rows.iter().find(|row| row.place == *place);
+            let stays_or_advances = row.map_or(is_latest, |row| {
+                let is_other_log =
+                    stored.is_foreign(place) || duplicates::is_for_earlier_topic(row, &self.topic.id);
+                // What a process writes to another table is still missing from this one.
+                let is_same_target = row.sink.as_deref().is_none_or(|sink| *sink == *self.topic.target);
+                row.offset <= *to && !is_other_log && (is_same_target || is_latest)
+            });
+
+            if stays_or_advances {
+                Some((place.partition, ResetGuard::NeverLower))
+            } else if self.can_duplicate && !has_consent {
+                Some((place.partition, ResetGuard::LowerOnlyFrom(row.map(|row| row.offset))))
+            } else {
+                None
+            }
+        };
+
+        self.partitions.iter().zip(&self.to).filter(|_| stored.is_listed).filter_map(guard).collect()
     }
 
     fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTarget<'_> {
@@ -280,7 +315,7 @@ impl PlannedReset {
         let mut rows = store.status(group).await?;
         rows.retain(|row| row.place.topic == self.topic.name);
 
-        match to {
+        let mut moves = match to {
             Some(ResetTarget::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
                 let row = rows.into_iter().find(|row| row.place.partition == *partition);
@@ -307,7 +342,10 @@ impl PlannedReset {
                 };
                 Ok(rows.into_iter().map(stays).collect())
             }
-        }
+        }?;
+
+        self.guards.apply(&mut moves)?;
+        Ok(moves)
     }
 
     /// Returns whether the reset would skip unread records: those before the new offset, or the last records
@@ -511,12 +549,21 @@ pub(super) async fn identity(
     sink: &SinkSection,
     topic: &str,
 ) -> Result<String, CliError> {
-    let targets =
-        context.registry.connector(sink)?.targets(sink, &[topic.into()], &operator_name()).await.map_err(
+    Ok(inspect_target(context, sink, topic).await?.0)
+}
+
+/// Returns the [`identity`], and whether the target is harmed by a record that is written twice.
+async fn inspect_target(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<(String, bool), CliError> {
+    let inspected =
+        context.registry.connector(sink)?.inspect(sink, &[topic.into()], &operator_name()).await.map_err(
             |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
         )?;
-    let target = targets.into_iter().next().map(|(_, target)| target);
-    Ok(StoredSinkName::new(&sink.name, &target.unwrap_or_default()).to_string())
+    let target = inspected.targets.into_iter().next().map(|(_, target)| target);
+    Ok((StoredSinkName::new(&sink.name, &target.unwrap_or_default()).to_string(), inspected.can_duplicate))
 }
 
 /// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the

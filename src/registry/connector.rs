@@ -22,6 +22,8 @@ use super::store::{AnyStore, StoreAdapter};
 
 /// What opening a sink shows about its targets.
 pub(crate) struct InspectedTargets {
+    /// See [`Sink::can_duplicate`]. It is assumed of a handler and of a missing connector.
+    pub(crate) can_duplicate: bool,
     /// Each topic with its target.
     pub(crate) targets: Vec<(Arc<str>, String)>,
     pub(crate) warnings: BTreeSet<TableWarning>,
@@ -225,6 +227,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
                 targets,
                 warnings: BTreeSet::new(),
                 sharing: SessionSharing::Writer,
+                can_duplicate: true,
             });
         }
 
@@ -239,7 +242,13 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
 
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
         let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
-        Ok(InspectedTargets { warnings: TableWarning::all(&opened, &targets), targets, sharing })
+        let can_duplicate = self.config.is_some() || topics.iter().any(|topic| opened.can_duplicate(topic));
+        Ok(InspectedTargets {
+            warnings: TableWarning::all(&opened, &targets),
+            targets,
+            sharing,
+            can_duplicate,
+        })
     }
 
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {

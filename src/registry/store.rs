@@ -8,7 +8,7 @@ use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::internal::id_paths::{self, StoredIdsAction};
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::store::controls::OperatorControls;
-use oncesink::internal::store::{StoreCheckWithCause, StoredIdentity};
+use oncesink::internal::store::{ResetGuards, StoreCheckWithCause, StoredIdentity};
 use oncesink::letters::DeadLetterStore;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -49,7 +49,12 @@ pub(crate) trait AnyStore: Send + Sync {
         reason: &str,
     ) -> Result<OffsetMove, CommandError>;
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError>;
-    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError>;
+    async fn reset(
+        &self,
+        group: &str,
+        reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError>;
     async fn take_over(
         &self,
         group: &str,
@@ -156,8 +161,13 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         self.store.resume(place, reason).await
     }
 
-    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
-        self.store.reset(reset).await
+    async fn reset(
+        &self,
+        group: &str,
+        reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        self.store.guarded_reset(group, reset, guards).await
     }
 
     async fn take_over(

@@ -114,6 +114,10 @@ impl Sink<EntryStore<Redis>> for RedisSink {
         Ok(false)
     }
 
+    fn can_duplicate(&self, topic: &str) -> bool {
+        self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
+    }
+
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
         Ok(self.operations(record)?.first().map(preview))
     }

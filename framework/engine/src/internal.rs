@@ -104,6 +104,7 @@ pub mod store {
     pub use crate::model::store::operator_rules::{
         OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,
     };
+    pub use crate::model::store::reset_guards::{ResetGuard, ResetGuards};
     pub use crate::model::store::stored_identity::StoredIdentity;
     pub use crate::model::store::stored_sink_name::StoredSinkName;
     pub use crate::model::store::stored_state::StoredState;

@@ -1,6 +1,7 @@
 //! Moves stored offsets to a copy of their topic, and finds the rows that the copy's offsets would collide with.
 
 use oncesink_engine::Failure;
+use oncesink_engine::internal::store::ResetGuards;
 use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::store::TopicIdentity;
@@ -42,7 +43,8 @@ pub(super) async fn move_to_copy<S: SqlStore>(
         clear_completeness(store, &mut transaction, &original.topic).await?;
     }
 
-    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Keep).await?;
+    let moves =
+        reset_within(store, &mut transaction, reset, &ResetGuards::default(), RecordTimes::Keep).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }

@@ -88,7 +88,7 @@ macro_rules! operator_methods {
                 Vec<oncesink_engine::store::operator_rules::OffsetMove>,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
-                $crate::offsets::reset(self, reset).await
+                $crate::offsets::reset(self, reset, &Default::default()).await
             }
 
             /// Keeps the stored offsets of a topic, but records the current sink and target with them. This

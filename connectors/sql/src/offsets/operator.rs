@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::halts::{HaltKind, STRAY_COMMIT, TOO_MANY_BAD_RECORDS};
-use oncesink_engine::internal::store::{is_other_cluster, skipped_record, waits_at_record};
+use oncesink_engine::internal::store::{ResetGuards, is_other_cluster, skipped_record, waits_at_record};
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::operator_rules::{
@@ -119,9 +119,13 @@ pub(super) async fn resume_with(
 
 /// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
 /// topic's row and then the partitions in order, and writes an event for each partition.
-pub async fn reset(store: &impl SqlStore, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+pub async fn reset(
+    store: &impl SqlStore,
+    reset: &ResetRequest<'_>,
+    guards: &ResetGuards,
+) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Clear).await?;
+    let moves = reset_within(store, &mut transaction, reset, guards, RecordTimes::Clear).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }
@@ -139,10 +143,11 @@ pub(super) async fn reset_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
+    guards: &ResetGuards,
     times: RecordTimes,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let topic = &*reset.topic.name;
-    let moves = match reset.to {
+    let mut moves = match reset.to {
         ResetTarget::One { partition, expect, to } => {
             let count = update_topic_id(store, transaction, reset.topic).await?;
             let place = TopicPartition::new(reset.topic.name.clone(), partition);
@@ -156,6 +161,7 @@ pub(super) async fn reset_within<S: SqlStore>(
             reset_all(reset.topic, to, &rows)
         }
     };
+    guards.apply(&mut moves)?;
 
     backdate_dead_letters(store, transaction, topic).await?;
     record_replaced_logs(store, transaction, reset, &moves).await?;

@@ -152,7 +152,16 @@ macro_rules! with_shared_methods {
                     &self,
                     reset: &rules::ResetRequest<'_>,
                 ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
-                    $crate::offsets::reset(self, reset).await
+                    $crate::offsets::reset(self, reset, &Default::default()).await
+                }
+
+                async fn guarded_reset(
+                    &self,
+                    _: &str,
+                    reset: &rules::ResetRequest<'_>,
+                    guards: &engine::internal::store::ResetGuards,
+                ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
+                    $crate::offsets::reset(self, reset, guards).await
                 }
 
                 async fn take_over(

@@ -13,6 +13,7 @@ mod replaced_logs;
 mod tables;
 
 use oncesink_engine::internal::store::events::Event;
+use oncesink_engine::internal::store::{ResetGuard, ResetGuards};
 pub use oncesink_engine::internal::verify::TopicRangeReader;
 use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
@@ -62,7 +63,8 @@ pub struct ResetOutcome {
 type OffsetRanges = [(TopicPartition, Interval)];
 
 /// Performs the reset, and deletes the rows between the new offsets and the stored ones. `planned` has the
-/// moves that the reset would have made when the offsets were last read.
+/// moves that the reset would have made when the offsets were last read. A partition that stays in that
+/// plan keeps its rows, and whatever offset it has reached.
 ///
 /// # Errors
 /// Refuses if a row might not be written again. Nothing is changed after any error but a failed commit.
@@ -89,15 +91,18 @@ pub async fn reset_and_delete<S: SqlStore>(
 
     // The first check may have taken long, so catch up with a running sink before making it wait.
     let stored = status(store, Some(store.group())).await?;
-    for (place, range) in &mut ranges {
+    for (place, range) in ranges.iter_mut().filter(|(_, range)| !range.is_empty()) {
         range.to = stored.iter().find(|row| row.place == *place).map_or(range.to, |row| row.offset);
     }
     check.extend_to(unlocked, &ranges).await?;
     (deletion.warn)(&[warnings.clone(), check.warnings()].concat());
 
+    let staying = planned.iter().filter(|moved| moved.new == moved.old);
+    let guards = ResetGuards::from_iter(staying.map(|moved| (moved.place.partition, ResetGuard::NeverLower)));
+
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.forbid_hidden_rows().await?;
-    let moves = reset_within(store, &mut transaction, reset, RecordTimes::Clear).await?;
+    let moves = reset_within(store, &mut transaction, reset, &guards, RecordTimes::Clear).await?;
     let ranges = undone_ranges(&moves)?;
     let locked = &mut Session::<S>::Locked(&mut transaction);
     check.extend_to(locked, &ranges).await?;

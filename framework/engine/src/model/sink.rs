@@ -188,6 +188,14 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
+    /// Returns whether a record of the topic is known to do harm if it is written twice. If so, the answer of
+    /// [`holds_rows`](Sink::holds_rows) is outdated as soon as the sink commits.
+    #[doc(hidden)]
+    fn can_duplicate(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
     /// Returns the SQL tables that a topic is written to, if `verify` can compare them.
     #[doc(hidden)]
     fn target_tables(&self, topic: &str) -> Vec<crate::model::tables::TargetTable> {

@@ -1,6 +1,7 @@
-//! The operator's commands next to running processes: `status`, `events`, `pause` and `resume --dead-letter`.
+//! The operator's commands next to running processes: `status`, `events`, `pause`, `resume` and `reset`.
 
 mod load;
+mod overtaken;
 mod pause;
 mod ranges;
 mod status;

@@ -72,6 +72,7 @@ pub mod operator_rules;
 #[doc(hidden)]
 pub(crate) mod other_groups;
 pub(crate) mod pauses;
+pub(crate) mod reset_guards;
 
 #[doc(hidden)]
 pub use crate::released::store::*;

@@ -90,6 +90,7 @@ trait OpenSink: Any + Send + Sync {
     fn isolation(&self) -> Isolation;
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    fn can_duplicate(&self, topic: &str) -> bool;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
@@ -132,6 +133,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.sink.holds_rows(tx.get_mut(), topic).await
+    }
+
+    fn can_duplicate(&self, topic: &str) -> bool {
+        self.sink.can_duplicate(topic)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -250,6 +255,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.holds_rows(tx, topic).await
+    }
+
+    fn can_duplicate(&self, topic: &str) -> bool {
+        self.0.can_duplicate(topic)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {

@@ -21,6 +21,7 @@ use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
+use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{EventRow, StoredState};
 
 pub(super) fn to_pauses(stored: Vec<StoredPause>) -> Pauses {
@@ -137,7 +138,7 @@ impl OperatorControls for GroupEntries {
         original: &OriginalOffsets,
         reset: &ResetRequest<'_>,
     ) -> Result<Vec<OffsetMove>, CommandError> {
-        self.reset_from(Some(original), reset).await
+        self.reset_from(Some(original), reset, &ResetGuards::default()).await
     }
 
     async fn pauses(&self) -> Result<Pauses, Failure> {

@@ -15,6 +15,7 @@ use crate::model::store::events::EventKind;
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
 use crate::model::store::pauses::{PauseScope, RESUMED};
+use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{StoredState, TopicIdentity};
 
 impl GroupEntries {
@@ -80,14 +81,15 @@ impl GroupEntries {
 
     /// Sets stored offsets, and records the current cluster, topic id and target with them.
     pub async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
-        self.reset_from(None, reset).await
+        self.reset_from(None, reset, &ResetGuards::default()).await
     }
 
     /// Performs a reset. With `original`, the topic is a copy that takes over those partitions.
-    pub(super) async fn reset_from(
+    pub(crate) async fn reset_from(
         &self,
         original: Option<&OriginalOffsets>,
         reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
     ) -> Result<Vec<OffsetMove>, CommandError> {
         let (mut change, key) = (self.change(), self.keys.topic(&reset.topic.name));
         loop {
@@ -95,7 +97,7 @@ impl GroupEntries {
             let count = recorded.as_ref().map(|topic| topic.partitions);
             let mut topic = recorded.unwrap_or_default();
 
-            let moves = match reset.to {
+            let mut moves = match reset.to {
                 ResetTarget::One { partition, expect, to } => {
                     let place = TopicPartition::new(reset.topic.name.clone(), partition);
                     let row = change.read_partition(&place).await?.map(|entry| entry.for_command());
@@ -111,6 +113,7 @@ impl GroupEntries {
                     operator_rules::reset_all(reset.topic, to, &Vec::from_iter(offsets))
                 }
             };
+            guards.apply(&mut moves)?;
 
             (topic.id, topic.complete_until) = (unless_empty(&reset.topic.id), None);
             topic.resets += 1;

@@ -12,6 +12,7 @@ use crate::model::store::controls::OperatorControls;
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
+use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{Store, TopicIdentity};
 use crate::services::dead_letters::ReplayOperations;
 use crate::services::entries::{EntryStore, EntrySurvey, EntryTarget, GroupEntries, TargetCheck};
@@ -99,6 +100,15 @@ impl<T: EntryTarget> OperableStore for EntryStore<T> {
 
     async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         self.entries().reset(reset).await
+    }
+
+    async fn guarded_reset(
+        &self,
+        _: &str,
+        reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        self.entries().reset_from(None, reset, guards).await
     }
 
     async fn take_over(

@@ -11,6 +11,7 @@ use crate::model::settings::SinkSettings;
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
+use crate::model::store::reset_guards::ResetGuards;
 use crate::services::dead_letters::ReplayOperations;
 
 #[async_trait]
@@ -67,5 +68,14 @@ impl OperableStore for Kafka {
 
     async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         Self::reset(self, reset).await
+    }
+
+    async fn guarded_reset(
+        &self,
+        _: &str,
+        reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        self.reset_with(reset, guards).await
     }
 }

@@ -5,6 +5,7 @@
 //! nothing. It is never silently ignored.
 
 mod entries;
+mod guarded_reset;
 mod kafka;
 #[doc(hidden)]
 pub mod observer;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use self::guarded_reset::GuardedReset;
 use self::observer::StoreObserver;
 use crate::config::{Environment, OptionalFeature, SinkKind, SinkSection};
 use crate::model::error::{Class, Failure};
@@ -25,6 +27,7 @@ use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, ResetTarget, StatusRow, StoreCheckReport,
     StoreCheckWithCause, other_log,
 };
+use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{Store, TopicIdentity};
 use crate::runtime::supervisor::SinkTask;
 use crate::services::dead_letters::ReplayOperations;
@@ -173,9 +176,23 @@ pub trait OperableStore: Store + Sized {
     }
 
     /// Changes stored offsets, and assigns them to the current cluster, topic id and sink.
+    ///
+    /// The command may call this once for each partition of a topic, with the offset that
+    /// [`OperableStore::status`] has reported, so that it does not undo a commit of a running sink.
     async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         let _ = reset;
         Err(unsupported::<Self>("reset"))
+    }
+
+    /// Like [`OperableStore::reset`], but applies the guards to the offsets that it replaces.
+    #[doc(hidden)]
+    async fn guarded_reset(
+        &self,
+        group: &str,
+        request: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        GuardedReset { store: self, group, request, guards }.run().await
     }
 
     /// Assigns the stored offsets of a topic to the current cluster and sink without changing them, as is

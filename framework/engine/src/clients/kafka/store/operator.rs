@@ -17,6 +17,7 @@ use crate::model::store::operator_rules::{
     self as rules, CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow,
     StoreCheckReport,
 };
+use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{Fence, Store, StoredState};
 use crate::util::command_hints::quoted;
 use crate::{Class, Failure, TopicPartition};
@@ -124,10 +125,18 @@ impl Kafka {
     /// Moves offsets, and adopts the current cluster id, topic id and target. If a single partition is the
     /// first of its topic to get an offset, the others stop until they are reset too.
     pub async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+        self.reset_with(reset, &ResetGuards::default()).await
+    }
+
+    pub(crate) async fn reset_with(
+        &self,
+        reset: &ResetRequest<'_>,
+        guards: &ResetGuards,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         let name = &reset.topic.name;
         let mut found = self.offsets_without_members(name).await?;
         let all = i32::try_from(self.places(slice::from_ref(name)).await?.len()).unwrap_or(i32::MAX);
-        let (moves, count) = match reset.to {
+        let (mut moves, count) = match reset.to {
             ResetTarget::One { partition, expect, to } => {
                 let place = TopicPartition::new(Arc::clone(name), partition);
                 let (row, count) =
@@ -140,6 +149,8 @@ impl Kafka {
                 (rules::reset_all(reset.topic, to, &rows), i32::try_from(to.len()).unwrap_or(all))
             }
         };
+        guards.apply(&mut moves)?;
+
         for moved in &moves {
             let stored = found.entry(moved.place.clone()).or_default();
             (stored.partitions, stored.leader_epoch, stored.record_timestamp) = (count, None, None);

@@ -1,0 +1,59 @@
+//! Keeps the decision of a `reset` valid until the store has locked the offsets.
+//!
+//! The command chooses its positions and checks the target without a lock, while a sink may be committing.
+//!
+//! Invariant: an offset is lowered only from a value for which the command has judged that.
+
+use std::collections::BTreeMap;
+
+use super::operator_rules::{CommandError, OffsetMove};
+
+/// What a reset does if a partition's stored offset is beyond the new one when it is locked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ResetGuard {
+    /// The partition was planned to stay or advance, so it keeps its stored offset.
+    NeverLower,
+    /// The reset is refused unless the stored offset is still this one. `None` means that there was none.
+    LowerOnlyFrom(Option<i64>),
+}
+
+/// The guards of one topic by partition number. A partition without a guard may move back from any offset.
+#[derive(Clone, Debug, Default)]
+pub struct ResetGuards(BTreeMap<i32, ResetGuard>);
+
+impl FromIterator<(i32, ResetGuard)> for ResetGuards {
+    fn from_iter<I: IntoIterator<Item = (i32, ResetGuard)>>(guards: I) -> Self {
+        Self(BTreeMap::from_iter(guards))
+    }
+}
+
+impl ResetGuards {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Corrects the moves that a store has decided from its locked offsets.
+    ///
+    /// # Errors
+    /// Refuses if a partition would move back from an offset that the command has not judged.
+    pub fn apply(&self, moves: &mut [OffsetMove]) -> Result<(), CommandError> {
+        for moved in moves {
+            let (Some(old), Some(new)) = (moved.old, moved.new) else { continue };
+
+            match self.0.get(&moved.place.partition).filter(|_| new < old) {
+                Some(ResetGuard::NeverLower) => moved.new = moved.old,
+                Some(ResetGuard::LowerOnlyFrom(judged)) if *judged != moved.old => {
+                    return Err(CommandError::Refused(format!(
+                        "{} has moved to offset {old} since this reset checked the target, so offset {new} could \
+                         write records a second time; nothing was changed. Stop or pause the sink, and run the \
+                         command again",
+                        moved.place
+                    )));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
