@@ -103,11 +103,6 @@ mod tests {
         assert!(date(first - 1, &mut text).is_err() && date(last + 1, &mut text).is_err());
         assert!(date(i64::MIN, &mut text).is_err() && date(i64::MAX, &mut text).is_err());
     }
-}
-
-#[cfg(test)]
-mod reports {
-    use super::*;
 
     #[test]
     fn timestamps_are_limited_to_the_servers_range() {

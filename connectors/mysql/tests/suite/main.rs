@@ -10,4 +10,4 @@ mod search;
 
 mod conformance;
 mod mysql;
-mod reports;
+mod server_rules;

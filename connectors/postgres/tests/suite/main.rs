@@ -14,9 +14,9 @@ mod partition_plans;
 mod paths;
 mod postgres_types;
 mod properties;
+mod publications;
 mod refusals;
 mod rejections;
-mod reports;
 #[path = "../../../sql/tests/shared/search.rs"]
 mod search;
 mod values;

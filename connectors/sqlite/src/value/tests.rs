@@ -219,7 +219,7 @@ fn encoded_integers_sort_numerically() {
     assert_eq!(values, ["-9223372036854775808", "-1", "0", "3", "9223372036854775807"]);
 }
 
-mod reports {
+mod json_text {
     use super::*;
 
     #[test]

@@ -413,8 +413,8 @@ fn a_delete_has_its_key_columns_in_the_tables_order_whatever_the_files() {
     assert_eq!(deletes.cells(0).collect::<Vec<_>>(), [Some(b"1".as_slice()), Some(b"2")]);
 }
 
-/// Regression tests for problems that users reported.
-mod reports {
+/// What errors and field reports say about records, and what becomes of their unread fields.
+mod diagnostics {
     use super::*;
 
     fn one(keys: &str, key: Option<&str>, value: &str) -> oncesink_engine::BadRecord {

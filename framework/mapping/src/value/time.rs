@@ -304,7 +304,7 @@ fn nonexistent_local_time() -> ConversionError {
 }
 
 #[cfg(test)]
-mod reports {
+mod tests {
     use super::*;
 
     fn text(text: &str) -> String {

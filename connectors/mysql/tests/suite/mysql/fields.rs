@@ -1,4 +1,4 @@
-//! Values that other sinks are reported to corrupt on MySQL.
+//! Values that are easily corrupted on their way into MySQL.
 
 use oncesink::{Class, Reason};
 

@@ -1,4 +1,4 @@
-//! Regression tests for reported bugs.
+//! Tables that are in a publication for logical replication.
 
 use crate::fixture::Fixture;
 

@@ -1,4 +1,4 @@
-//! Regression tests for bugs that were found on a real server.
+//! Rules that only the server applies: its collations, constraints, privileges and logins.
 
 use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;
