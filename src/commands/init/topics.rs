@@ -120,8 +120,8 @@ fn request<'r>(init: &'r InitArgs, topic: &'r str, taken: &'r [String]) -> Propo
     }
 }
 
-/// Proposes the mappings again for the tables that exist, so that they need no column that `init` only adds as a
-/// convenience. Returns the number of these tables.
+/// Proposes the mappings again for the tables that exist, so that they name no column that these tables
+/// lack. Returns the number of these tables.
 pub(super) fn fit_to_existing_tables(
     topics: &mut [SampledTopic],
     tables: &dyn DdlPlan,

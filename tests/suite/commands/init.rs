@@ -4,12 +4,15 @@ use oncesink::kafka::MockCluster;
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::registry::{Registry, framed};
 
 use super::next_day::{GeneratedPipeline, RUN};
 use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
     unusual_names_and_values_are_preserved,
+    #[slow_on(postgres, sqlite)]
+    the_mapping_for_an_existing_table_names_only_its_columns,
     #[slow_on(postgres, sqlite)]
     keys_that_differ_by_case_or_trailing_space_stay_distinct,
     #[slow_on(mysql, postgres)]
@@ -152,6 +155,66 @@ async fn a_table_behind_stored_offsets_is_filled_by_the_next_steps<H: TestDataba
         }
         assert_eq!(database.count(topic).await, records, "{output}");
     }
+}
+
+async fn the_mapping_for_an_existing_table_names_only_its_columns<H: TestDatabase>() {
+    let kafka = Servers::shared().await.kafka();
+    let event = r#"{"op":"c","before":null,"after":{"id":1,"status":"new"},"source":{}}"#;
+    let wide = Vec::from_iter((0..200).map(|nth| format!("f{nth}")));
+    let wide_value = Vec::from_iter(wide.iter().map(|name| format!("\"{name}\":1"))).join(",");
+
+    for (columns, value, flag, note) in [
+        ("status text".to_owned(), r#"{"id":1,"status":"new"}"#.to_owned(), "", "no column kafka_key"),
+        ("status text".to_owned(), r#"{"id":1}"#.to_owned(), "--offsets", "no column kafka_offset"),
+        ("status text".to_owned(), event.to_owned(), "", "a delete adds the same row as an insert"),
+        ("tags json".to_owned(), r#"{"id":1,"tags":["a"]}"#.to_owned(), "", ""),
+        (format!("{} integer", wide.join(" integer, ")), format!("{{\"id\":1,{wide_value}}}"), "", ""),
+    ] {
+        let database = H::make("init").await;
+        let folder = Folder::with_password_of(database.url());
+        let topic = kafka.topic("init", 1).await;
+        kafka.produce(&topic, [Record::to(0).key("k").value(value)]).await;
+        crate::harness::writer::migrate(database.url()).await;
+        database.execute(&format!("CREATE TABLE {topic} (id integer, {columns})")).await;
+
+        let init = format!(
+            "oncesink init {topic} --brokers {} --target '{}' {flag}",
+            kafka.bootstrap(),
+            database.url()
+        );
+        folder.assert_output(&init, 0, note).await;
+        folder.assert_output(RUN, 0, "").await;
+        assert_eq!(database.number(&format!("SELECT count(*) FROM {topic} WHERE id = 1")).await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_of_several_types_keep_their_type() {
+    let kafka = Servers::shared().await.kafka();
+    let registry = Registry::shared().await;
+    let database = Schema::make("init").await;
+    let topic = kafka.topic("init", 1).await;
+    let init = format!(
+        "oncesink init {topic} --brokers {} --target '{}' --registry {}",
+        kafka.bootstrap(),
+        database.url(),
+        registry.url()
+    );
+
+    let folder = Folder::new();
+    for (name, has_several_types) in [("shop.Shipped", false), ("shop.Cancelled", true)] {
+        let schema =
+            format!(r#"{{"type":"record","name":"{name}","fields":[{{"name":"order_id","type":"long"}}]}}"#);
+        let id = registry.register(&format!("{topic}-{name}"), "AVRO", &schema, &[]).await;
+        kafka.produce(&topic, [Record::to(0).value(framed(id, &[14]))]).await;
+
+        folder.assert_output(&format!("rm -f oncesink.toml oncesink.sql && {init}"), 0, "").await;
+        assert_eq!(folder.read("oncesink.sql").contains("kafka_schema"), has_several_types);
+    }
+
+    folder.assert_output(&format!("{init} --create && {RUN} && oncesink verify"), 0, "").await;
+    let query = format!("SELECT order_id || ' ' || kafka_schema FROM {topic} ORDER BY kafka_offset");
+    assert_eq!(database.texts(&query).await, ["7 shop.Shipped", "7 shop.Cancelled"]);
 }
 
 /// Returns a mock cluster with these topics, and the `init` command for it.

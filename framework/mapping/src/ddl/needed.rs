@@ -27,12 +27,12 @@ use crate::map::{messages, projection};
 use crate::route::step::RowAction;
 use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::sink::Database;
-use crate::table::column::Table;
+use crate::table::column::{Column, Table};
 
 /// The tables of a sink, together with the statements that the records seen so far need.
 pub trait DdlPlan: Send + Sync {
     /// Returns the columns of the table that the configuration calls `table`, or `None` if it does not exist.
-    fn columns(&self, table: &str) -> Option<Vec<String>>;
+    fn columns(&self, table: &str) -> Option<Vec<Column>>;
 
     /// Returns the plan that also covers these records of a topic. Records that are not waiting to be written
     /// only give the types for the tables and columns that the configuration names.
@@ -108,9 +108,9 @@ struct PlannedTables<T> {
 }
 
 impl<T: Table> DdlPlan for PlannedTables<T> {
-    fn columns(&self, table: &str) -> Option<Vec<String>> {
+    fn columns(&self, table: &str) -> Option<Vec<Column>> {
         let (_, table) = self.tables.iter().find(|(name, _)| name.display() == table)?;
-        Some(table.columns().iter().map(|column| column.name.clone()).collect())
+        Some(table.columns().to_vec())
     }
 
     fn with_records(

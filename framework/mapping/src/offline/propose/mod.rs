@@ -30,7 +30,7 @@ use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::dialect::types::ColumnType;
 use crate::replica::source;
-use crate::table::column::Table;
+use crate::table::column::{AcceptedValueKind, Column, Table};
 
 /// The number of text columns that fit into a row on every database.
 const COLUMNS_MAX: usize = 180;
@@ -52,13 +52,13 @@ pub struct ProposalRequest<'w> {
     pub offsets: Option<bool>,
     /// The names of the values in a line of CSV, if the user has given them.
     pub csv_fields: &'w [String],
-    /// The columns of the table, if it exists. The mapping then does without the optional columns that it lacks.
-    pub existing_columns: Option<&'w [String]>,
+    /// The columns of the table, if it exists. The mapping then names no other column.
+    pub existing_columns: Option<&'w [Column]>,
 }
 
 impl ProposalRequest<'_> {
     fn allows(&self, column: &str) -> bool {
-        self.existing_columns.is_none_or(|columns| columns.iter().any(|name| name == column))
+        self.existing_columns.is_none_or(|columns| columns.iter().any(|existing| existing.name == column))
     }
 }
 
@@ -102,10 +102,9 @@ struct ProposedColumn {
 struct ProposalBuilder<'d, 'b, T> {
     table_factory: &'d TableFactory<T>,
     sample: &'d RecordSample<'b>,
+    request: &'d ProposalRequest<'d>,
     names: NameAllocator,
     naming: FieldNaming,
-    /// Whether the table may get a column for the fields that appear later.
-    keeps_new_fields: bool,
     columns: Vec<ProposedColumn>,
     primary: Vec<String>,
     /// The JSON column for the fields that have no column of their own.
@@ -123,7 +122,7 @@ pub(super) fn propose<T: Table>(
     let sample = RecordSample::read(records, request.csv_fields, &arena)?;
     let mut draft = ProposalBuilder::new(table_factory, &sample, request);
     if let Some(name) = request.ledger {
-        draft.add_extra_column(name, ColumnType::Text, Some("key"), false);
+        draft.add_extra_column(name, ColumnType::Text, "key", false);
     }
     let format = match (sample.is_debezium, request.ledger) {
         (false, _) => draft.plain(),
@@ -143,9 +142,17 @@ pub(super) fn propose<T: Table>(
     let suits_offsets =
         draft.primary.is_empty() && request.allows("kafka_partition") && request.allows("kafka_offset");
     if request.offsets.unwrap_or(suits_offsets) {
-        draft.add_extra_column("kafka_partition", ColumnType::Int32, Some("partition"), false);
-        draft.add_extra_column("kafka_offset", ColumnType::Integer, Some("offset"), false);
+        draft.add_extra_column("kafka_partition", ColumnType::Int32, "partition", false);
+        draft.add_extra_column("kafka_offset", ColumnType::Integer, "offset", false);
     }
+    // Records of different types can have the same fields. A whole change event names its table in `source`.
+    if draft.primary.is_empty() && !sample.is_whole() && sample.has_several_types() {
+        draft.add_extra_column("kafka_schema", ColumnType::Text, "schema", false);
+    }
+    if let Some(existing) = request.existing_columns {
+        draft.fit_to(existing);
+    }
+
     let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
     let table = names::table(stem, request.taken, table_factory.dialect);
 
@@ -180,17 +187,15 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     fn new(
         table_factory: &'d TableFactory<T>,
         sample: &'d RecordSample<'b>,
-        request: &ProposalRequest<'_>,
+        request: &'d ProposalRequest<'d>,
     ) -> Self {
         let names = NameAllocator::for_columns(table_factory.dialect);
         Self {
             table_factory,
             sample,
+            request,
             names,
             naming: if request.snake_case { FieldNaming::SnakeCase } else { FieldNaming::Exact },
-            keeps_new_fields: request.allows(OTHER_FIELDS)
-                && request.ledger.is_none()
-                && sample.csv.is_none(),
             columns: Vec::new(),
             primary: Vec::new(),
             rest: None,
@@ -279,8 +284,11 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         self.add_option("mode = \"insert\"", "a history of the changes");
         self.add_field_columns(fields(&[&self.sample.rows[..], &self.sample.deleted_rows].concat()));
         if self.sample.is_whole() {
-            self.add_extra_column("op", ColumnType::Text, Some("value.op"), false);
-            self.add_extra_column("source", ColumnType::JsonText, Some("value.source"), true);
+            self.add_extra_column("op", ColumnType::Text, "value.op", false);
+            self.add_extra_column("source", ColumnType::JsonText, "value.source", true);
+            if !self.request.allows("op") {
+                self.notes.push("without the column op, a delete adds the same row as an insert".to_owned());
+            }
         } else if self.sample.has_tombstones {
             self.notes.push("records without a value are skipped".to_owned());
         }
@@ -363,15 +371,18 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     /// Proposes what happens to unknown fields, given that `left` sampled fields have no column.
     fn add_unknown_fields_option(&mut self, left: usize) {
         // A copy has exactly the columns of its source.
-        if left == 0 && !(self.keeps_new_fields && self.primary.is_empty()) {
+        let keeps_new_fields =
+            self.primary.is_empty() && self.request.ledger.is_none() && self.sample.csv.is_none();
+        let of = ColumnType::exact_json(self.table_factory.dialect);
+        let rest = (left > 0 || keeps_new_fields).then(|| self.names.reserve_similar(OTHER_FIELDS));
+        let Some(rest) = rest.filter(|name| self.request.allows(name)) else {
             return self.add_option(
                 "unknown_fields = \"error\"",
                 "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
             );
-        }
+        };
 
-        let of = ColumnType::exact_json(self.table_factory.dialect);
-        let rest = self.add_extra_column(OTHER_FIELDS, of, None, false);
+        self.columns.push(ProposedColumn::extra(rest.clone(), of));
         self.add_option(
             &format!("unknown_fields = \"merge:{rest}\""),
             "keeps the fields that have no column",
@@ -416,7 +427,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 }
             };
             match read.map(type_of) {
-                Some(of) => drop(self.add_extra_column("kafka_key", of, Some("key"), false)),
+                Some(of) => self.add_extra_column("kafka_key", of, "key", false),
                 None => self.notes.push(
                     "the record keys are not text, and are not written; columns.<column> = { from = \
                      \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
@@ -432,22 +443,27 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         }
     }
 
-    /// Adds a column that does not correspond to a field of the row, and returns its name.
-    fn add_extra_column(&mut self, name: &str, of: ColumnType, from: Option<&str>, optional: bool) -> String {
-        let name = self.names.reserve_similar(name);
-        self.columns.push(ProposedColumn {
-            name: name.clone(),
-            of,
-            is_array: false,
-            remark: None,
-            from: from.map(ToOwned::to_owned),
-            optional,
-            is_type_unknown: false,
-            may_change_doubles: false,
-            epoch_unit: None,
-            string_content: None,
-        });
-        name
+    /// Adds a column that is filled from a field path outside the row.
+    fn add_extra_column(&mut self, name: &str, of: ColumnType, from: &str, optional: bool) {
+        let column = ProposedColumn::extra(self.names.reserve_similar(name), of);
+        self.columns.push(ProposedColumn { from: Some(from.to_owned()), optional, ..column });
+    }
+
+    /// Adapts the mapping to an existing table, and notes the lines that it therefore lacks.
+    fn fit_to(&mut self, existing: &[Column]) {
+        for column in &mut self.columns {
+            match existing.iter().find(|other| other.name == column.name) {
+                Some(other) if other.takes == AcceptedValueKind::Json => column.of = ColumnType::Json,
+                Some(_) => {}
+                None => self.notes.extend(column.line().map(|line| {
+                    let name = toml_key(&column.name);
+                    format!(
+                        "the table has no column {name}. To store that data, add the column, and this line: {}",
+                        line.trim_end()
+                    )
+                })),
+            }
+        }
     }
 
     fn add_option(&mut self, line: &str, comment: &str) {
@@ -455,7 +471,8 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     }
 
     fn section(&self, table: &str) -> String {
-        let columns: String = self.columns.iter().filter_map(ProposedColumn::line).collect();
+        let columns = self.columns.iter().filter(|column| self.request.allows(&column.name));
+        let columns: String = columns.filter_map(ProposedColumn::line).collect();
         format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
     }
 
@@ -487,6 +504,22 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
 }
 
 impl ProposedColumn {
+    /// Returns a column that does not correspond to a field of the row.
+    fn extra(name: String, of: ColumnType) -> Self {
+        Self {
+            name,
+            of,
+            is_array: false,
+            remark: None,
+            from: None,
+            optional: false,
+            is_type_unknown: false,
+            may_change_doubles: false,
+            epoch_unit: None,
+            string_content: None,
+        }
+    }
+
     fn can_be_key(&self) -> bool {
         !self.is_array && !matches!(self.of, ColumnType::Json | ColumnType::JsonText)
     }

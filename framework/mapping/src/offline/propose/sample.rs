@@ -154,6 +154,11 @@ impl<'b> RecordSample<'b> {
         self.rows.first().is_some_and(|row| !self.values.iter().any(|value| std::ptr::eq(value.raw, row.raw)))
     }
 
+    /// Returns whether the schemas of the rows have different names.
+    pub(super) fn has_several_types(&self) -> bool {
+        BTreeSet::from_iter(self.rows.iter().filter_map(|row| row.schema?.name.as_deref())).len() > 1
+    }
+
     /// Returns the tool other than Debezium whose change events most of the values are.
     pub(super) fn change_tool(&self) -> Option<&'static str> {
         let tools = Vec::from_iter(self.values.iter().filter_map(|value| change_tool(value.raw)));
