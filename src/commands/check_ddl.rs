@@ -42,13 +42,16 @@ impl<'c> DdlCheck<'c> {
         Some(Self { context, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() })
     }
 
-    pub(super) async fn add_topic(&mut self, topic: &str, sample: &TopicSample) {
-        if let Err(why) = self.examine(topic, sample).await {
+    /// Returns the warnings about columns that the topic's records leave empty.
+    pub(super) async fn add_topic(&mut self, topic: &str, sample: &TopicSample) -> Vec<CheckFinding> {
+        let warnings = self.examine(topic, sample).await.unwrap_or_else(|why| {
             self.failures.push(format!("{topic} could not be examined: {why}"));
-        }
+            Vec::new()
+        });
+        warnings.into_iter().map(|text| CheckFinding::warning("fields", topic, text)).collect()
     }
 
-    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<(), String> {
+    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<String>, String> {
         let mut between = Vec::new();
         if sample.has_gaps() {
             let monitor = cluster::monitor(&self.context.config.kafka).map_err(|failed| failed.message)?;
@@ -59,11 +62,16 @@ impl<'c> DdlCheck<'c> {
         }
         let records: Vec<Record<'_>> =
             sample.pending_parts().chain(&between).flat_map(Part::records).collect();
-        let extend = || self.plan.with_records(topic, &records, sample.has_waiting());
-        self.plan =
+        let extend = || {
+            let warnings = self.plan.unfilled_column_warnings(topic, &records);
+            self.plan.with_records(topic, &records, sample.has_waiting()).map(|plan| (plan, warnings))
+        };
+        let (plan, warnings) =
             self.sink.schemas.answer(&records, extend).await.map_err(|failure| failure.to_string())??;
+
+        self.plan = plan;
         self.examined_records += records.len();
-        Ok(())
+        Ok(warnings)
     }
 
     /// Returns a warning and the SQL, if any is needed. The other checks decide whether the sink can run.

@@ -15,9 +15,6 @@ use super::{CommandContext, cluster};
 use crate::exit::CliError;
 use crate::output::counted;
 
-const NO_FIELD: &str = "the mapping uses no field of the sampled values. Unless it is meant to store only keys and \
-                        metadata, compare the names of its columns with those of the fields";
-
 /// Which records of each partition a sample has.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SampleExtent {
@@ -138,12 +135,7 @@ pub(super) async fn mapping(
     };
 
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
-    let mut remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
-    let uses_no_field =
-        bad.is_empty() && known == 0 && fields > 0 && !previewed.account.places.iter().any(reads_value);
-    if uses_no_field {
-        remarks.push(NO_FIELD.to_owned());
-    }
+    let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
     let text = match bad.first() {
         None => {
             let usage = describe_fields(context, sink, &previewed.account, known, fields);
@@ -172,11 +164,7 @@ pub(super) async fn mapping(
     let rejects_all = bad.len() == sampled && !bad.iter().all(|bad| sample.is_in_dead_letter_range(bad));
     let cannot_write = stops.is_some() || rejects_all || (will_stop && writes_nothing);
     let is_wrong = cannot_write || has_wrong_option;
-    let is_doubtful = takes_none
-        || uses_no_field
-        || !bad.is_empty()
-        || at_the_end.is_some()
-        || !after_statements.is_empty();
+    let is_doubtful = takes_none || !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
 
     let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
     let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
@@ -190,12 +178,6 @@ pub(super) async fn mapping(
         CheckFinding::new("mapping", subject, if is_wrong { Err(text) } else { Ok(text) })
             .warning_if(is_doubtful || has_warnings),
     )
-}
-
-/// Returns whether a column takes its data from the sampled values by this path, which may lead outside the
-/// row.
-fn reads_value(path: &FieldPathMatch) -> bool {
-    path.found > 0 && !path.column.is_empty() && path.path.starts_with("value")
 }
 
 /// Describes how many of the sampled fields are used, and which of the configured field paths were found.

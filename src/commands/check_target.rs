@@ -143,7 +143,7 @@ impl DatabaseCheck<'_> {
                         report.checks.extend(mapping(context, sink, topic, &sample).await);
                     }
                     if let Some(ddl) = &mut ddl {
-                        ddl.add_topic(topic, &sample).await;
+                        report.checks.extend(ddl.add_topic(topic, &sample).await);
                     }
                 }
                 Err(error) if is_writable => {

@@ -159,17 +159,23 @@ async fn check_suggests_dead_letters_only_if_they_are_not_set() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn check_warns_if_a_mapping_uses_no_field() {
-    let mut pipeline = TestPipeline::new("next_no_field", 1).await;
-    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"price":1,"comment":"x"}"#)]).await;
+async fn check_names_unfilled_columns_only_if_fields_are_unused() {
+    const WARNING: &str = "no sampled record fills";
+    let mut pipeline = TestPipeline::new("next_unfilled", 1).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"price":1}"#)]).await;
 
+    // The warning does not depend on records that are waiting.
     pipeline.sink_lines = "table.unknown_fields = 'ignore'".to_owned();
-    let line = mapping_line(&pipeline).await;
-    assert!(line.contains(" WARN ") && line.contains("uses no field"), "{line}");
+    for _ in 0..2 {
+        let checked = run(&pipeline, "check").await.assert_success();
+        let line = checked.lines().find(|line| line.contains(WARNING)).expect(&checked);
+        assert!(line.contains(" WARN ") && line.contains("amount") && line.contains("\"price\""), "{line}");
+        run(&pipeline, "run --until-end").await.assert_success();
+    }
 
     for column in ["amount = 'value.price'", "note = { from = 'value', as = 'json-text' }"] {
         pipeline.sink_lines = format!("table.unknown_fields = 'ignore'\ntable.columns.{column}");
-        let line = mapping_line(&pipeline).await;
-        assert!(line.contains(" ok "), "{line}");
+        let checked = run(&pipeline, "check").await.assert_success();
+        assert!(!checked.contains(WARNING), "{checked}");
     }
 }

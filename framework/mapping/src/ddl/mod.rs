@@ -15,6 +15,7 @@ mod sample;
 pub(crate) mod sql;
 pub(crate) mod survey;
 mod types;
+mod unfilled;
 mod widen;
 
 use std::sync::Arc;

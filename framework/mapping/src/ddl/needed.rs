@@ -13,7 +13,7 @@ use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
 use super::sql::{NewColumn, TableLayout, comment};
 use super::survey::{ColumnSurvey, FieldSurvey};
-use super::{column_inputs, generated_key, limits};
+use super::{column_inputs, generated_key, limits, unfilled};
 use crate::batch::encode::TopicMappings;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
@@ -46,6 +46,10 @@ pub trait DdlPlan: Send + Sync {
     /// Returns the statements, each with its comments and its semicolon. The comments do not suggest dead
     /// letters to a sink that already saves them.
     fn statements(&self, saves_dead_letters: bool) -> Vec<String>;
+
+    /// Returns a warning for each table in which these records leave columns empty, although some of their
+    /// fields have no column.
+    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<String>;
 
     /// Begins a survey of each column in which a topic's mappings collect unknown fields. `promoted` has the
     /// fields that are to get their own columns.
@@ -135,6 +139,12 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             }
         }
         Ok(Box::new(plan))
+    }
+
+    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<String> {
+        // The check of the target reports a mapping that does not fit its table.
+        let Ok(mappings) = self.compile(topic) else { return Vec::new() };
+        mappings.topic(topic).map(|routes| unfilled::warnings(routes, records)).unwrap_or_default()
     }
 
     fn field_surveys(
@@ -300,11 +310,6 @@ impl<T: Table> PlannedTables<T> {
                 }
                 let unmapped = row.unmapped_in_row();
                 if needs_columns && !unmapped.is_empty() {
-                    // Columns for the fields around a wrapped row would leave its own columns empty.
-                    if step.wrapped_row().is_some() {
-                        return Ok(());
-                    }
-
                     let mut object = String::new();
                     projection::write_object(unmapped, &mut object);
                     rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });

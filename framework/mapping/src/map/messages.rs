@@ -2,6 +2,8 @@
 //!
 //! A message names fields, but never quotes a value.
 
+use std::borrow::Cow;
+
 use oncesink_engine::command_hints;
 use oncesink_engine::internal::names;
 
@@ -10,7 +12,6 @@ use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
 use crate::decode::json;
-use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::value::Value;
 
@@ -32,18 +33,16 @@ impl NamedWarning {
 /// Describes fields that have no column, and suggests a fix if the cause can be recognized.
 pub(crate) fn without_column<T: Table>(
     left: &UnmappedFields<'_>,
-    step: &RowStep<'_, '_, T>,
+    mapping: &Mapping<T>,
     cells: &[Option<Value<'_>>],
 ) -> String {
-    let mapping = step.mapping;
     let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
     if mapping.is_statement() && !is_change_event(left) {
-        let advice = match step.wrapped_row() {
-            Some(row) => row.advice(),
-            None => "unknown_fields = \"ignore\" drops such fields".to_owned(),
-        };
-        return format!("{what} {has} no parameter in sql ({advice})");
+        return format!(
+            "{what} {has} no parameter in sql (use such fields in sql or in columns, or set unknown_fields = \
+             \"ignore\" to drop them all)"
+        );
     }
 
     let message = format!("{what} {has} no column in {}", mapping.table.display());
@@ -53,13 +52,11 @@ pub(crate) fn without_column<T: Table>(
     if let Some(column) = left.iter().find_map(|(name, rest)| flattened_column(name, rest, mapping, cells)) {
         return message + &flatten_advice(column);
     }
-    if let Some(row) = step.wrapped_row() {
-        return format!("{message} ({})", row.advice());
-    }
     if mapping.section.rows.is_some() && left.iter().all(|(name, _)| name.starts_with("value.")) {
         return format!(
-            "{message} (the option rows leaves this out; map it in columns, test it in when, or set \
-             unknown_fields = \"ignore\")"
+            "{message} (the option rows leaves this out; map it in columns, test it in when, or, if it is \
+             not needed, set unknown_fields = \"ignore\", which drops all such fields and every record that \
+             lacks the rows)"
         );
     }
     let explanation = alike(&places, mapping);
@@ -180,6 +177,6 @@ fn folded(name: &str) -> String {
 }
 
 /// Returns whether these are the fields of a Debezium change event.
-pub(crate) fn is_change_event(left: &UnmappedFields<'_>) -> bool {
+pub(crate) fn is_change_event(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)]) -> bool {
     ["before", "after", "op"].iter().all(|wanted| left.iter().any(|(name, _)| name == wanted))
 }

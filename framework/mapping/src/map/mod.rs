@@ -25,4 +25,3 @@ mod time_zone;
 mod triggers;
 mod unkeyed;
 mod value_options;
-pub(crate) mod wrapped;

@@ -30,7 +30,6 @@ use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages::NamedWarning;
 use crate::map::projection::paths as dotted_paths;
 use crate::map::source::ColumnSource;
-use crate::map::wrapped::WrappedRow;
 use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
@@ -86,8 +85,6 @@ struct MappingSample<'r> {
     hides_snapshots: bool,
     /// The warning that neither the source nor the target applies cascading foreign keys.
     lost_cascades: Option<NamedWarning>,
-    /// The first nested object that looks like the intended row, but that `unknown_fields` ignores.
-    ignored_row: Option<WrappedRow>,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -334,12 +331,6 @@ impl<'r> MappingSample<'r> {
             self.lost_cascades = lost_cascades(step);
         }
 
-        let ignores_fields =
-            step.action == RowAction::Write && step.mapping.unknown == UnknownFieldPolicy::Ignore;
-        if ignores_fields && self.ignored_row.is_none() && self.rows.len() < SMALL_SAMPLE {
-            self.ignored_row = step.wrapped_row();
-        }
-
         self.add_roots(step);
         self.misread_values.note(step, arena);
         self.notations.note(step, arena);
@@ -386,7 +377,6 @@ impl<'r> MappingSample<'r> {
             warnings.push(mapping.hidden_snapshot_warning());
         }
         warnings.extend(self.lost_cascades.clone());
-        warnings.extend(self.ignored_row_warning(mapping));
 
         let delete_paths = mapping.section.delete_when.iter().flat_map(|condition| condition.field_paths());
         warnings.extend(delete_paths.filter_map(|path| self.absent_delete_path_warning(path)));
@@ -394,24 +384,6 @@ impl<'r> MappingSample<'r> {
         let sampled_rows = self.rows.iter().take(SMALL_SAMPLE).filter_map(|row| row.at(EMPTY_PATH));
         warnings.extend(super::excluded::warnings(mapping, sampled_rows));
         warnings
-    }
-
-    /// Returns a warning if columns stay empty in the whole sample, because their fields are nested.
-    fn ignored_row_warning<T: Table>(&self, mapping: &Mapping<T>) -> Option<NamedWarning> {
-        let nested_row = self.ignored_row.as_ref()?;
-
-        // If some row has one of the nested fields at its top level, the mapping is probably right.
-        let is_at_top = |field: &String| self.rows.iter().any(|row| row.has(std::slice::from_ref(field)));
-        if nested_row.inner.values().any(is_at_top) {
-            return None;
-        }
-
-        let table = mapping.table.display();
-        let text = format!(
-            "some columns of {table} stay empty, because unknown_fields ignores their data ({})",
-            nested_row.advice()
-        );
-        Some(NamedWarning { name: format!("rows of {table}"), text })
     }
 
     /// Returns a warning if no sampled value has this field path of `delete_when`.

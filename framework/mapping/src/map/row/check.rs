@@ -121,7 +121,7 @@ impl<'b> RowBuilder<'b> {
             mapping.unknown_field_error(
                 step.input.record,
                 unmapped,
-                messages::without_column(unmapped, step, &self.cells),
+                messages::without_column(unmapped, mapping, &self.cells),
             )
         })
     }
