@@ -66,7 +66,7 @@ async fn preview_shows_every_row_and_check_reports_unmatched_mappings() {
     pipeline.sink_lines =
         "table = [{ table = 'a', when = { 'value.tipe' = 'x' } }, { mode = 'skip' }]".to_owned();
     let (code, text) = run_command(&pipeline, "check").await;
-    assert!(code != 0 && text.contains("when: no sampled record matches section 1"), "{text}");
+    assert!(code != 0 && text.contains("when: no sampled record matches table mapping 1"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -237,6 +237,6 @@ async fn a_condition_that_no_record_meets_is_reported_at_startup() {
     pipeline.sink_lines = "table = [{ when = { \"value.sqe\" = 1 } }, { mode = \"skip\" }]".to_owned();
     pipeline.produce(5).await;
     let process = pipeline.run();
-    wait_for_log(&process, &["WARN", "when: no sampled record matches section 1"]).await;
+    wait_for_log(&process, &["WARN", "when: no sampled record matches table mapping 1"]).await;
     stop(process).await;
 }

@@ -472,7 +472,7 @@ fn unmatched_mappings<T: Table>(
         let table = mapping.table.display();
         let may_hide_mistake = topic.skips_the_rest() && !tables_with_records.contains(&table);
         if !are_change_events || may_hide_mistake {
-            names.push(format!("section {} ({table})", index + 1));
+            names.push(format!("table mapping {} ({table})", index + 1));
         }
     }
     names

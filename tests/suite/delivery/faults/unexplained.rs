@@ -314,5 +314,5 @@ async fn check_reports_sections_that_run_record_by_record() {
     pipeline.produce(5).await;
 
     let (code, output) = command(&pipeline, &["check"]).await;
-    assert!(code == 0 && output.contains("these sections run record by record"), "{output}");
+    assert!(code == 0 && output.contains("these table mappings run record by record"), "{output}");
 }

@@ -77,7 +77,7 @@ async fn a_table_without_events_is_reported_only_if_other_events_are_skipped() {
     let crew = "[[sinks.ledger.table]]\ntable = 'crew'\nwhen.'value.table' = 'crwe'\nrows = 'value.data'\n";
     let strict = Maxwell.recipe("") + crew;
     let skipping = format!("{strict}[[sinks.ledger.table]]\nmode = 'skip'");
-    assert_warnings(&pipeline, &skipping, &strict, &["no sampled record matches section 5 ("]).await;
+    assert_warnings(&pipeline, &skipping, &strict, &["no sampled record matches table mapping 5 ("]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
