@@ -5,7 +5,6 @@
 
 pub(crate) mod collected;
 mod declared_fields;
-mod duplicates;
 pub(crate) mod flatten;
 mod flattened;
 mod key_fields;

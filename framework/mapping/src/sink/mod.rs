@@ -10,6 +10,7 @@
 mod bypassed_triggers;
 mod changes;
 mod database;
+mod duplicates;
 mod guards;
 mod leading_zeros;
 mod lookup;
@@ -160,7 +161,7 @@ impl<D: Database, C> TableSink<D, C> {
             self.mappings.explain_missing_rows(batch, bad);
         }
         if let Err(error) = &mut written {
-            self.mappings.explain_duplicates(batch, error);
+            duplicates::refer_to_manual(error);
         }
 
         leading_zeros::warn(&self.mappings, batch);
